@@ -1,6 +1,6 @@
-import Bytes
 import Glibc
 import Logging
+import Runtime
 import Simulator
 
 /// Runs one seed of a model after the other, and shows what those did that fail.

@@ -1,4 +1,4 @@
-import Bytes
+import Runtime
 
 /// Runs of one model, by their seeds.
 package enum Model: String, CaseIterable {

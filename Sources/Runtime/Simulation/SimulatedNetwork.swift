@@ -122,6 +122,7 @@ final class SimulatedNetwork {
 
     private func expectNext(at end: End) {
         let next = end.incoming.nextArrival
+        if next <= now { return end.change() }
         if next < .distantFuture { arrivals.add(next, end) }
     }
 
