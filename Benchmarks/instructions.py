@@ -20,7 +20,7 @@ import tempfile
 
 import run
 
-FEW, MANY = 1_000, 4_000
+FEW, MANY = 1_000, 20_000
 
 
 class Server:

@@ -82,6 +82,15 @@ public struct ByteWriter: ~Copyable {
         length += written
     }
 
+    /// Writes several values of fixed sizes, of at most `limit` bytes together, and makes room for them only once.
+    @inlinable
+    public mutating func writeFields(atMost limit: Int, _ body: (inout FieldWriter) -> Void) {
+        reserve(limit)
+        var fields = FieldWriter(next: base + length, end: base + length + limit)
+        body(&fields)
+        length = fields.next - base
+    }
+
     /// Writes over four bytes that were written before, a length for instance.
     @inlinable
     public mutating func overwrite(_ value: Int32, at position: Int) {
@@ -120,5 +129,24 @@ public struct ByteWriter: ~Copyable {
         let buffer = Buffer(adopting: base, count: length)
         discard self
         return buffer
+    }
+}
+
+/// Writes big-endian values of fixed sizes where there is room for them.
+public struct FieldWriter {
+    @usableFromInline var next: UnsafeMutableRawPointer
+    @usableFromInline let end: UnsafeMutableRawPointer
+
+    @usableFromInline
+    init(next: UnsafeMutableRawPointer, end: UnsafeMutableRawPointer) {
+        self.next = next
+        self.end = end
+    }
+
+    @inlinable
+    public mutating func write<Value: FixedWidthInteger & BitwiseCopyable>(_ value: Value) {
+        precondition(end - next >= MemoryLayout<Value>.size, "more fields than there is room for")
+        next.storeBytes(of: value.bigEndian, as: Value.self)
+        next += MemoryLayout<Value>.size
     }
 }

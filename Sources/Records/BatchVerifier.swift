@@ -45,8 +45,10 @@ public struct BatchVerifier {
     }
 
     // MARK: One batch
+    // These are inlined, because a header is large to hand over.
 
     /// The bytes of the first batch, which must be of format 2 and the only one.
+    @inline(__always)
     private func onlyBatch(in field: UnsafeRawBufferPointer) throws(BatchRejection) -> UnsafeRawBufferPointer {
         guard let size = try BatchVerifier.sizeOfBatch(field, isMessageForClient: true) else {
             throw BatchRejection(.invalidRecord, "no whole record batch")
@@ -89,6 +91,7 @@ public struct BatchVerifier {
         return size <= bytes.count ? size : nil
     }
 
+    @inline(__always)
     private func wholeBatch(_ bytes: UnsafeRawBufferPointer) throws(BatchRejection) -> RecordBatchView {
         let baseOffset = Int64(bigEndian: bytes.loadUnaligned(as: Int64.self))
         guard baseOffset == 0 else {
@@ -109,6 +112,7 @@ public struct BatchVerifier {
         return batch
     }
 
+    @inline(__always)
     private func checkHeader(_ header: RecordBatchHeader) throws(BatchRejection) {
         guard header.attributes.compression != nil else {
             throw BatchRejection(

@@ -8,8 +8,7 @@ import Runtime
 struct RequestContext {
     let request: Request
     let session: ClientSession
-    /// Not reference-counted: the shard, which owns the desks, outlives every request.
-    unowned(unsafe) let desks: Desks
+    let desks: Desks
 
     var version: Int16 { request.version }
     /// The parts of the request that its answer needs. Unlike the context, it may be kept until the answer is sent.

@@ -8,9 +8,12 @@ struct AnswerFrame {
     /// Writes a placeholder for the length, and the header.
     init(_ reply: Reply, into output: inout ByteWriter) {
         start = output.count
-        output.write(Int32(0))
-        output.write(reply.correlationID)
-        if reply.key.responseHeaderVersion(reply.version) >= 1 { output.writeUnsignedVarint(0) }
+        output.writeFields(atMost: 9) { fields in
+            fields.write(Int32(0))
+            fields.write(reply.correlationID)
+            // No tagged fields.
+            if reply.key.responseHeaderVersion(reply.version) >= 1 { fields.write(UInt8(0)) }
+        }
     }
 
     /// - Parameter elsewhere: bytes of the body that are not in `output`, because they go directly from a file to the

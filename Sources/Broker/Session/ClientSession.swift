@@ -192,13 +192,13 @@ final class ClientSession: ConnectionHandler {
     /// tell the client.
     func endUnanswered(_ pending: PendingProduce) {
         if let error = pending.firstError { close("produce with acks=0 failed: \(error)") }
-        produces.recycle(pending)
+        pending.end()
     }
 
     /// Answers a produce request if the outcome of every batch is known, and queues it until then otherwise.
     func enqueue(_ pending: PendingProduce) {
         if pending.unfinished == 0, produces.isEmpty || PlantedBug.answerOvertakesAnother.isOn { return write(pending) }
-        produces.append(pending)
+        produces.append()
         armTimeout()
     }
 
@@ -217,7 +217,7 @@ final class ClientSession: ConnectionHandler {
         requests.answered(.produce, pending.times)
         let hints = pending.canNameLeaders ? leaderHints : nil
         write(pending.reply) { (output) throws(EncodeError) in try pending.encode(into: &output, hints) }
-        produces.recycle(pending)
+        pending.end()
     }
 
     var leaderHints: LeaderHints {

@@ -18,6 +18,7 @@ final class PendingProduce {
         var outcome: ProducedPartition
     }
 
+    private static let maximumKeptPartitions = 64
     private static var noRecords: UnsafeMutableRawBufferPointer { .init(start: nil, count: 0) }
 
     private(set) var number: UInt64 = 0
@@ -50,6 +51,13 @@ final class PendingProduce {
         slots.clear()
         unfinished = 0
         throttleMs = 0
+    }
+
+    /// The request is done. A large one gives its memory back.
+    func end() {
+        guard slots.count > PendingProduce.maximumKeptPartitions else { return }
+        topics = []
+        slots = []
     }
 
     // MARK: The request
@@ -111,25 +119,29 @@ final class PendingProduce {
         _ body: (_ slot: Int32, TopicEntry, _ partition: Int32, UnsafeMutableRawBufferPointer) -> ProducedPartition
     ) {
         var slot = 0
+        // A topic is not copied, because that would count references.
         for place in topics.indices {
-            let topic = topics[place]
-            for _ in 0..<topic.partitionCount {
-                let index = slots[slot].outcome.index
-                if let entry = topic.entry, topic.refusal == .none {
-                    slots[slot].outcome = body(Int32(truncatingIfNeeded: slot), entry, index, slots[slot].records)
-                    if slots[slot].outcome.isWaiting { unfinished += 1 }
-                } else {
-                    slots[slot].outcome.error = topic.refusal
-                }
-                slots[slot].records = PendingProduce.noRecords
+            let end = slot + topics[place].partitionCount
+            guard topics[place].refusal == .none, let entry = topics[place].entry else {
+                refuse(slot..<end, topics[place].refusal)
+                slot = end
+                continue
+            }
+            while slot < end {
+                let outcome = body(
+                    Int32(truncatingIfNeeded: slot), entry, slots[slot].outcome.index, slots[slot].records)
+                if outcome.isWaiting { unfinished += 1 }
+                slots[slot] = Slot(records: PendingProduce.noRecords, outcome: outcome)
                 slot += 1
             }
         }
     }
 
     /// Refuses all batches with the same error.
-    func fail(_ error: ErrorCode) {
-        for slot in slots.indices {
+    func fail(_ error: ErrorCode) { refuse(slots.indices, error) }
+
+    private func refuse(_ refused: Range<Int>, _ error: ErrorCode) {
+        for slot in refused {
             slots[slot].outcome.error = error
             slots[slot].records = PendingProduce.noRecords
         }
@@ -162,7 +174,7 @@ final class PendingProduce {
 
     /// Whether the client can be told the leader of a partition that this broker does not lead.
     var canNameLeaders: Bool {
-        version >= 10 && slots.contains { LeaderHints.areDue(after: $0.outcome.error) }
+        version >= 10 && slots.indices.contains { LeaderHints.areDue(after: slots[$0].outcome.error) }
     }
 
     /// - Parameter hints: given if `canNameLeaders`.
@@ -170,32 +182,32 @@ final class PendingProduce {
         var writer = ProduceResponseWriter(version: version, topicCount: topics.count, into: &output)
         var slot = 0
         for place in topics.indices {
-            let topic = topics[place]
-            topic.begin(in: &writer, &output)
-            for _ in 0..<topic.partitionCount {
-                try encode(slots[slot].outcome, topic.entry, in: &writer, &output, &hints)
+            topics[place].begin(in: &writer, &output)
+            for _ in 0..<topics[place].partitionCount {
+                let produced = slots[slot].outcome
                 slot += 1
+                if produced.details == nil, hints == nil {
+                    writer.partition(
+                        index: produced.index, errorCode: produced.error, baseOffset: produced.baseOffset,
+                        logAppendTimeMs: produced.logAppendTimeMs, logStartOffset: produced.logStartOffset,
+                        into: &output)
+                } else {
+                    let leader = hints?.leader(of: produced.index, topics[place].entry, because: produced.error)
+                    try writer.partition(ProduceResponsePartition(produced, leader), into: &output)
+                }
             }
             writer.endTopic(into: &output)
         }
         try writer.end(throttleTimeMs: throttleMs, nodeEndpoints: hints?.endpoints ?? [], into: &output)
     }
+}
 
-    private func encode(
-        _ produced: ProducedPartition, _ topic: TopicEntry?, in writer: inout ProduceResponseWriter,
-        _ output: inout ByteWriter, _ hints: inout LeaderHints?
-    ) throws(EncodeError) {
-        let leader = hints?.leader(of: produced.index, topic, because: produced.error)
-        guard produced.details != nil || leader != nil else {
-            return writer.partition(
-                index: produced.index, errorCode: produced.error, baseOffset: produced.baseOffset,
-                logAppendTimeMs: produced.logAppendTimeMs, logStartOffset: produced.logStartOffset, into: &output)
-        }
-        try writer.partition(
-            ProduceResponsePartition(
-                index: produced.index, errorCode: produced.error, baseOffset: produced.baseOffset,
-                logAppendTimeMs: produced.logAppendTimeMs, logStartOffset: produced.logStartOffset,
-                recordErrors: produced.details?.recordErrors ?? [], errorMessage: produced.details?.message,
-                currentLeader: leader), into: &output)
+extension ProduceResponsePartition {
+    fileprivate init(_ produced: ProducedPartition, _ leader: LeaderIdAndEpoch?) {
+        self.init(
+            index: produced.index, errorCode: produced.error, baseOffset: produced.baseOffset,
+            logAppendTimeMs: produced.logAppendTimeMs, logStartOffset: produced.logStartOffset,
+            recordErrors: produced.details?.recordErrors ?? [], errorMessage: produced.details?.message,
+            currentLeader: leader)
     }
 }

@@ -1,66 +1,73 @@
-import Collections
 import Partitions
 import Replication
 import Runtime
 
 /// The unanswered produce requests of one connection, oldest first.
+///
+/// Their objects lie in a ring and are used again, so that a connection that produces steadily allocates nothing for its requests.
 struct ProduceQueue {
-    private var requests: Deque<PendingProduce> = []
-    /// Objects of answered requests, for reuse.
-    private var spare: [PendingProduce] = []
+    private var ring: [PendingProduce] = []
+    /// The place of the oldest request in the ring.
+    private var first = 0
+    private(set) var count = 0
+    /// A ring with more objects is not kept once all requests are answered, to save memory.
     private static let maximumSpares = 8
-    /// The objects of requests with more partitions are not kept, to save memory.
-    private static let maximumSparePartitions = 64
 
-    var count: Int { requests.count }
-    var isEmpty: Bool { requests.isEmpty }
+    var isEmpty: Bool { count == 0 }
     /// When the oldest request times out.
-    var deadline: MonotonicTime? { requests.first?.deadline }
+    var deadline: MonotonicTime? { isEmpty ? nil : self[0].deadline }
 
-    /// Returns an object for a new request. The request is not in the queue yet.
+    /// The request that so many others precede.
+    private subscript(place: Int) -> PendingProduce {
+        let place = first + place
+        return ring[place < ring.count ? place : place - ring.count]
+    }
+
+    /// Returns an object for a new request. The request is not in the queue before `append`.
     mutating func make(_ request: Request, _ times: RequestTimes, timeout: Interval) -> PendingProduce {
-        let pending = spare.popLast() ?? PendingProduce(times: times)
+        if count == ring.count {
+            ring.insert(PendingProduce(times: times), at: first)
+            first += 1
+            if first == ring.count { first = 0 }
+        }
+        let pending = self[count]
         pending.begin(request, times, timeout: timeout)
         return pending
     }
 
-    /// Keeps the object of a finished request for reuse. Nothing may refer to the object any more.
-    mutating func recycle(_ request: PendingProduce) {
-        guard spare.count < ProduceQueue.maximumSpares,
-            request.partitionCount <= ProduceQueue.maximumSparePartitions
-        else { return }
-        spare.append(request)
-    }
-
-    mutating func append(_ request: PendingProduce) { requests.append(request) }
+    /// Puts the request that was made last into the queue.
+    mutating func append() { count += 1 }
 
     /// Updates a partition whose outcome is awaited. Returns true if its request awaits no other outcome any more.
-    mutating func change(_ token: AcknowledgementToken, _ body: (inout ProducedPartition) -> Void) -> Bool {
-        guard let place = place(of: token.request) else { return false }
-        return requests[place].change(Int(token.slot), body)
+    func change(_ token: AcknowledgementToken, _ body: (inout ProducedPartition) -> Void) -> Bool {
+        request(token.request)?.change(Int(token.slot), body) ?? false
     }
 
-    private func place(of request: UInt64) -> Int? {
-        guard !requests.isEmpty, request >= requests[0].number else { return nil }
+    private func request(_ number: UInt64) -> PendingProduce? {
+        guard !isEmpty, number >= self[0].number else { return nil }
         // Numbers rise, so the place is at most the distance between the two numbers. It is less if requests in between
         // are not in the queue.
-        var place = Int(min(request - requests[0].number, UInt64(requests.count - 1)))
-        while requests[place].number > request { place -= 1 }
-        return requests[place].number == request ? place : nil
+        var place = Int(min(number - self[0].number, UInt64(count - 1)))
+        while self[place].number > number { place -= 1 }
+        return self[place].number == number ? self[place] : nil
     }
 
-    /// Removes and returns the oldest request, if the outcomes of all its partitions are known.
+    /// Removes and returns the oldest request, if the outcomes of all its partitions are known. It may be used until the
+    /// next one is made.
     mutating func takeFinished() -> PendingProduce? {
-        guard !requests.isEmpty, requests[0].unfinished == 0 else { return nil }
-        return requests.popFirst()
+        guard !isEmpty else { return nil }
+        let oldest = self[0]
+        guard oldest.unfinished == 0 else { return nil }
+        count -= 1
+        first = first + 1 == ring.count ? 0 : first + 1
+        if count == 0, ring.count > ProduceQueue.maximumSpares { removeAll() }
+        return oldest
     }
 
     /// Times out the requests whose deadline has passed.
-    mutating func timeOut(at now: MonotonicTime) {
-        for place in requests.indices where requests[place].deadline <= now && requests[place].unfinished > 0 {
-            requests[place].timeOut()
-        }
+    func timeOut(at now: MonotonicTime) {
+        for place in 0..<count where self[place].deadline <= now && self[place].unfinished > 0 { self[place].timeOut() }
     }
 
-    mutating func removeAll() { requests.removeAll() }
+    mutating func removeAll() { self = ProduceQueue() }
 }

@@ -37,9 +37,12 @@ public struct ProduceResponseWriter {
     public mutating func partition(
         _ partition: ProduceResponsePartition, into writer: inout ByteWriter
     ) throws(EncodeError) {
-        beginPartition(
-            index: partition.index, errorCode: partition.errorCode, baseOffset: partition.baseOffset,
-            logAppendTimeMs: partition.logAppendTimeMs, logStartOffset: partition.logStartOffset, into: &writer)
+        beginPartition()
+        writer.writeFields(atMost: ProduceResponseWriter.numbersSize) { fields in
+            writeNumbers(
+                index: partition.index, errorCode: partition.errorCode, baseOffset: partition.baseOffset,
+                logAppendTimeMs: partition.logAppendTimeMs, logStartOffset: partition.logStartOffset, into: &fields)
+        }
         if version >= 8 { try writeErrors(of: partition, into: &writer) }
         guard compact else { return }
         if version >= 10, let leader = partition.currentLeader, !leader.isDefault {
@@ -56,28 +59,41 @@ public struct ProduceResponseWriter {
         index: Int32, errorCode: ErrorCode, baseOffset: Int64, logAppendTimeMs: Int64, logStartOffset: Int64,
         into writer: inout ByteWriter
     ) {
-        beginPartition(
-            index: index, errorCode: errorCode, baseOffset: baseOffset, logAppendTimeMs: logAppendTimeMs,
-            logStartOffset: logStartOffset, into: &writer)
-        if version >= 8 {
-            writer.writeLength(0, compact: compact)
-            if compact { writer.writeUnsignedVarint(0) } else { writer.write(Int16(-1)) }
+        beginPartition()
+        writer.writeFields(atMost: ProduceResponseWriter.numbersSize + 6) { fields in
+            writeNumbers(
+                index: index, errorCode: errorCode, baseOffset: baseOffset, logAppendTimeMs: logAppendTimeMs,
+                logStartOffset: logStartOffset, into: &fields)
+            // No record errors, no message, and no tagged fields.
+            if compact {
+                fields.write(UInt16(0x01_00))
+                fields.write(UInt8(0))
+            } else if version >= 8 {
+                fields.write(Int32(0))
+                fields.write(Int16(-1))
+            }
         }
-        if compact { writer.writeUnsignedVarint(0) }
     }
 
     @inlinable
-    mutating func beginPartition(
-        index: Int32, errorCode: ErrorCode, baseOffset: Int64, logAppendTimeMs: Int64, logStartOffset: Int64,
-        into writer: inout ByteWriter
-    ) {
+    mutating func beginPartition() {
         precondition(partitionsLeft > 0, "more partitions than announced")
         partitionsLeft -= 1
-        writer.write(index)
-        writer.write(errorCode.rawValue)
-        writer.write(baseOffset)
-        writer.write(logAppendTimeMs)
-        if version >= 5 { writer.write(logStartOffset) }
+    }
+
+    /// The most bytes that `writeNumbers` writes.
+    @usableFromInline static var numbersSize: Int { 30 }
+
+    @inlinable
+    func writeNumbers(
+        index: Int32, errorCode: ErrorCode, baseOffset: Int64, logAppendTimeMs: Int64, logStartOffset: Int64,
+        into fields: inout FieldWriter
+    ) {
+        fields.write(index)
+        fields.write(errorCode.rawValue)
+        fields.write(baseOffset)
+        fields.write(logAppendTimeMs)
+        if version >= 5 { fields.write(logStartOffset) }
     }
 
     @usableFromInline
