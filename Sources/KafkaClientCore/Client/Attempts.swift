@@ -13,19 +13,24 @@ final class Attempts<Response> {
     private let willRetry: (_ client: Client, _ failure: Outcome) -> Void
     private let completion: (Outcome) -> Void
     private var backoff: Backoff
+    /// For how long the next attempt waits for an answer.
+    private var patience: Interval
 
     /// - Parameters:
+    ///   - patience: for how long the first attempt waits for an answer. Each further one waits twice as long, up to the
+    ///     configuration's `requestTimeout`.
     ///   - refusal: reads the error out of a response that arrived.
     ///   - attempt: asks once.
     ///   - willRetry: is told of what failed before each wait.
     ///   - completion: is given the last outcome as it is.
     init(
-        client: Client, deadline: MonotonicTime, refusal: @escaping (Response) -> ErrorCode,
+        client: Client, deadline: MonotonicTime, patience: Interval, refusal: @escaping (Response) -> ErrorCode,
         attempt: @escaping (Client, Interval, @escaping (Outcome) -> Void) -> Void,
         willRetry: @escaping (Client, Outcome) -> Void, completion: @escaping (Outcome) -> Void
     ) {
         self.client = client
         self.deadline = deadline
+        self.patience = patience
         self.refusal = refusal
         self.attempt = attempt
         self.willRetry = willRetry
@@ -35,7 +40,9 @@ final class Attempts<Response> {
     }
 
     func start() {
-        attempt(client, min(deadline - client.loop.now, client.configuration.requestTimeout)) { self.finished($0) }
+        let longest = client.configuration.requestTimeout
+        attempt(client, min(deadline - client.loop.now, patience, longest)) { self.finished($0) }
+        patience = min(patience + patience, longest)
     }
 
     private func finished(_ outcome: Outcome) {

@@ -79,12 +79,14 @@ extension Client {
     }
 
     /// Describes the log directories of one broker.
+    ///
+    /// - Parameter timeout: for all attempts together; nil is the configuration's `callTimeout`.
     public func describeLogDirectories(
-        of broker: Int32, completion: @escaping (Result<[DescribedLogDirectory], ClientError>) -> Void
+        of broker: Int32, timeout: Interval? = nil, completion: @escaping (Result<[DescribedLogDirectory], ClientError>) -> Void
     ) {
         var request = DescribeLogDirsRequest()
         request.topics = nil
-        send(request, to: .node(broker), refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
+        send(request, to: .node(broker), timeout: timeout, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
             completion(
                 result.flatMap { response -> Result<[DescribedLogDirectory], ClientError> in
                     guard response.errorCode == 0 else {

@@ -21,7 +21,8 @@ extension Client {
     ) {
         if case .leader(let partition) = destination { track(topic: partition.topic) }
         let attempts = Attempts(
-            client: self, deadline: loop.now + (timeout ?? configuration.callTimeout), refusal: refusal,
+            client: self, deadline: loop.now + (timeout ?? configuration.callTimeout),
+            patience: patience(for: Request.apiKey, to: destination), refusal: refusal,
             attempt: { client, left, answered in
                 client.attempt(request, to: destination, timeout: left, adapt: adapt, completion: answered)
             },
@@ -31,6 +32,15 @@ extension Client {
                 willRetry(result)
             }, completion: completion)
         attempts.start()
+    }
+
+    /// Another broker may answer sooner than one that hangs, if the request changes nothing.
+    private func patience(for apiKey: ApiKey, to destination: Destination) -> Interval {
+        let questions: Set<ApiKey> = [
+            .apiVersions, .describeCluster, .describeConfigs, .findCoordinator, .listPartitionReassignments, .metadata,
+        ]
+        return [.any, .controller].contains(destination) && questions.contains(apiKey)
+            ? .seconds(2) : configuration.requestTimeout
     }
 
     /// Sends a request once.

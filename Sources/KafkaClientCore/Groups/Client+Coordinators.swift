@@ -21,7 +21,8 @@ extension Client {
         completion: @escaping (Result<Request.Response, ClientError>) -> Void
     ) {
         let attempts = Attempts(
-            client: self, deadline: loop.now + (timeout ?? configuration.callTimeout), refusal: refusal,
+            client: self, deadline: loop.now + (timeout ?? configuration.callTimeout),
+            patience: configuration.requestTimeout, refusal: refusal,
             attempt: { client, left, answered in
                 client.askCoordinator(of: group, request, timeout: left, versions: versions, adapt: adapt) { outcome in
                     if case .success(let response) = outcome, refusal(response).meansOtherCoordinator {

@@ -1,6 +1,7 @@
 import BrokerLinks
 import Bytes
 import KafkaClientCore
+import Runtime
 
 /// Which broker of a cluster has which replicas.
 struct ClusterLayout {
@@ -145,7 +146,8 @@ extension ClusterSession {
         then: @escaping ([Int32: [TopicPartition: Int64]]) -> Void
     ) {
         guard let broker = brokers.first else { return then(known) }
-        client.describeLogDirectories(of: broker) { result in
+        // A broker that hangs is shown without sizes.
+        client.describeLogDirectories(of: broker, timeout: .seconds(5)) { result in
             var known = known
             if case .success(let directories) = result {
                 known[broker] = directories.reduce(into: [:]) { $0.merge($1.sizes) { max($0, $1) } }
