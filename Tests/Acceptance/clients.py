@@ -220,6 +220,8 @@ class AIOKafka(Client):
             waiting.add(sent)
             sent.add_done_callback(report(number))
             progress.did_send()
+            # Lets the client work, also where the numbers come slowly.
+            await asyncio.sleep(0)
             if len(waiting) >= MAXIMUM_OUTSTANDING:
                 _, waiting = await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)
         await producer.stop()

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import brokers
+import networks
 
 
 def etcd_path():
@@ -33,9 +34,9 @@ def ask(broker, *arguments):
 
 
 class Etcd:
-    def __init__(self, directory):
+    def __init__(self, directory, host="127.0.0.1"):
         self.log = directory / "etcd.log"
-        client, peer = (f"http://127.0.0.1:{port}" for port in brokers.free_ports(2))
+        client, peer = (f"http://{host}:{port}" for port in brokers.free_ports(2))
         # The value of martlet.metadata.store for a cluster of this name.
         self.store = f"etcd://{client.removeprefix('http://')}/tested"
         self.command = [
@@ -57,14 +58,18 @@ class Etcd:
 class Cluster:
     """Stands for a broker where a client is given one: its address has those of all brokers."""
 
-    def __init__(self, directory, settings=None):
+    def __init__(self, directory, settings=None, network=None):
+        """With a network, each broker has a machine of its own there, and this one has etcd."""
         self.directory = directory
-        self.etcd = Etcd(directory)
+        self.etcd = Etcd(directory, network.address if network else "127.0.0.1")
+        self.machines = [network.machine() for _ in range(3)] if network else []
         self.brokers = [
             brokers.Martlet(directory / f"broker-{node}", {
                 "node.id": node, "martlet.metadata.store": self.etcd.store, "default.replication.factor": 3,
                 "min.insync.replicas": 2, **(settings or {})})
             for node in (1, 2, 3)]
+        for broker, machine in zip(self.brokers, self.machines):
+            broker.host, broker.port, broker.prefix = machine.address, networks.PORT, machine.prefix
 
     @property
     def address(self):
@@ -84,26 +89,44 @@ class Cluster:
         with ThreadPoolExecutor() as pool:
             list(pool.map(lambda broker: broker.start(), stopped))
 
-    def kill(self, victims):
+    def kill(self, victims, meanwhile=lambda: None):
         """kill -9 of several brokers at the same moment; they are started again when all of them have ended."""
         for broker in victims:
             broker.process.kill()
         for broker in victims:
             broker.process.wait(30)
+        meanwhile()
         self.start(victims)
 
     def pause(self, broker):
         """Stops a broker's process in the middle of what it does until the others take it for dead, then lets it go on."""
-        witness = next(other for other in self.brokers if other is not broker)
         broker.process.send_signal(signal.SIGSTOP)
         try:
-            # Until then the command may fail, as it asks the paused broker.
-            self.await_fence(witness)
+            self.await_fence(broker)
         finally:
             broker.process.send_signal(signal.SIGCONT)
 
-    def await_fence(self, witness):
-        """Waits until a broker says that another one is taken for dead."""
+    def cut(self, broker):
+        """Takes a broker's machine off the network until the others take it for dead."""
+        machine = self.machines[self.brokers.index(broker)]
+        machine.cut()
+        try:
+            self.await_fence(broker)
+        finally:
+            machine.mend()
+
+    def refuse(self, broker, meanwhile):
+        """Has a firewall refuse whoever connects to a broker. The others lead then, and the broker only follows them."""
+        machine = self.machines[self.brokers.index(broker)]
+        machine.refuse()
+        try:
+            meanwhile()
+        finally:
+            machine.mend()
+
+    def await_fence(self, broker):
+        """Waits until another broker says that this one is taken for dead."""
+        witness = next(other for other in self.brokers if other is not broker)
         while "fenced" not in run(witness, "cluster", "brokers").stdout:
             pass
 

@@ -4,67 +4,123 @@ Nothing acknowledged is lost, nothing is there twice or out of order, and commit
 CLUSTER_CYCLES is the number of losses of each kind.
 """
 import os
+import threading
+import time
 
 import pytest
 
 import clients
 import groups
+import networks
 import records
 from clusters import Cluster
 
-CYCLES = int(os.environ.get("CLUSTER_CYCLES", 1))
-# The fastest client comes last, so that all of them are busy when brokers are lost.
-PRODUCERS = [(clients.AIOKafka(), 10_000), (clients.KafkaPython(), 10_000), (clients.Confluent(), 50_000)]
+CYCLES = int(os.environ.get("CLUSTER_CYCLES", 2))
+WRITERS = [clients.AIOKafka(), clients.KafkaPython(), clients.Confluent()]
 READERS = [groups.ClassicMember, groups.ConsumerProtocolMember, groups.KafkaPythonMember]
 PARTITIONS = 3
+SETTINGS = groups.SETTINGS | {"offsets.topic.replication.factor": 3}
 
+# What happens to a cluster, which broker comes first, and what has to happen before the loss ends.
 LOSSES = {
-    "one": lambda cluster, cycle: cluster.kill([cluster.brokers[cycle % 3]]),
-    "two": lambda cluster, cycle: cluster.kill([cluster.brokers[cycle % 3], cluster.brokers[(cycle + 1) % 3]]),
-    "all": lambda cluster, cycle: cluster.kill(cluster.brokers),
-    "paused": lambda cluster, cycle: cluster.pause(cluster.brokers[cycle % 3]),
+    "one": lambda cluster, first, meanwhile: cluster.kill([cluster.brokers[first]], meanwhile),
+    "two": lambda cluster, first, _: cluster.kill([cluster.brokers[first], cluster.brokers[(first + 1) % 3]]),
+    "all": lambda cluster, first, _: cluster.kill(cluster.brokers),
+    # Clients wait for a broker that does not answer until their requests time out, which takes some of them minutes.
+    "paused": lambda cluster, first, _: cluster.pause(cluster.brokers[first]),
 }
+NETWORK_LOSSES = {
+    "cut": lambda cluster, first, _: cluster.cut(cluster.brokers[first]),
+    "refused": lambda cluster, first, meanwhile: cluster.refuse(cluster.brokers[first], meanwhile),
+}
+
+
+class Writer:
+    """A client that writes records to a partition of its own, so many a second, until `check`."""
+
+    rate = 200
+
+    def __init__(self, client, cluster, topic, partition):
+        self.client, self.cluster, self.topic, self.partition = client, cluster, topic, partition
+        self.progress = clients.Progress()
+        self.stopping = threading.Event()
+        self.work = clients.Background(
+            client.produce, cluster, topic, partition, "none", self.numbers(), self.progress)
+
+    def numbers(self):
+        began, number = time.monotonic(), 0
+        while not self.stopping.wait(max(0, began + number / self.rate - time.monotonic())):
+            yield number
+            number += 1
+
+    def goes_on(self):
+        """Waits until records are acknowledged that were sent after this call."""
+        sent = self.progress.sent
+        self.progress.wait_until(lambda: self.progress.delivered > sent)
+
+    def check(self):
+        self.stopping.set()
+        self.work.finish()
+        count, progress = self.progress.sent, self.progress
+        assert not progress.failed and progress.delivered == count
+        found = self.client.consume(self.cluster, self.topic, self.partition)
+        records.check(found, count, self.client, progress.acknowledged)
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("cluster"), groups.SETTINGS | {"offsets.topic.replication.factor": 3}) as cluster:
+    with Cluster(tmp_path_factory.mktemp("cluster"), SETTINGS) as cluster:
         yield cluster
 
 
+@pytest.fixture(scope="module")
+def distant_cluster(tmp_path_factory):
+    with networks.Network() as network:
+        with Cluster(tmp_path_factory.mktemp("distant"), SETTINGS, network) as cluster:
+            yield cluster
+
+
 @pytest.mark.martlet
-@pytest.mark.timeout(600 + 120 * CYCLES)
+@pytest.mark.timeout(600 + 60 * CYCLES)
 @pytest.mark.parametrize("loss", LOSSES)
 def test_nothing_is_lost_with_brokers(cluster, loss):
-    topic = f"read-{loss}"
-    cluster.ask("topic", "create", topic, "--partitions", f"{PARTITIONS}")
-    readers = [groups.Group(cluster, f"{loss}-{kind.name_of_client}", topic, PARTITIONS, kind) for kind in READERS]
+    lose_while_busy(cluster, loss, LOSSES[loss])
+
+
+@pytest.mark.martlet
+@pytest.mark.timeout(600 + 60 * CYCLES)
+@pytest.mark.parametrize("loss", NETWORK_LOSSES)
+def test_nothing_is_lost_with_connections(distant_cluster, loss):
+    lose_while_busy(distant_cluster, loss, NETWORK_LOSSES[loss])
+
+
+def lose_while_busy(cluster, name, lose):
+    read, written = f"read-{name}", f"written-{name}"
+    cluster.ask("topic", "create", read, "--partitions", f"{PARTITIONS}")
+    cluster.ask("topic", "create", written, "--partitions", f"{len(WRITERS)}")
+    readers = [groups.Group(cluster, f"{name}-{kind.name_of_client}", read, PARTITIONS, kind) for kind in READERS]
     for group in readers:
         group.grow(2)
-    load = groups.Load(cluster, topic, PARTITIONS, rate=200)
+    load = groups.Load(cluster, read, PARTITIONS, rate=200)
+    writers = [Writer(client, cluster, written, partition) for partition, client in enumerate(WRITERS)]
 
+    def go_on():
+        for writer in writers:
+            writer.goes_on()
+
+    go_on()
     for cycle in range(CYCLES):
-        lose_while_producing(cluster, f"{loss}-{cycle}", lambda: LOSSES[loss](cluster, cycle))
+        began = time.monotonic()
+        # Every other broker comes back before its clients have found the new leaders.
+        lose(cluster, cycle % 3, go_on if cycle % 2 == 0 else lambda: None)
+        cluster.heal()
+        go_on()
+        print(f"{name} {cycle + 1}: {time.monotonic() - began:.1f} s", flush=True)
 
+    for writer in writers:
+        writer.check()
     sent = load.stop()
     for group in readers:
         group.journal.wait_until(lambda: len(group.journal.numbers) == sent, "every record is read")
         group.shrink(2)
         assert not group.journal.faults
-
-
-def lose_while_producing(cluster, topic, lose):
-    cluster.ask("topic", "create", topic, "--partitions", f"{len(PRODUCERS)}")
-    under_way = []
-    for partition, (client, count) in enumerate(PRODUCERS):
-        progress = clients.Progress()
-        work = clients.Background(client.produce, cluster, topic, partition, "none", range(count), progress)
-        under_way.append((progress, work))
-        progress.wait_until(lambda: progress.delivered > 0)
-    lose()
-    for partition, (client, count) in enumerate(PRODUCERS):
-        progress, work = under_way[partition]
-        work.finish()
-        assert not progress.failed and progress.delivered == count
-        records.check(client.consume(cluster, topic, partition), count, client, progress.acknowledged)
-    cluster.heal()

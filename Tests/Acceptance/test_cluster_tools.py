@@ -35,7 +35,7 @@ def test_kafkas_tools_work_on_a_cluster(tmp_path):
         assert rows(tools) == [("2", "2,1")] * 3
 
         cluster.brokers[1].kill()
-        cluster.await_fence(cluster.brokers[0])
+        cluster.await_fence(cluster.brokers[1])
         assert rows(tools, "--under-replicated-partitions") == rows(tools, "--under-min-isr-partitions") == [("1", "2,1")] * 3
         assert rows(tools, "--unavailable-partitions") == []
 

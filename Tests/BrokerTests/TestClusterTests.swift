@@ -21,6 +21,15 @@ import Testing
         return try WireClient(port: port)
     }
 
+    /// Writes a record to whichever of these brokers leads, and returns that one.
+    private func write(_ value: UInt8, to clients: [WireClient]) throws -> WireClient {
+        while true {
+            for client in clients where try client.produce([value], to: "t").error != .notLeaderOrFollower {
+                return client
+            }
+        }
+    }
+
     @Test(.enabled(if: etcd != nil)) func othersTakeOverFromABrokerThatIsKilled() throws {
         let cluster = try TestCluster(brokers: 3, settings: ["default.replication.factor": "3"], etcd: Self.etcd)
         defer { cluster.stop() }
@@ -28,13 +37,11 @@ import Testing
         try client(of: cluster, 1).createTopic("t", partitions: 1, replicas: [2, 1, 3])
         #expect(try client(of: cluster, 2).produce([1], to: "t").error == .none)
         cluster.kill(2)
-        let second = try client(of: cluster, 1)
-        while try second.produce([2], to: "t").error == .notLeaderOrFollower {}
+        let second = try write(2, to: [client(of: cluster, 1), client(of: cluster, 3)])
         #expect(try second.fetch("t", from: 0).highWatermark == 2)
         try cluster.start(2)
         cluster.stop(1)
-        let third = try client(of: cluster, 3)
-        while try third.produce([3], to: "t").error == .notLeaderOrFollower {}
+        let third = try write(3, to: [client(of: cluster, 2), client(of: cluster, 3)])
         #expect(try third.fetch("t", from: 0).highWatermark == 3)
     }
 

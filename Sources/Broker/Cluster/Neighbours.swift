@@ -60,6 +60,9 @@ final class Neighbours {
         tellDoubts()
     }
 
+    /// Whether there is a connection to every active broker.
+    var reachesAll: Bool { links.values.allSatisfy(\.isOpen) }
+
     private func tellDoubts() {
         let now = Set(links.filter(\.value.isInDoubt).keys)
         if now != inDoubt { doubted(now) }

@@ -3,7 +3,8 @@ import KafkaProtocol
 import Metadata
 import Runtime
 
-/// A connection to another broker that is only there to show when that broker's process ends.
+/// A connection to another broker that is only there to show when that broker's process ends, or when its machine refuses to
+/// talk.
 final class PeerLink {
     /// The broker as it is registered. Another registration needs another link.
     struct Peer: Equatable {
@@ -22,6 +23,8 @@ final class PeerLink {
     }
 
     private static let connectTimeout = Interval.seconds(2)
+    /// The time between two requests. Without them nobody would notice that a firewall has begun to refuse.
+    private static let requestInterval = Interval.seconds(1)
 
     let peer: Peer
     private let loop: Shard
@@ -37,6 +40,8 @@ final class PeerLink {
     private var attempt: ConnectionAttempt?
     private var connection: Connection?
     private var isClosed = false
+    /// Whether the broker can be reached.
+    var isOpen: Bool { connection != nil }
 
     /// - Parameters:
     ///   - judged: gets what the connection shows about the broker.
@@ -81,7 +86,7 @@ final class PeerLink {
             switch result {
             case .success(let connection):
                 self.connection = connection
-                greet(connection)
+                keepAsking(connection)
                 take(.opened)
                 return PeerLinkHandler { [weak self] in self?.lost() }
             case .failure(let error):
@@ -92,8 +97,15 @@ final class PeerLink {
         }
     }
 
-    /// Sends a request, as a listener closes connections that never send one.
-    private func greet(_ connection: Connection) {
+    private func keepAsking(_ connection: Connection) {
+        guard self.connection === connection else { return }
+        ask(connection)
+        loop.schedule(after: PeerLink.requestInterval) { [weak self, weak connection] in
+            if let connection { self?.keepAsking(connection) }
+        }
+    }
+
+    private func ask(_ connection: Connection) {
         let header = RequestHeader(apiKey: .apiVersions, version: 0, correlationId: 0, clientId: clientID)
         connection.withOutput { writer in
             let start = writer.count

@@ -25,6 +25,8 @@ final class ClusterCare {
     private var lastBalance: Int64
     private var isEnded = false
     private(set) var etcdAnsweredAt: Int64?
+    /// Whether this broker has a connection to every active one.
+    var reachesAll: () -> Bool = { true }
 
     /// - Parameter image: the metadata as it is now.
     init(
@@ -132,7 +134,8 @@ final class ClusterCare {
 
     private func upkeep() {
         let (image, now) = (image(), loop.nowMs)
-        let balances = now - lastBalance >= context.configuration.leaderBalanceInterval
+        // A broker that follows others, but that nobody can reach, is no use as a leader.
+        let balances = now - lastBalance >= context.configuration.leaderBalanceInterval && reachesAll()
         if balances { lastBalance = now }
         decider.upkeep(of: image, balancesLeaders: balances) { isUndone in
             caretaker.isDue(

@@ -41,6 +41,7 @@ final class ClusterMember {
             died: { [unowned care] peer in
                 care.fence([peer.id: peer.epoch], because: "two brokers find that its process has ended")
             }, doubted: doubted)
+        care.reachesAll = { [unowned neighbours] in neighbours.reachesAll }
     }
 
     /// - Parameter then: gets the reason if the broker cannot join.

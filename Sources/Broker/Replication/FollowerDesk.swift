@@ -105,10 +105,10 @@ final class FollowerDesk {
 
     private func connect(_ fetcher: ReplicaFetcher) {
         guard !hasEnded else { return }
-        fetcher.brokerEpoch = image.brokers[environment.node]?.epoch ?? .unknown
+        let ownEpoch = image.brokers[environment.node]?.epoch ?? .unknown
         guard let broker = image.brokers[fetcher.leader], !broker.isFenced, let address = listeners.address(of: broker)
         else { return fetcher.connect(to: nil) }
-        fetcher.connect(to: .init(address: address, epoch: broker.epoch))
+        fetcher.connect(to: .init(address: address, epoch: broker.epoch, ownEpoch: ownEpoch))
     }
 }
 

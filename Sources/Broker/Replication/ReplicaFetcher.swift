@@ -8,10 +8,13 @@ import Runtime
 /// Copies the records of all partitions of one shard that another broker leads. `FetchPlan` decides; this sends the requests and
 /// hands the answers to the logs.
 final class ReplicaFetcher {
-    /// Where the leader is reached. A broker that has started again has another epoch.
+    /// Where the leader is reached. If one of the two brokers has joined the cluster again, a connection from before may be dead
+    /// without anybody having noticed.
     struct Destination: Equatable {
         var address: BrokerAddress
         var epoch: BrokerEpoch
+        /// Of this broker's registration. The leader takes a follower into the in-sync replicas only with the current one.
+        var ownEpoch: BrokerEpoch
     }
 
     /// What all fetchers of a shard are given.
@@ -25,8 +28,6 @@ final class ReplicaFetcher {
 
     let leader: NodeID
     let environment: Environment
-    /// Of this broker's registration. The leader takes a follower into the in-sync replicas only with the current one.
-    var brokerEpoch = BrokerEpoch.unknown
     private(set) var destination: Destination?
     var plan: FetchPlan
     private var replicas: [PartitionKey: FollowedReplica] = [:]
@@ -150,7 +151,7 @@ final class ReplicaFetcher {
     private func send(_ query: FetchQuery, to connection: BrokerConnection) {
         var query = query
         query.parameters.replicaId = environment.node.rawValue
-        query.parameters.replicaEpoch = brokerEpoch.rawValue
+        query.parameters.replicaEpoch = destination?.ownEpoch.rawValue ?? BrokerEpoch.unknown.rawValue
         connection.send(
             OutgoingRequest(
                 apiKey: .fetch, versions: FetchQuery.versions,
