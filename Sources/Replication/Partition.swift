@@ -9,9 +9,11 @@ public import LogStorage
 /// durable as the topic demands: synced, or written for a topic without a sync before each acknowledgement. A *follower* takes
 /// the leader's batches, and its high watermark is the leader's, as far as its own log reaches.
 public final class Partition {
-    public let id: TopicPartition
-    public let topicID: UUID
-    public let node: NodeID
+    /// Which replica this is.
+    private let identity: (id: TopicPartition, topicID: UUID, node: NodeID)
+    public var id: TopicPartition { identity.id }
+    public var topicID: UUID { identity.topicID }
+    public var node: NodeID { identity.node }
     public let log: Log
     public private(set) var role = ReplicaRole.none
     public private(set) var leaderEpoch: LeaderEpoch
@@ -38,9 +40,7 @@ public final class Partition {
     ///
     /// - Parameter highWatermark: what the last run knew; it may be too low.
     public init(id: TopicPartition, topicID: UUID, node: NodeID, log: Log, highWatermark: Int64 = 0) {
-        self.id = id
-        self.topicID = topicID
-        self.node = node
+        identity = (id, topicID, node)
         self.log = log
         leaderEpoch = .unknown
         self.highWatermark = min(max(highWatermark, log.logStartOffset), log.logEndOffset)

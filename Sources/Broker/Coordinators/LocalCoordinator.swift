@@ -24,14 +24,25 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
         case ended
     }
 
+    /// Those who wait for an answer, by the numbers of their tokens.
+    private struct Askers {
+        var waiting: [UInt64: (Answer) -> Void] = [:]
+        private var newest: UInt64 = 0
+
+        mutating func add(_ then: @escaping (Answer) -> Void) -> ReplyToken {
+            newest += 1
+            waiting[newest] = then
+            return ReplyToken(newest)
+        }
+    }
+
     private let hosted: HostedPartition
     private let writer: DecisionWriter
     private let coordinator: Coordinator<Machine>
     private lazy var token = writer.add(self)
     private var phase = Phase.loading
     private let beginning: MonotonicTime
-    private var askers: [UInt64: (Answer) -> Void] = [:]
-    private var nextAsker: UInt64 = 1
+    private var askers = Askers()
     /// Versions of the state whose records were appended and are not committed yet, oldest first.
     private var appended: Deque<StateVersion> = []
     /// Commands without an answer that arrived while the state was loading, such as changes of the metadata.
@@ -55,7 +66,7 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
             limits: {
                 // 128 bytes are left for the batch's header and the record's own fields.
                 CoordinatorLimits(
-                    record: hosted.maximumBatchSize - 128,
+                    record: hosted.appender.maximumBatchSize - 128,
                     decision: min(hosted.log.configuration.segmentBytes, BatchBuilder.maximumSize)
                         - RecordBatchHeader.size)
             },
@@ -78,10 +89,7 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
         case .loading: then(.failure(.loading))
         case .ended: then(.failure(.notHere))
         case .running:
-            let asker = nextAsker
-            nextAsker += 1
-            askers[asker] = then
-            coordinator.handle(command, from: ReplyToken(asker), at: now)
+            coordinator.handle(command, from: askers.add(then), at: now)
             settle()
         }
     }
@@ -100,7 +108,9 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
     /// the timer for the next deadline.
     private func settle() {
         if coordinator.hasRecords { writer.hasDecided(self) }
-        for answer in coordinator.takeAnswers() { askers.removeValue(forKey: answer.token.number)?(answer.outcome) }
+        for answer in coordinator.takeAnswers() {
+            askers.waiting.removeValue(forKey: answer.token.number)?(answer.outcome)
+        }
         guard phase == .running, let deadline = coordinator.nextDeadline else { return }
         if let alarm {
             guard deadline < alarm.deadline else { return }
@@ -124,8 +134,8 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
         phase = .ended
         writer.remove(token)
         if let alarm { writer.loop.cancel(alarm.token) }
-        let waiting = askers
-        askers.removeAll()
+        let waiting = askers.waiting
+        askers.waiting.removeAll()
         if PlantedBug.waiterForgottenAtStop.isOn { return }
         for then in waiting.values { then(.failure(.notHere)) }
     }
@@ -206,10 +216,12 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
 extension LocalCoordinator: DecidingCoordinator {
     func appendDecisions() {
         // The records of one decision are always one batch, even if it is larger than the topic accepts from clients.
-        let size = hosted.maximumBatchSize - RecordBatchHeader.size
+        let size = hosted.appender.maximumBatchSize - RecordBatchHeader.size
         while phase == .running, coordinator.hasRecords {
             let (version, records) = coordinator.takeRecords(upTo: size)
-            guard let batch = batch(of: records), hosted.append(ownBatch: batch, token) else { return fail(version) }
+            guard let batch = batch(of: records), hosted.appender.append(ownBatch: batch, token) else {
+                return fail(version)
+            }
             appended.append(version)
             if PlantedBug.decisionAnsweredBeforeSync.isOn { acknowledged(.committed) }
         }

@@ -40,9 +40,9 @@ final class FetchOperation: ParkedFetch {
 
     func start() {
         session.beginBusy()
-        session.cancelBusy = { [self] in end() }
+        session.busy.cancel = { [self] in end() }
         // A follower that has something to say does not want to wait for records.
-        if request.options.replicaID >= 0 { session.hurryBusy = { [weak self] in self?.timeIsUp() } }
+        if request.options.replicaID >= 0 { session.busy.hurry = { [weak self] in self?.timeIsUp() } }
         read()
     }
 

@@ -15,7 +15,7 @@ enum ApiVersionsHandler {
             context.answer(response)
             return
         }
-        context.session.software =
+        context.session.usage.software =
             context.version >= 3 ? "\(body.clientSoftwareName) \(body.clientSoftwareVersion)" : nil
         response.apiKeys = table(context.desks.dispatch)
         if context.version >= 3 { addFeatures(&response, version: context.version, context.image) }

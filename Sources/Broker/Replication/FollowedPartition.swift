@@ -5,7 +5,9 @@ import Partitions
 import Runtime
 
 /// A replica that copies the log of its leader, as the fetcher needs it.
-protocol FollowedPartition: AnyObject {
+protocol FollowedPartition {
+    /// Tells this replica from an earlier or later one of the same partition.
+    var identity: ObjectIdentifier { get }
     var id: TopicPartition { get }
     var topicID: UUID { get }
     var followPosition: FollowPosition { get }

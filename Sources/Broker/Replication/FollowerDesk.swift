@@ -51,23 +51,23 @@ final class FollowerDesk {
 
     /// The leader has to know where the logs of its followers start, because it sends consumers to them.
     func logStartMoved(_ partition: any FollowedPartition) {
-        guard let replica = replicas[partition.key], replica.partition === partition else { return }
+        guard let replica = replicas[partition.key], replica.partition.identity == partition.identity else { return }
         replica.fetcher?.plan.logStartMoved(replica.key)
     }
 
     func closed(_ partition: any FollowedPartition) {
         leave(partition)
-        if replicas[partition.key]?.partition === partition { replicas[partition.key] = nil }
+        if replicas[partition.key]?.partition.identity == partition.identity { replicas[partition.key] = nil }
     }
 
     private func leave(_ partition: any FollowedPartition) {
-        guard let replica = replicas[partition.key], replica.partition === partition else { return }
+        guard let replica = replicas[partition.key], replica.partition.identity == partition.identity else { return }
         if let fetcher = replica.fetcher { remove(replica, from: fetcher) }
     }
 
     /// The same replica as before, as its log may still be changing on behalf of an earlier leader.
     private func replica(of partition: any FollowedPartition) -> FollowedReplica {
-        if let known = replicas[partition.key], known.partition === partition { return known }
+        if let known = replicas[partition.key], known.partition.identity == partition.identity { return known }
         let replica = FollowedReplica(partition)
         if let other = replicas.updateValue(replica, forKey: replica.key), let fetcher = other.fetcher {
             remove(other, from: fetcher)
@@ -127,4 +127,12 @@ struct InterBrokerListeners {
     }
 }
 
-extension HostedPartition: FollowedPartition {}
+extension PartitionFollower: FollowedPartition {
+    var identity: ObjectIdentifier { ObjectIdentifier(hosted) }
+    var id: TopicPartition { hosted.id }
+    var topicID: UUID { hosted.topicID }
+
+    func end(ofLeaderEpoch epoch: LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)? {
+        hosted.end(ofLeaderEpoch: epoch)
+    }
+}

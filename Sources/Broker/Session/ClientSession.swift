@@ -39,6 +39,14 @@ final class SessionServices {
     }
 }
 
+/// How a session interrupts the request that its connection waits for.
+struct BusyRequest {
+    /// Called if the connection closes: cancels what the request waits for.
+    var cancel: (() -> Void)?
+    /// Called if another request arrives, where this one may be answered before its time.
+    var hurry: (() -> Void)?
+}
+
 /// One client connection: takes requests, and writes their answers in the order of the requests.
 final class ClientSession: ConnectionHandler {
     let services: SessionServices
@@ -52,17 +60,9 @@ final class ClientSession: ConnectionHandler {
     private(set) var isClosed = false
     private(set) var order = RequestOrder()
     private var produces = ProduceQueue()
-    /// Until when the present request for leaders waits.
-    private var pause: MonotonicTime?
-    private var timeoutToken: DeadlineToken?
     var usage = ClientUsage()
     var recentTopics = RecentTopics()
-    /// The client's library and its version, as sent in ApiVersions; nil if the client has not sent them.
-    var software: String?
-    /// Called if the connection closes while a request is busy: cancels what the request waits for.
-    var cancelBusy: (() -> Void)?
-    /// Called if another request arrives while a request is busy that may be answered before its time.
-    var hurryBusy: (() -> Void)?
+    var busy = BusyRequest()
 
     init(
         _ services: SessionServices, _ server: any RequestServer, connection: Connection, _ identity: SessionIdentity
@@ -83,7 +83,7 @@ final class ClientSession: ConnectionHandler {
         let now = services.loop.now
         var isPremature = false
         if let head, services.lostBrokers.concern(head) {
-            isPremature = services.lostBrokers.delay(head, &pause, mayPause: !order.hasJustBegun) { [weak self] in
+            isPremature = services.lostBrokers.delay(head, &order.pause, mayPause: !order.hasJustBegun) { [weak self] in
                 self?.goOn()
             }
         }
@@ -93,7 +93,7 @@ final class ClientSession: ConnectionHandler {
             isProduce: isProduce, isPremature: isPremature, waitingProduces: produces.count, now: now)
         {
         case .hold:
-            if let hurryBusy { services.loop.perform(hurryBusy) }
+            if let hurry = busy.hurry { services.loop.perform(hurry) }
             return .hold
         case .serve(let arrived): usage.times = RequestTimes(arrived: arrived, served: now)
         }
@@ -175,8 +175,7 @@ final class ClientSession: ConnectionHandler {
 
     func finishBusy() {
         order.finish()
-        cancelBusy = nil
-        hurryBusy = nil
+        busy = BusyRequest()
         goOn()
     }
 
@@ -225,10 +224,10 @@ final class ClientSession: ConnectionHandler {
     }
 
     private func armTimeout() {
-        guard timeoutToken == nil, let deadline = produces.deadline else { return }
+        guard produces.timer == nil, let deadline = produces.deadline else { return }
         // The timer is cancelled when the connection closes. A weak reference to an object makes its reference counting slower.
-        timeoutToken = services.loop.schedule(at: deadline) { [unowned self] in
-            timeoutToken = nil
+        produces.timer = services.loop.schedule(at: deadline) { [unowned self] in
+            produces.timer = nil
             produces.timeOut(at: services.loop.now)
             answerFinished()
             armTimeout()
@@ -279,10 +278,9 @@ final class ClientSession: ConnectionHandler {
 
     func closed(_ reason: CloseReason) {
         isClosed = true
-        if let timeoutToken { services.loop.cancel(timeoutToken) }
-        cancelBusy?()
-        cancelBusy = nil
-        hurryBusy = nil
+        if let timer = produces.timer { services.loop.cancel(timer) }
+        busy.cancel?()
+        busy = BusyRequest()
         produces.removeAll()
         services.closed(self)
     }

@@ -11,6 +11,8 @@ struct ClientUsage {
     private(set) var meter: RequestMeter?
     /// The quotas of the client ID in the last request.
     private var limits: ClientLimits?
+    /// The client's library and its version, as sent in ApiVersions; nil if the client has not sent them.
+    var software: String?
 
     /// Begins to measure a request if a quota applies to its client.
     mutating func begin(_ head: RequestHead, bytes: Int, _ principal: Principal, _ quotas: ShardQuotas) {

@@ -10,6 +10,8 @@ struct ProduceQueue {
     /// The place of the oldest request in the ring.
     private var first = 0
     private(set) var count = 0
+    /// The timer that ends requests whose time is up.
+    var timer: DeadlineToken?
     /// A ring with more objects is not kept once all requests are answered, to save memory.
     private static let maximumSpares = 8
 
@@ -69,5 +71,5 @@ struct ProduceQueue {
         for place in 0..<count where self[place].deadline <= now && self[place].unfinished > 0 { self[place].timeOut() }
     }
 
-    mutating func removeAll() { self = ProduceQueue() }
+    mutating func removeAll() { (ring, first, count) = ([], 0, 0) }
 }

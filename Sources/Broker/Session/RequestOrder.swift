@@ -18,6 +18,8 @@ struct RequestOrder {
     /// When the frame that is being held first arrived; nil if none is.
     private var heldSince: MonotonicTime?
     private var nextNumber: UInt64 = 0
+    /// Until when the present request for leaders waits.
+    var pause: MonotonicTime?
 
     enum Verdict {
         /// The request may be served now. `arrived` is the time at which its frame first arrived.

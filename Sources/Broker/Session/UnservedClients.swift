@@ -61,7 +61,7 @@ extension ClientSession {
     func warn(of wish: UnservedWish, clientID: String = "") {
         let client = UnservedClients.Client(
             wish: wish, host: connection.peer.hostText, id: String(clientID.prefix(ClientSession.longestClientID)),
-            software: software)
+            software: usage.software)
         services.warn(client)
     }
 }

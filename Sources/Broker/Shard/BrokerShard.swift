@@ -138,25 +138,25 @@ final class BrokerShard {
 
 extension BrokerShard: PartitionEvents {
     func becameLeader(_ partition: HostedPartition) {
-        followers.becameLeader(partition)
+        followers.becameLeader(partition.follower)
         coordinators.becameLeader(partition)
     }
 
     func becameFollower(_ partition: HostedPartition, of leader: NodeID) {
         coordinators.closed(partition)
-        followers.becameFollower(partition, of: leader)
+        followers.becameFollower(partition.follower, of: leader)
     }
 
-    func logStartMoved(_ partition: HostedPartition) { followers.logStartMoved(partition) }
+    func logStartMoved(_ partition: HostedPartition) { followers.logStartMoved(partition.follower) }
 
     func closed(_ partition: HostedPartition) {
         coordinators.closed(partition)
-        followers.closed(partition)
+        followers.closed(partition.follower)
     }
 
     func propose(_ changes: [InSyncProposal]) {
         proposals.changeInSyncReplicas(changes) { [unowned self] refused in
-            partitions.proposalsEnded(changes, refused: refused)
+            partitions.roles.proposalsEnded(changes, refused: refused)
         }
     }
 

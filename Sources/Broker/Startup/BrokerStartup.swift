@@ -220,7 +220,7 @@ struct BrokerStartup {
         let contacts = shards.map { shard in
             ShardContacts(
                 followers: { reply in shard.post(.call { reply($0.fetches.followers) }) },
-                tell: { reached in shard.post(.call { $0.partitions.takeReached(reached) }) },
+                tell: { reached in shard.post(.call { $0.partitions.roles.takeReached(reached) }) },
                 doubt: { brokers in shard.post(.call { $0.services.lostBrokers.doubt(brokers) }) })
         }
         control.post(.watch(contacts))

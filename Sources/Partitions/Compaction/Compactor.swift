@@ -76,7 +76,8 @@ final class Compactor {
         defer { statistics.dirtyRatios[directory] = dirtiest }
         for hosted in topics.hosted
         where hosted.directory == directory && hosted.rules.log.cleanupPolicy.contains(.compact)
-            && hosted.move == .none && !hosted.log.isTruncating && !uncleanable.contains(PartitionKey(hosted))
+            && hosted.interruptions.move == .none && !hosted.log.isTruncating
+            && !uncleanable.contains(PartitionKey(hosted))
         {
             let need = hosted.log.compactionNeed(
                 lastStableOffset: hosted.replica.lastStableOffset, now: resources.loop.wallClockMs)

@@ -17,7 +17,7 @@ public protocol PartitionEvents: AnyObject {
     ///
     /// - Parameter isAnswered: whether the request has an answer in which the outcome can be told.
     func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, isAnswered: Bool)
-    /// Partitions that this broker leads are to have other in-sync replicas. `PartitionHost.proposalsEnded` must follow.
+    /// Partitions that this broker leads are to have other in-sync replicas. `ReplicaRoles.proposalsEnded` must follow.
     func propose(_ changes: [InSyncProposal])
     /// The disk of these partitions cannot be used: other brokers are to take over. Told again until they have.
     func leave(_ partitions: [PartitionKey])

@@ -24,23 +24,13 @@ extension PartitionHost {
         }
         resources.loop.repeat(every: PartitionHost.checkpointInterval) { [unowned self] in
             resources.descriptors.trim()
-            reportCheckpoints()
+            resources.reportCheckpoints()
         }
-        startWatchingFollowers()
+        roles.start()
         compactor.start()
     }
 
     private func enforceRetention() { for hosted in topics.hosted { hosted.retention.enforce() } }
-
-    /// Tells the keepers of every log that moved since they were told last.
-    private func reportCheckpoints() {
-        let moved = resources.outcomes.moved
-        guard !moved.isEmpty else { return }
-        resources.outcomes.moved.removeAll(keepingCapacity: true)
-        for (directory, partitions) in Dictionary(grouping: moved.values, by: \.directory) {
-            resources.keeper(of: directory).mailbox.post(.note(partitions.map(\.checkpoint)))
-        }
-    }
 
     // MARK: Log directories
 
@@ -89,7 +79,7 @@ extension PartitionHost {
             hosted.allSatisfy { $0.log.failure == nil } && roster.all.values.allSatisfy { $0.state != .offline }
         resources.disk.close(hosted) { [self] areSynced in
             for partition in hosted { resources.outcomes.moved[partition.id] = partition }
-            reportCheckpoints()
+            resources.reportCheckpoints()
             done(areSynced && isWhole)
         }
     }

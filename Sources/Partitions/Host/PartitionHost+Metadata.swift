@@ -13,19 +13,17 @@ extension PartitionHost {
         let haveRolesChanged = !delta.changedBrokers.isEmpty && resources.members.update(image)
         let rest = Countdown(then: applied)
         for id in delta.removedTopics.keys { remove(id, rest) }
-        let settings = image.topicSettings(resources.configuration.atStart.settings, brokerId: nodeID)
+        let settings = image.topicSettings(resources.configuration.atStart.settings, brokerId: environment.nodeID)
         let defaults = settings.defaults()
         // By name, so that the same topics have series of their own after each start.
         let changed = delta.changedTopics.compactMap { image.topics[$0] }.sorted { $0.name < $1.name }
         var assigned: [NameClaim] = []
         for topic in changed { assigned += apply(topic, image, defaults, rest) }
-        if haveRolesChanged { for hosted in Array(topics.hosted) { assignRole(to: hosted) } }
+        if haveRolesChanged { for hosted in Array(topics.hosted) { roles.assign(to: hosted) } }
         assign(assigned, rest)
         reconfigure(delta.changedConfigurations, image, defaults)
         rest.finish()
     }
-
-    private var nodeID: NodeID { environment.nodeID }
 
     /// - Returns: the partitions that are new and belong to this shard.
     private func apply(
@@ -45,7 +43,7 @@ extension PartitionHost {
             }
             guard owner == peers.index else { continue }
             let present = roster[PartitionKey(topicID: topic.id, partition: partition)]
-            if !state.replicas.contains(nodeID) {
+            if !state.replicas.contains(environment.nodeID) {
                 if let present {
                     roster.movedAway.insert(present.key)
                     remove(present, of: entry, rest)
@@ -54,7 +52,7 @@ extension PartitionHost {
                 let id = TopicPartition(topic: topic.name, partition: partition)
                 assigned.append(NameClaim(id: id, topicID: topic.id))
             } else if let hosted = entry.partitions[index].hosted {
-                assignRole(to: hosted)
+                roles.assign(to: hosted)
             }
         }
         return assigned
@@ -75,30 +73,9 @@ extension PartitionHost {
 
     private func comeBack(_ partition: NameClaim, then done: @escaping () -> Void) {
         let key = PartitionKey(partition)
-        let isWanted = topics[key.topicID]?.route(key.partition)?.state.replicas.contains(nodeID) ?? false
+        let isWanted = topics[key.topicID]?.route(key.partition)?.state.replicas.contains(environment.nodeID) ?? false
         if isWanted, roster[key] == nil { opener.assign([partition]) }
         if let present = roster[key] { present.settled(done) } else { done() }
-    }
-
-    /// Has the replica do what the metadata says.
-    func assignRole(to hosted: HostedPartition) {
-        guard let route = topics[hosted.topicID]?.route(hosted.id.partition) else { return }
-        let assignment = resources.members.assignment(route.state)
-        switch hosted.take(assignment) {
-        case .none: break
-        case .role where assignment.role == .leader: events?.becameLeader(hosted)
-        case .epoch where assignment.role == .leader: break
-        case .role, .epoch: follow(hosted)
-        }
-    }
-
-    /// Has a partition that this broker does not lead copied from its leader, as long as its disk can be used.
-    func follow(_ hosted: HostedPartition) {
-        if case .follower(let leader) = hosted.replica.role, !unusable.contains(hosted.directory) {
-            events?.becameFollower(hosted, of: leader)
-        } else {
-            events?.becameFollower(hosted, of: .none)
-        }
     }
 
     private func add(_ topic: TopicImage, _ image: ClusterImage, _ defaults: TopicConfiguration) -> TopicEntry {
@@ -113,7 +90,7 @@ extension PartitionHost {
         _ changed: Set<ConfigurationResource>, _ image: ClusterImage, _ defaults: TopicConfiguration
     ) {
         guard !changed.isEmpty else { return }
-        if changed.contains(.allBrokers) || changed.contains(.broker(nodeID)) {
+        if changed.contains(.allBrokers) || changed.contains(.broker(environment.nodeID)) {
             for entry in topics.entries {
                 entry.reconfigure(defaults.overridden(by: image.configuration(of: .topic(entry.name))))
             }

@@ -13,7 +13,7 @@ public final class PartitionHost {
     public let topics: TopicTable
     public let peers: Peers<PartitionHost>
     /// Set by the shard before there are partitions.
-    public weak var events: (any PartitionEvents)?
+    public weak var events: (any PartitionEvents)? { didSet { roles.events = events } }
     let resources: PartitionResources
     let roster: PartitionRoster
     let opener: PartitionOpener
@@ -21,10 +21,7 @@ public final class PartitionHost {
     let remover: PartitionRemover
     let compactor: Compactor
     public internal(set) var series: TopicSeries
-    /// Log directories that have failed, or do not answer now.
-    var unusable: Set<DirectoryIndex> = []
-    /// Those whose writes or syncs took too long when they were last looked at.
-    var late: Set<DirectoryIndex> = []
+    public let roles: ReplicaRoles
 
     /// - Parameters:
     ///   - peers: the hosts of all shards.
@@ -45,11 +42,12 @@ public final class PartitionHost {
         opener = PartitionOpener(resources, topics, roster)
         mover = PartitionMover(resources, topics, roster, opener, compactor)
         remover = PartitionRemover(resources, roster, mover, compactor)
-        opener.opened = { [unowned self] in assignRole(to: $0) }
-        resources.endCompaction = { [unowned self] in compactor.end(PartitionKey($0), then: $1) }
-        resources.move = { [unowned self] in mover.move($0, to: $1) }
-        resources.logStartMoved = { [unowned self] in events?.logStartMoved($0) }
-        resources.enforceRetention = { [unowned self] directory in
+        roles = ReplicaRoles(resources, topics)
+        opener.opened = roles.assign
+        resources.host.endCompaction = { [unowned self] in compactor.end(PartitionKey($0), then: $1) }
+        resources.host.move = { [unowned self] in mover.move($0, to: $1) }
+        resources.host.logStartMoved = { [unowned self] in events?.logStartMoved($0) }
+        resources.host.enforceRetention = { [unowned self] directory in
             for hosted in topics.hosted where hosted.directory == directory { hosted.retention.enforce() }
         }
     }
@@ -62,7 +60,7 @@ public final class PartitionHost {
         let acknowledgements = resources.outcomes.takeAcknowledgements()
         if let events { tell(acknowledgements, to: events) }
         resources.outcomes.putBack(acknowledgements)
-        if !resources.outcomes.changing.isEmpty { proposeInSyncReplicas() }
+        if !resources.outcomes.changing.isEmpty { roles.proposeInSyncReplicas() }
     }
 
     private func tell(_ acknowledgements: [Acknowledgement], to events: any PartitionEvents) {
@@ -94,7 +92,7 @@ public final class PartitionHost {
         _ records: UnsafeMutableRawBufferPointer, to hosted: HostedPartition, _ options: ProduceOptions,
         index: Int32
     ) -> ProducedPartition {
-        hosted.append(records, options, index: index, resources)
+        PartitionAppender(hosted: hosted, resources: resources).append(records, options, index: index)
     }
 
     // MARK: Partitions of other shards

@@ -50,7 +50,7 @@ final class PartitionMover {
         let move = PartitionMove(
             source, target: target, copy: LogCopy(of: source.log.directory, to: copy, resources.environment.fileSystem))
         moves[key] = move
-        source.move = .copying
+        source.interruptions.move = .copying
         resources.log.info("moving partition", metadata: ["partition": "\(source.id)", "to": "\(path)"])
         compactor.end(key) { [self] in copyMore(move) }
         return .none
@@ -121,7 +121,7 @@ final class PartitionMover {
         let rest = limit.map { PartitionMover.chunk($0) } ?? PartitionMover.smallPass
         if bytes > rest, limit != nil || move.passes < PartitionMover.maximumPasses { return copyMore(move) }
         move.state = .draining
-        move.source.move = .draining
+        move.source.interruptions.move = .draining
         closeWhenAtRest(move)
     }
 
@@ -240,7 +240,7 @@ final class PartitionMover {
     private func cancel(_ move: PartitionMove) {
         move.state = .cancelled
         moves[move.key] = nil
-        move.source.move = .none
+        move.source.interruptions.move = .none
     }
 
     private func abandon(_ move: PartitionMove, because error: FileError? = nil) {

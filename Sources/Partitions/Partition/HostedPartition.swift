@@ -23,16 +23,10 @@ public final class HostedPartition {
     public var isStaged = false
     private var hasFlushTimer = false
     /// Batches that a follower has taken from its leader, and that are not durable yet.
-    var following = FollowedBatches()
+    let following = FollowedBatches()
     /// What was let go of the log's beginning.
     var beginning: LogBeginning
-    var move = MovePhase.none
-    /// Whether this leader hears neither from etcd nor from any other in-sync replica. Another broker may lead by now.
-    var isIsolated = false
-    /// How many truncations of the log have begun.
-    var truncations = 0
-    /// Questions to the log that wait for the end of its truncation.
-    var postponedQuestions: [() -> Void] = []
+    var interruptions = Interruptions()
 
     init(
         _ replica: Partition, directory: DirectoryIndex, rules: PartitionRules, metrics: TopicMetrics,
@@ -67,7 +61,8 @@ public final class HostedPartition {
         case .failed(let error): then(.failure(error))
         case .needsDisk(let job):
             resources.runOnPool({ job.run() }) { [self] result in
-                afterTruncation { [self] in consult(log.finish(result), then: then) }
+                let goOn = { [self] in consult(log.finish(result), then: then) }
+                if log.isTruncating { interruptions.postponedQuestions.append(goOn) } else { goOn() }
             }
         }
     }
@@ -92,13 +87,13 @@ public final class HostedPartition {
     /// Records at the beginning of the log were deleted.
     func logStartMoved() {
         replica.logStartMoved()
-        resources.logStartMoved(self)
+        resources.host.logStartMoved(self)
     }
 
     /// Ends the partition: whatever waits for it is told, and nothing of it is kept. Its files stay as they are.
     func close() {
         replica.close(into: &resources.outcomes.acknowledgements)
-        tellFollowed(isFailed: true)
+        following.failAll()
         tail.clear()
         resources.descriptors.remove(log)
         resources.outcomes.moved[id] = nil
@@ -114,11 +109,11 @@ public final class HostedPartition {
     func refusal(_ resources: PartitionResources) -> ErrorCode? {
         guard replica.isLeader else { return .notLeaderOrFollower }
         if replica.failure != nil || resources.disk.isFailed(directory) { return .kafkaStorageError }
-        return move == .draining ? .notLeaderOrFollower : nil
+        return interruptions.isDraining ? .notLeaderOrFollower : nil
     }
 
     /// Begins to move the partition to the log directory of this path, or ends a move that is under way where it is to stay.
-    public func move(to path: String) -> ErrorCode { resources.move(self, path) }
+    public func move(to path: String) -> ErrorCode { resources.host.move(self, path) }
 
     /// Syncs what is written now or after `flush.ms`, where the topic does not sync before it acknowledges.
     private func scheduleFlush() {
@@ -153,19 +148,19 @@ extension HostedPartition: DiskClient {
 
     private func advance() {
         replica.advance(into: &resources.outcomes.acknowledgements)
-        tellFollowed()
+        following.stored(upTo: log.followedOffset)
         if !replica.isClosed { resources.outcomes.moved[id] = self }
     }
 
     public func diskFull(_ error: FileError) {
         replica.revert(to: log.logEndOffset, because: .outOfSpace, into: &resources.outcomes.acknowledgements)
-        tellFollowed(isFailed: true)
+        following.failAll()
         resources.directoryFull(directory, error)
     }
 
     public func diskFailed(_ error: FileError) {
         replica.fail(.fenced, into: &resources.outcomes.acknowledgements)
-        tellFollowed(isFailed: true)
+        following.failAll()
         resources.directoryFailed(directory, error)
     }
 }

@@ -19,19 +19,11 @@ final class PartitionResources {
     let tails = TailCache(capacity: 16 << 20)
     /// Limits how many log files are open at once.
     let descriptors: LogDescriptors
-    let log = Logger(label: "log")
     var health: DirectoryHealth
     var members: ClusterMembers
     /// What came of this tick's writes and syncs, for whoever waits for it.
     var outcomes = TickOutcomes()
-    /// Looks at once at what retention lets go in a directory; set by the host.
-    var enforceRetention: (DirectoryIndex) -> Void = { _ in }
-    /// Ends the compaction of a partition's log, then runs the action; set by the host.
-    var endCompaction: (HostedPartition, @escaping () -> Void) -> Void = { _, action in action() }
-    /// Tells the floors above that records at the beginning of a log were deleted; set by the host.
-    var logStartMoved: (HostedPartition) -> Void = { _ in }
-    /// Begins to move a partition to the log directory of a path; set by the host.
-    var move: (HostedPartition, String) -> ErrorCode = { _, _ in .unknownServerError }
+    var host = HostActions()
 
     init(
         loop: Shard, environment: PartitionEnvironment, configuration: LiveConfiguration, keepers: [DirectoryKeeper]
@@ -51,13 +43,38 @@ final class PartitionResources {
         loop.run(patientlyOn: environment.pool, job: job, then: then)
     }
 
+    private static let log = Logger(label: "log")
+    var log: Logger { PartitionResources.log }
+
     /// The monotonic clock, in milliseconds.
     var nowMs: Int64 { loop.now.nanoseconds / 1_000_000 }
 
     func keeper(of directory: DirectoryIndex) -> DirectoryKeeper { keepers[directory.rawValue] }
 
+    /// Tells the keepers of every log that moved since they were told last.
+    func reportCheckpoints() {
+        let moved = outcomes.moved
+        guard !moved.isEmpty else { return }
+        outcomes.moved.removeAll(keepingCapacity: true)
+        for (directory, partitions) in Dictionary(grouping: moved.values, by: \.directory) {
+            keeper(of: directory).mailbox.post(.note(partitions.map(\.checkpoint)))
+        }
+    }
+
     /// Something could not be written: deleted files go now.
     func makeRoom(in directory: DirectoryIndex) { keeper(of: directory).mailbox.post(.makeRoom) }
+}
+
+/// What partitions have their host do. The host sets these before there are partitions.
+struct HostActions {
+    /// Looks at once at what retention lets go in a directory.
+    var enforceRetention: (DirectoryIndex) -> Void = { _ in }
+    /// Ends the compaction of a partition's log, then runs the action.
+    var endCompaction: (HostedPartition, @escaping () -> Void) -> Void = { _, action in action() }
+    /// Tells the floors above that records at the beginning of a log were deleted.
+    var logStartMoved: (HostedPartition) -> Void = { _ in }
+    /// Begins to move a partition to the log directory of a path.
+    var move: (HostedPartition, String) -> ErrorCode = { _, _ in .unknownServerError }
 }
 
 /// What the disk work of one tick leaves to be told at its end, and the memory that it needs until then.
@@ -115,7 +132,7 @@ extension PartitionResources {
     func directoryFull(_ directory: DirectoryIndex, _ error: FileError) {
         if error.isOutOfSpace { makeRoom(in: directory) }
         guard health.lacked(directory) else { return }
-        enforceRetention(directory)
+        host.enforceRetention(directory)
         log.error(
             error.isOutOfDescriptors
                 ? "appends fail: the process has no file descriptors left"

@@ -47,7 +47,7 @@ final class PartitionTruncation {
         guard isPossible else { return then(false) }
         // The broker may lead now, and have taken records that must not be cut.
         guard hosted.replica.leaderEpoch == leaderEpoch else { return then(true) }
-        if log.isCompacting { return resources.endCompaction(hosted) { [self] in begin() } }
+        if log.isCompacting { return resources.host.endCompaction(hosted) { [self] in begin() } }
         guard log.isIdle, hosted.beginning.deletions.isEmpty else {
             resources.loop.schedule(after: PartitionTruncation.restInterval) { [self] in begin() }
             return
@@ -86,7 +86,7 @@ final class PartitionTruncation {
 
     private func prepare(_ truncation: LogTruncation) {
         hosted.tail.clear()
-        hosted.truncations += 1
+        hosted.interruptions.truncations += 1
         resources.disk.hold(hosted)
         guard truncation.needsPreparation else { return store(truncation) }
         run({ () throws(FileError) in try truncation.prepare() }) { [self] in store(truncation) }
@@ -154,8 +154,8 @@ final class PartitionTruncation {
     private func finish(_ isTruncated: Bool) {
         if isTruncated { hosted.replica.logWasCut() }
         then(isTruncated)
-        let questions = hosted.postponedQuestions
-        hosted.postponedQuestions = []
+        let questions = hosted.interruptions.postponedQuestions
+        hosted.interruptions.postponedQuestions = []
         for question in questions { question() }
         hosted.retention.logIsFree()
     }

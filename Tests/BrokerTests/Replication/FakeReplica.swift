@@ -128,3 +128,7 @@ final class FakeReplica: FollowedPartition {
         }
     }
 }
+
+extension FollowedPartition where Self: AnyObject {
+    var identity: ObjectIdentifier { ObjectIdentifier(self) }
+}

@@ -24,26 +24,31 @@ public struct ProduceOptions: Sendable {
 }
 
 extension HostedPartition {
+    public var appender: PartitionAppender { PartitionAppender(hosted: self, resources: resources) }
+}
+
+/// Checks the batches of producers and coordinators, and stages them in the leader's log.
+public struct PartitionAppender {
+    let hosted: HostedPartition
+    /// The partition's `resources`, because reading that property again and again would count references.
+    let resources: PartitionResources
+
     /// Checks a client's batch and stages it.
-    ///
-    /// - Parameter resources: the partition's `resources`, because reading the property again would count references.
-    func append(
-        _ records: UnsafeMutableRawBufferPointer, _ options: ProduceOptions, index: Int32,
-        _ resources: PartitionResources
-    ) -> ProducedPartition {
-        metrics.counts.produceRequests &+= 1
-        if let refusal = refusal(resources) { return ProducedPartition(index: index, error: refusal) }
-        if isIsolated || options.acks == -1 && !replica.hasEnoughInSyncReplicas {
+    func append(_ records: UnsafeMutableRawBufferPointer, _ options: ProduceOptions, index: Int32) -> ProducedPartition
+    {
+        hosted.metrics.counts.produceRequests &+= 1
+        if let refusal = hosted.refusal(resources) { return ProducedPartition(index: index, error: refusal) }
+        if hosted.interruptions.isIsolated || options.acks == -1 && !hosted.replica.hasEnoughInSyncReplicas {
             return ProducedPartition(index: index, error: .notEnoughReplicas)
         }
         let now = resources.loop.wallClockMs
         let verifier = BatchVerifier(
-            rules: rules.verification, produceVersion: options.version, now: now, scratch: resources.codecs)
+            rules: hosted.rules.verification, produceVersion: options.version, now: now, scratch: resources.codecs)
         let facts: BatchFacts
         do throws(BatchRejection) {
             facts = try verifier.verify(UnsafeRawBufferPointer(records))
         } catch {
-            metrics.rejected(ErrorCode(rawValue: error.errorCode), bytes: records.count)
+            hosted.metrics.rejected(ErrorCode(rawValue: error.errorCode), bytes: records.count)
             return rejected(error, index: index)
         }
         // Until transactions are served none may be opened, since none could be ended.
@@ -51,12 +56,12 @@ extension HostedPartition {
         guard let batch = prepare(records, facts) else {
             return ProducedPartition(index: index, error: .corruptMessage)
         }
-        return stage(batch, options, index: index, now: now, resources)
+        return stage(batch, options, index: index, now: now)
     }
 
     /// The batch in the form in which it is stored: in place where that is possible.
     private func prepare(_ records: UnsafeMutableRawBufferPointer, _ facts: BatchFacts) -> StorableBatch? {
-        guard facts.needsRebuild(for: rules.compression) else { return StorableBatch(records, facts) }
+        guard facts.needsRebuild(for: hosted.rules.compression) else { return StorableBatch(records, facts) }
         return rebuild(UnsafeRawBufferPointer(records), facts)
     }
 
@@ -64,8 +69,9 @@ extension HostedPartition {
     private func rebuild(_ batch: UnsafeRawBufferPointer, _ facts: BatchFacts) -> StorableBatch? {
         let source = facts.header.attributes.compression ?? .none
         let rebuilder = BatchRebuilder(
-            compression: rules.compression ?? source, level: rules.compression == nil ? nil : rules.compressionLevel,
-            maximumDecompressedSize: rules.verification.maximumDecompressedSize, scratch: resources.codecs)
+            compression: hosted.rules.compression ?? source,
+            level: hosted.rules.compression == nil ? nil : hosted.rules.compressionLevel,
+            maximumDecompressedSize: hosted.rules.verification.maximumDecompressedSize, scratch: resources.codecs)
         guard let view = try? RecordBatchView(batch), let rebuilt = try? rebuilder.rebuild(view, facts) else {
             return nil
         }
@@ -75,40 +81,41 @@ extension HostedPartition {
     }
 
     private func stage(
-        _ batch: StorableBatch, _ options: ProduceOptions, index: Int32, now: Int64, _ resources: PartitionResources
+        _ batch: StorableBatch, _ options: ProduceOptions, index: Int32, now: Int64
     ) -> ProducedPartition {
         var produced = ProducedPartition(index: index)
-        produced.logStartOffset = log.logStartOffset
+        produced.logStartOffset = hosted.log.logStartOffset
         let token = options.acks == 0 ? nil : options.token
         let level = options.acks == 1 ? CommitLevel.leader : .allInSync
-        switch log.append(batch, leaderEpoch: replica.leaderEpoch, now: now) {
+        switch hosted.log.append(batch, leaderEpoch: hosted.replica.leaderEpoch, now: now) {
         case .appended(let appended):
-            staged(appended, bytes: batch.bytes.count, token, level, resources)
+            staged(appended, bytes: batch.bytes.count, token, level)
             produced.baseOffset = appended.baseOffset
-            if rules.verification.timestampType == .logAppendTime { produced.logAppendTimeMs = appended.maxTimestamp }
+            if hosted.rules.verification.timestampType == .logAppendTime {
+                produced.logAppendTimeMs = appended.maxTimestamp
+            }
             produced.isWaiting = token != nil && !PlantedBug.produceAnsweredBeforeSync.isOn
         case .duplicate(let earlier):
             produced.baseOffset = earlier.baseOffset
             produced.logAppendTimeMs = earlier.maxTimestamp
-            if earlier.lastOffset >= replica.highWatermark, let token {
-                replica.wait(for: earlier.lastOffset + 1, token: token, level: level)
+            if earlier.lastOffset >= hosted.replica.highWatermark, let token {
+                hosted.replica.wait(for: earlier.lastOffset + 1, token: token, level: level)
                 produced.isWaiting = true
             }
         case .rejected(let error):
             produced.error = ErrorCode(rawValue: error.code)
-            metrics.rejected(produced.error, bytes: batch.bytes.count)
+            hosted.metrics.rejected(produced.error, bytes: batch.bytes.count)
             if error == .recordListTooLarge { produced.logStartOffset = -1 }
         }
         return produced
     }
 
     private func staged(
-        _ appended: AppendedBatch, bytes: Int, _ token: AcknowledgementToken?, _ level: CommitLevel,
-        _ resources: PartitionResources
+        _ appended: AppendedBatch, bytes: Int, _ token: AcknowledgementToken?, _ level: CommitLevel
     ) {
-        replica.appended(endOffset: appended.lastOffset + 1, bytes: bytes, token: token, level: level)
-        metrics.appended(messages: appended.lastOffset - appended.baseOffset + 1, bytes: bytes)
-        resources.disk.stage(self, bytes: bytes)
+        hosted.replica.appended(endOffset: appended.lastOffset + 1, bytes: bytes, token: token, level: level)
+        hosted.metrics.appended(messages: appended.lastOffset - appended.baseOffset + 1, bytes: bytes)
+        resources.disk.stage(hosted, bytes: bytes)
     }
 
     private func rejected(_ rejection: BatchRejection, index: Int32) -> ProducedPartition {
@@ -116,7 +123,7 @@ extension HostedPartition {
         if !rejection.isOfField,
             [.invalidRecord, .invalidTimestamp, .unsupportedCompressionType].contains(rejection.reason)
         {
-            produced.logStartOffset = log.logStartOffset
+            produced.logStartOffset = hosted.log.logStartOffset
         }
         if rejection.isMessageForClient || !rejection.recordErrors.isEmpty {
             produced.details = ProduceErrorDetails(
@@ -126,7 +133,8 @@ extension HostedPartition {
         resources.log.debug(
             "rejected a batch",
             metadata: [
-                "topic": "\(id.topic)", "partition": .init(id.partition), "error": .init(rejection.errorCode),
+                "topic": "\(hosted.id.topic)", "partition": .init(hosted.id.partition),
+                "error": .init(rejection.errorCode),
                 "reason": "\(rejection.message)",
             ])
         return produced
@@ -135,18 +143,18 @@ extension HostedPartition {
     // MARK: Coordinators
 
     /// The largest batch that a client may append, in bytes.
-    public var maximumBatchSize: Int { rules.verification.maximumBatchSize }
+    public var maximumBatchSize: Int { hosted.rules.verification.maximumBatchSize }
 
     /// Stages a batch of the coordinator that keeps its state in this partition; `token` is told when it is committed or has
     /// failed. False where the partition takes none.
     public func append(ownBatch batch: Buffer, _ token: AcknowledgementToken) -> Bool {
-        guard refusal(resources) == nil, replica.hasEnoughInSyncReplicas else { return false }
+        guard hosted.refusal(resources) == nil, hosted.replica.hasEnoughInSyncReplicas else { return false }
         let memory = resources.outcomes.allocate(batch.count)
         batch.withUnsafeBytes { memory.copyMemory(from: $0) }
-        let outcome = log.append(
-            memory, leaderEpoch: replica.leaderEpoch, now: resources.loop.wallClockMs, origin: .coordinator)
+        let outcome = hosted.log.append(
+            memory, leaderEpoch: hosted.replica.leaderEpoch, now: resources.loop.wallClockMs, origin: .coordinator)
         guard case .appended(let appended) = outcome else { return false }
-        staged(appended, bytes: batch.count, token, .allInSync, resources)
+        staged(appended, bytes: batch.count, token, .allInSync)
         return true
     }
 }

@@ -7,10 +7,10 @@ import Replication
 import Runtime
 
 /// Leaves partitions to other brokers while their log directory has failed, or does not answer.
-extension PartitionHost {
+extension ReplicaRoles {
     func lookAtDisks() {
         let timeout = Interval.milliseconds(resources.configuration.atStart.replication.diskTimeout)
-        for index in environment.directories.indices {
+        for index in resources.environment.directories.indices {
             let directory = DirectoryIndex(index)
             let isLate = resources.disk.oldestWork(in: directory).map { resources.loop.now - $0 > timeout } ?? false
             // After a pause of the whole process everything is late once.
@@ -26,7 +26,7 @@ extension PartitionHost {
     private func setUnusable(_ directory: DirectoryIndex, _ isUnusable: Bool) {
         if isUnusable { unusable.insert(directory) } else { unusable.remove(directory) }
         for hosted in topics.hosted where hosted.directory == directory && !hosted.replica.isLeader { follow(hosted) }
-        let path = environment.directories[directory.rawValue].path
+        let path = resources.environment.directories[directory.rawValue].path
         guard isUnusable else {
             return resources.log.warning("a log directory answers again", metadata: ["directory": "\(path)"])
         }
@@ -42,7 +42,7 @@ extension PartitionHost {
         topics.hosted.filter { unusable.contains($0.directory) }.compactMap { hosted in
             let key = PartitionKey(hosted)
             guard let state = topics[key.topicID]?.route(key.partition)?.state,
-                state.inSyncReplicas.contains(environment.nodeID)
+                state.inSyncReplicas.contains(resources.environment.nodeID)
             else { return nil }
             return (key, state.inSyncReplicas.count > 1)
         }

@@ -1,16 +1,52 @@
 public import Bytes
 import Configuration
 import Logging
+import Metadata
 public import Replication
 import Runtime
 
-/// Keeps the in-sync replicas of the partitions that this shard leads in line with what their followers do.
-extension PartitionHost {
+/// Gives the replicas of one shard their roles, and keeps the in-sync replicas of the partitions that it leads in line with what
+/// their followers do.
+public final class ReplicaRoles {
     /// How often the leaders look for followers that lag.
     private static let lookInterval = Interval.seconds(1)
 
-    func startWatchingFollowers() {
-        resources.loop.repeat(every: PartitionHost.lookInterval) { [unowned self] in
+    let resources: PartitionResources
+    let topics: TopicTable
+    weak var events: (any PartitionEvents)?
+    /// Log directories that have failed, or do not answer now.
+    var unusable: Set<DirectoryIndex> = []
+    /// Those whose writes or syncs took too long when they were last looked at.
+    var late: Set<DirectoryIndex> = []
+
+    init(_ resources: PartitionResources, _ topics: TopicTable) {
+        self.resources = resources
+        self.topics = topics
+    }
+
+    /// Has the replica do what the metadata says.
+    func assign(to hosted: HostedPartition) {
+        guard let route = topics[hosted.topicID]?.route(hosted.id.partition) else { return }
+        let assignment = resources.members.assignment(route.state)
+        switch hosted.take(assignment) {
+        case .none: break
+        case .role where assignment.role == .leader: events?.becameLeader(hosted)
+        case .epoch where assignment.role == .leader: break
+        case .role, .epoch: follow(hosted)
+        }
+    }
+
+    /// Has a partition that this broker does not lead copied from its leader, as long as its disk can be used.
+    func follow(_ hosted: HostedPartition) {
+        if case .follower(let leader) = hosted.replica.role, !unusable.contains(hosted.directory) {
+            events?.becameFollower(hosted, of: leader)
+        } else {
+            events?.becameFollower(hosted, of: .none)
+        }
+    }
+
+    func start() {
+        resources.loop.repeat(every: ReplicaRoles.lookInterval) { [unowned self] in
             lookAtDisks()
             resources.outcomes.changing = topics.hosted.filter { $0.replica.leadership?.followers.isEmpty == false }
             if !resources.outcomes.changing.isEmpty { proposeInSyncReplicas() }
@@ -35,8 +71,8 @@ extension PartitionHost {
         var (isolated, isNews) = (0, false)
         for hosted in topics.hosted {
             let isIsolated = brokers.map(hosted.replica.isIsolated) ?? false
-            if isIsolated != hosted.isIsolated { isNews = true }
-            hosted.isIsolated = isIsolated
+            if isIsolated != hosted.interruptions.isIsolated { isNews = true }
+            hosted.interruptions.isIsolated = isIsolated
             if isIsolated { isolated += 1 }
         }
         guard isNews else { return }

@@ -91,9 +91,7 @@ public struct PartitionReader {
         if let error = hosted.checkLeaderEpoch(LeaderEpoch(wanted.currentLeaderEpoch)) { return refused(error) }
         var marks = marks
         if PlantedBug.offsetCountedBeforeComparison.isOn, let follower {
-            hosted.followerFetched(
-                follower, options.replicaEpoch, from: min(wanted.fetchOffset, log.logEndOffset),
-                logStartOffset: wanted.logStartOffset)
+            noteProgress(of: follower, min(wanted.fetchOffset, log.logEndOffset))
         }
         let lastFetchedEpoch = LeaderEpoch(wanted.lastFetchedEpoch)
         if lastFetchedEpoch >= 0 {
@@ -106,16 +104,15 @@ public struct PartitionReader {
         guard wanted.fetchOffset >= log.logStartOffset, wanted.fetchOffset <= log.logEndOffset else {
             return refused(.offsetOutOfRange)
         }
-        if let follower {
-            hosted.followerFetched(
-                follower, options.replicaEpoch, from: wanted.fetchOffset, logStartOffset: wanted.logStartOffset)
-        }
+        if let follower { noteProgress(of: follower, wanted.fetchOffset) }
         let bound = bound(marks)
         guard wanted.fetchOffset < bound else {
             hosted.tail.visited()
             return FetchedPartition(marks, upTo: bound)
         }
-        if let follower, hosted.mustWait(follower) { return FetchedPartition(marks, upTo: bound, wasLeftOut: true) }
+        if let follower, ReplicationThrottle(hosted: hosted).mustWait(follower) {
+            return FetchedPartition(marks, upTo: bound, wasLeftOut: true)
+        }
         if let read = hosted.tail.read(
             from: wanted.fetchOffset, maximumBytes: room, upTo: bound, atLeastOneBatch: atLeastOneBatch),
             read.byteCount < HostedPartition.fileThreshold
@@ -133,6 +130,15 @@ public struct PartitionReader {
         case .failed(let error): unanswered = UnansweredRead(.failed(error))
         }
         return nil
+    }
+
+    /// A follower says by the offset that it asks for which records it has.
+    private func noteProgress(of follower: NodeID, _ offset: Int64) {
+        let resources = hosted.resources
+        hosted.replica.followerFetched(
+            follower, options.replicaEpoch, from: offset, logStartOffset: wanted.logStartOffset, now: resources.nowMs,
+            into: &resources.outcomes.acknowledgements)
+        if hosted.replica.hasInSyncCandidate { resources.outcomes.changing.append(hosted) }
     }
 
     /// Reads what `read` had to leave to the blocking pool.
@@ -208,7 +214,7 @@ public struct PartitionReader {
 
     private func fetched(_ records: FetchedRecords, _ marks: FetchResponsePartition) -> FetchedPartition {
         let end = bound(marks)
-        if follower != nil { hosted.sent(records.byteCount) }
+        if follower != nil { ReplicationThrottle(hosted: hosted).sent(records.byteCount) }
         guard options.readsCommitted else { return FetchedPartition(marks, records, upTo: end) }
         var marks = marks
         marks.abortedTransactions = log.abortedTransactions(from: wanted.fetchOffset, to: bound(marks))

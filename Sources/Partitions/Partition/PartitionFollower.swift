@@ -1,5 +1,4 @@
 public import Bytes
-import Collections
 import DiskScheduler
 import Files
 import LogStorage
@@ -29,17 +28,26 @@ public enum FollowRefusal: Error, Sendable, Equatable {
 }
 
 extension HostedPartition {
+    public var follower: PartitionFollower { PartitionFollower(hosted: self) }
+}
+
+/// Brings a partition's log in line with that of its leader.
+public struct PartitionFollower {
+    public let hosted: HostedPartition
+
+    private var log: Log { hosted.log }
+    private var replica: Partition { hosted.replica }
+    private var resources: PartitionResources { hosted.resources }
+
+    /// How long a throttle has the follower wait before it asks its leader for more.
+    public var followerPause: Interval { ReplicationThrottle(hosted: hosted).followerPause }
+
     public var followPosition: FollowPosition {
-        let offset = followedOffset
+        let offset = log.followedOffset
         let lastEpoch = offset > 0 ? log.leaderEpoch(at: offset - 1) : nil
         return FollowPosition(
             offset: offset, lastEpoch: lastEpoch ?? .unknown, leaderEpoch: replica.leaderEpoch,
             logStartOffset: log.logStartOffset, highWatermark: replica.highWatermark)
-    }
-
-    /// The end of what the leader may count on.
-    private var followedOffset: Int64 {
-        PlantedBug.followerAheadOfSync.isOn ? log.writtenOffset : log.acknowledgeableOffset
     }
 
     /// Appends batches as the leader has them.
@@ -51,15 +59,15 @@ extension HostedPartition {
     public func follow(
         records: UnsafeMutableRawBufferPointer, then: @escaping (Bool) -> Void
     ) throws(FollowRefusal) {
-        guard case .follower = replica.role, replica.failure == nil, !resources.disk.isFailed(directory),
-            move != .draining
+        guard case .follower = replica.role, replica.failure == nil, !resources.disk.isFailed(hosted.directory),
+            !hosted.interruptions.isDraining
         else { throw .unavailable }
         var batches = FetchedBatches(records, leaderEpoch: replica.leaderEpoch)
-        while let batch = try HostedPartition.next(&batches) {
+        while let batch = try PartitionFollower.next(&batches) {
             switch log.append(
                 batch, leaderEpoch: replica.leaderEpoch, now: resources.loop.wallClockMs, origin: .replication)
             {
-            case .appended: resources.disk.stage(self, bytes: batch.bytes.count)
+            case .appended: resources.disk.stage(hosted, bytes: batch.bytes.count)
             // The fetch was sent again.
             case .duplicate: break
             case .rejected(.beginsBeforeEmptyLog):
@@ -68,17 +76,19 @@ extension HostedPartition {
             case .rejected: throw .corrupt
             }
         }
-        received(records.count)
-        following.wait(for: log.logEndOffset, then)
+        ReplicationThrottle(hosted: hosted).received(records.count)
+        hosted.following.wait(for: log.logEndOffset, then)
         // The disk, which tells otherwise, has nothing to do.
-        if log.acknowledgeableOffset >= log.logEndOffset { resources.loop.perform { [self] in tellFollowed() } }
+        if log.acknowledgeableOffset >= log.logEndOffset {
+            resources.loop.perform { hosted.following.stored(upTo: log.followedOffset) }
+        }
         resources.loop.requestTick()
     }
 
     /// The leader has deleted the first records of a batch, and the log begins inside that batch: it has to begin with it. As
     /// in Kafka the same bytes are appended then, since the leader does not answer a fetch from before its log's start.
     private func followAnew(from offset: Int64, _ records: [UInt8], _ then: @escaping (Bool) -> Void) {
-        restart(at: offset) { [self] isDone in
+        restart(at: offset) { isDone in
             guard isDone else { return then(false) }
             let memory = resources.outcomes.allocate(records.count)
             memory.copyBytes(from: records)
@@ -90,40 +100,34 @@ extension HostedPartition {
         do throws(FetchedBatchError) { return try batches.next() } catch { throw .corrupt }
     }
 
-    /// Tells those who wait for batches of the leader what has become of them.
-    func tellFollowed(isFailed: Bool = false) {
-        while let then = following.takeStored(upTo: isFailed ? .max : followedOffset) { then(!isFailed) }
-    }
-
     /// Takes up where the leader's log starts and what is committed.
     public func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64) {
         replica.leaderTold(highWatermark: highWatermark, into: &resources.outcomes.acknowledgements)
         if logStartOffset > log.logStartOffset, logStartOffset <= replica.highWatermark,
             log.deleteRecords(before: logStartOffset)
         {
-            logStartMoved()
-            retention.enforce(.deletedRecords)
+            hosted.logStartMoved()
+            hosted.retention.enforce(.deletedRecords)
         }
     }
 
-    /// A follower asks for records, and says by its offsets what it has.
-    func followerFetched(_ node: NodeID, _ epoch: BrokerEpoch, from offset: Int64, logStartOffset: Int64) {
-        replica.followerFetched(
-            node, epoch, from: offset, logStartOffset: logStartOffset, now: resources.nowMs,
-            into: &resources.outcomes.acknowledgements)
-        if replica.hasInSyncCandidate { resources.outcomes.changing.append(self) }
+    /// Cuts the log so that it ends at `offset`, while it stays open: waits until nothing is written, synced or compacted, does the
+    /// disk's work on the pool, then goes on. Nothing may be appended meanwhile.
+    ///
+    /// Batches stay whole: where `offset` lies inside one the log's end is lower afterwards. Where nothing is left of what can be read
+    /// the log begins anew there, as after `restart`.
+    ///
+    /// If a newer leader epoch begins before the log can be cut, the log stays as it is: it has to be compared with the new leader's.
+    ///
+    /// - Parameter then: hears whether the log ends at or before `offset` now; false where the partition was closed, or its log
+    ///   directory has failed.
+    public func truncate(to offset: Int64, then: @escaping (Bool) -> Void) {
+        PartitionTruncation(hosted, .end(offset), resources, then).begin()
     }
-}
 
-/// Those who wait until what a follower has appended is durable.
-struct FollowedBatches {
-    private var waiting: Deque<(endOffset: Int64, then: (Bool) -> Void)> = []
-
-    mutating func wait(for endOffset: Int64, _ then: @escaping (Bool) -> Void) { waiting.append((endOffset, then)) }
-
-    /// Takes out the oldest one whose batches end at or before `offset`.
-    mutating func takeStored(upTo offset: Int64) -> ((Bool) -> Void)? {
-        guard let first = waiting.first, first.endOffset <= offset else { return nil }
-        return waiting.popFirst()?.then
+    /// Drops everything; the log is empty then and begins at `offset`. For a follower whose leader has nothing older. Otherwise as
+    /// `truncate`.
+    public func restart(at offset: Int64, then: @escaping (Bool) -> Void) {
+        PartitionTruncation(hosted, .beginning(offset), resources, then).begin()
     }
 }
