@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run cluster cluster-stop build install uninstall deb test test-swift test-built test-fuzz test-sanitized test-acceptance fuzz soak damage simulate planted wire reference generate \
+.PHONY: help run cluster cluster-stop build install uninstall deb test test-swift test-built test-fuzz test-sanitized test-acceptance fuzz soak damage simulate campaign planted wire reference generate \
 	compatibility format lint clean \
 	kafka-home wire-home toolchain build-packages test-packages commit
 
@@ -38,7 +38,7 @@ COMMIT_SOURCE := Sources/CProgram/commit.c
 # The first line is needed by the Swift toolchain, the second by Martlet.
 BUILD_PACKAGES := git binutils libc6-dev libstdc++-12-dev libncurses6 libsqlite3-0 libcurl4 libxml2 tzdata \
 	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libcurl4-openssl-dev
-TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl zsh fish groff-base systemd etcd-server $(if $(KAFKA_HOME),openjdk-17-jdk-headless)
+TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl zsh fish groff-base systemd etcd-server iproute2 nftables $(if $(KAFKA_HOME),openjdk-17-jdk-headless)
 
 # Installs the named Debian packages that are missing. Prints nothing if none is.
 define install
@@ -146,7 +146,11 @@ simulate: toolchain build-packages ## Run whole brokers and their clients in the
 	swift build $(PLANTABLE) --product Simulate
 	SWIFT_DETERMINISTIC_HASHING=1 .build/planted/release/Simulate $(or $(MODEL),broker) $(or $(SEED),1) $(or $(SEEDS),1000)
 
-planted: toolchain build-packages ## Plant one bug after the other, and show which seed of the simulation finds it (BUG: only this one)
+campaign: toolchain build-packages ## Simulate clusters for MINUTES (10), behind the last seed in Tests/Simulate/CAMPAIGNS.md, and add a row there
+	swift build $(PLANTABLE) --product Simulate
+	python3 Tests/Simulate/campaign.py .build/planted/release/Simulate Tests/Simulate/CAMPAIGNS.md $(or $(MINUTES),10)
+
+planted: toolchain build-packages ## Plant one bug after the other, and show which seed of the simulation finds it (BUG: only this one, or those of this model)
 	swift build $(PLANTABLE) --product PlantedBugs
 	SWIFT_DETERMINISTIC_HASHING=1 .build/planted/release/PlantedBugs $(BUG)
 

@@ -149,7 +149,8 @@ let package = Package(
             name: "PlantedBugs", dependencies: ["Files", "Logging", "Simulator"], path: "Tests/PlantedBugs",
             swiftSettings: strict),
         .executableTarget(
-            name: "Simulate", dependencies: ["Logging", "Runtime", "Simulator"], path: "Tests/Simulate", swiftSettings: strict),
+            name: "Simulate", dependencies: ["Logging", "Runtime", "Simulator"], path: "Tests/Simulate",
+            exclude: ["CAMPAIGNS.md", "campaign.py"], swiftSettings: strict),
         .target(name: "ReferenceKafka", path: "Tests/ReferenceKafka", swiftSettings: strict),
         .testTarget(name: "TidyTests", swiftSettings: strict),
         tests("Files", []),

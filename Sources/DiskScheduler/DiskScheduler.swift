@@ -29,6 +29,8 @@ public final class DiskScheduler {
     private var nextRound: UInt64 = 0
     private var retiring: [Retirement] = []
     private var closing: Closing?
+    /// Whether `close` was called. Nobody may change the files of a log any more.
+    public private(set) var isClosed = false
     /// Clients whose files somebody else is changing.
     private var held: Set<ObjectIdentifier> = []
     /// Bytes of batches that were copied because they could not be written in their tick. They count against the
@@ -219,6 +221,7 @@ public final class DiskScheduler {
     /// - Parameter then: is told whether everything in the logs is on the disk.
     public func close(_ clients: [any DiskClient], then: @escaping (Bool) -> Void) {
         precondition(isIdle, "logs are closed only while the scheduler is idle")
+        isClosed = true
         closing = Closing(isWhole: !clients.contains { $0.log.isTruncating }, then: then)
         for index in directories.indices {
             let syncs = clients.filter { $0.directory.rawValue == index }.compactMap { client in

@@ -57,6 +57,8 @@ public enum PlantedBug: CaseIterable, Sendable {
     case truncatedToHighWatermark
     case joinedAtHighWatermark
     case joiningReplicasCounted
+    case recordsTakenBackInEpoch
+    case epochAdoptedFromFetch
     case offsetCountedBeforeComparison
     case emptiedDirectoryKept
     case uncleanElection

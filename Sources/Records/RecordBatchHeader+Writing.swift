@@ -47,3 +47,15 @@ extension ByteWriter {
         return header
     }
 }
+
+extension RecordBatchHeader {
+    /// A whole batch without records, which says that a log reaches past `offset` although compaction has removed that record.
+    public init(emptyAt offset: Int64, leaderEpoch: Int32) {
+        (baseOffset, partitionLeaderEpoch) = (offset, leaderEpoch)
+        (batchLength, checksum, lastOffsetDelta, recordCount) = (0, 0, 0, 0)
+        attributes = BatchAttributes(rawValue: 0)
+        (baseTimestamp, maxTimestamp) = (-1, -1)
+        (producerId, producerEpoch, baseSequence) = (-1, -1, -1)
+        self = emptied
+    }
+}

@@ -8,6 +8,7 @@ import Simulator
 ///
 ///     PlantedBugs              looks for all of them, from seed MARTLET_SEED (1) on
 ///     PlantedBugs BUG          looks for this one
+///     PlantedBugs MODEL        looks for those that this model has to find
 ///     PlantedBugs BUG SEED     shows what a run with the bug did before it failed
 @main struct PlantedBugs {
     /// Seconds of the processor for each bug.
@@ -19,7 +20,7 @@ import Simulator
             exit(2)
         }
         let arguments = CommandLine.arguments.dropFirst()
-        let wanted = arguments.first.map { [bug(named: $0)] } ?? PlantedBug.allCases
+        let wanted = arguments.first.map(bugs) ?? PlantedBug.allCases
         if arguments.count == 2, let seed = UInt64(arguments[2]) { return try show(wanted[0], seed) }
         LogSystem.shared.setLevel(.critical)
         let first = TestSettings.number("MARTLET_SEED") ?? 1
@@ -58,12 +59,13 @@ import Simulator
         return "| \(bug) | \(model) | \(figures) | \(noticed) |"
     }
 
-    private static func bug(named name: String) -> PlantedBug {
+    private static func bugs(named name: String) -> [PlantedBug] {
+        if let model = Model(rawValue: name) { return PlantedBug.allCases.filter { $0.models.contains(model) } }
         guard let bug = PlantedBug.allCases.first(where: { "\($0)" == name }) else {
             print("There is no bug \(name): \(PlantedBug.allCases)")
             exit(2)
         }
-        return bug
+        return [bug]
     }
 
     private static func show(_ bug: PlantedBug, _ seed: UInt64) throws {

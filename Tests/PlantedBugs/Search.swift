@@ -55,7 +55,8 @@ extension PlantedBug {
             .answerOvertakesAnother, .waiterForgottenAtStop:
             [.broker]
         case .acknowledgedBeforeReplication, .followerAheadOfSync, .truncatedToHighWatermark, .joinedAtHighWatermark,
-            .joiningReplicasCounted, .offsetCountedBeforeComparison, .emptiedDirectoryKept, .uncleanElection:
+            .joiningReplicasCounted, .recordsTakenBackInEpoch, .epochAdoptedFromFetch, .offsetCountedBeforeComparison,
+            .emptiedDirectoryKept, .uncleanElection:
             [.cluster]
         }
     }

@@ -168,8 +168,8 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
             case .success(.empty): runWhenCommitted(upTo: offset)
             case .success(.offsetOutOfRange): load(from: hosted.log.logStartOffset)
             case .success(.corrupt(let offsets)):
-                hosted.reportCorruption(of: offsets)
-                load(from: offsets.upperBound)
+                guard hosted.repair.report(offsets) else { return load(from: offsets.upperBound) }
+                writer.loop.schedule(after: .milliseconds(100)) { [weak self] in self?.load(from: offset) }
             case .failure(let error):
                 writer.log.error(
                     "a coordinator's partition cannot be read",

@@ -1,6 +1,8 @@
+import BrokerLinks
 import Bytes
 import KafkaProtocol
 import Partitions
+import Runtime
 
 /// What a follower asks its leader in one Fetch request.
 struct FetchQuery: Equatable {
@@ -20,6 +22,15 @@ struct FetchQuery: Equatable {
 
     /// Outside of any session and without partitions, so that it is answered at once.
     static var empty: FetchQuery { FetchQuery() }
+
+    func request(
+        deadline: MonotonicTime, complete: @escaping (Result<ReceivedResponse, RequestError>) -> Void
+    ) -> OutgoingRequest {
+        OutgoingRequest(
+            apiKey: .fetch, versions: FetchQuery.versions, deadline: deadline,
+            encode: { (writer, version) throws(EncodeError) in try encode(into: &writer, version: version) },
+            complete: complete)
+    }
 
     func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         let topics = FetchQuery.runs(partitions) { $0.key.topicID }

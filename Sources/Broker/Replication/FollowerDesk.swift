@@ -14,10 +14,12 @@ final class FollowerDesk {
     private var replicas: [PartitionKey: FollowedReplica] = [:]
     private(set) var fetchers: [NodeID: ReplicaFetcher] = [:]
     private var hasEnded = false
+    let repairs: RepairDesk
 
     init(_ environment: ReplicaFetcher.Environment, _ listeners: InterBrokerListeners) {
         self.environment = environment
         self.listeners = listeners
+        repairs = RepairDesk(environment.loop, node: environment.node, listeners)
     }
 
     /// The desk of a broker's shard.
@@ -100,6 +102,7 @@ final class FollowerDesk {
     /// Closes all connections for good: the broker stops.
     func end() {
         hasEnded = true
+        repairs.end()
         for fetcher in fetchers.values { fetcher.connect(to: nil) }
     }
 
@@ -109,21 +112,6 @@ final class FollowerDesk {
         guard let broker = image.brokers[fetcher.leader], !broker.isFenced, let address = listeners.address(of: broker)
         else { return fetcher.connect(to: nil) }
         fetcher.connect(to: .init(address: address, epoch: broker.epoch, ownEpoch: ownEpoch))
-    }
-}
-
-/// By which listeners brokers reach each other.
-struct InterBrokerListeners {
-    /// In the order of preference.
-    let names: [String]
-
-    /// - Parameters:
-    ///   - chosen: `inter.broker.listener.name`.
-    ///   - own: the names of this broker's listeners. Without a chosen one the first that both brokers have is used.
-    init(chosen: String?, own: [String]) { names = chosen.map { [$0] } ?? own }
-
-    func address(of broker: BrokerImage) -> BrokerAddress? {
-        names.lazy.compactMap(broker.endpoint).first.map { BrokerAddress(host: $0.host, port: $0.port) }
     }
 }
 

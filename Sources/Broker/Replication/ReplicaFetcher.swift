@@ -152,25 +152,15 @@ final class ReplicaFetcher {
         var query = query
         query.parameters.replicaId = environment.node.rawValue
         query.parameters.replicaEpoch = destination?.ownEpoch.rawValue ?? BrokerEpoch.unknown.rawValue
-        connection.send(
-            OutgoingRequest(
-                apiKey: .fetch, versions: FetchQuery.versions,
-                deadline: now + environment.plan.maximumWait + environment.requestTimeout,
-                encode: { (writer, version) throws(EncodeError) in try query.encode(into: &writer, version: version) },
-                complete: { [weak self] in self?.answered($0) }))
+        connection.send(query.request(deadline: fetchDeadline) { [weak self] in self?.answered($0) })
     }
+
+    private var fetchDeadline: MonotonicTime { now + environment.plan.maximumWait + environment.requestTimeout }
 
     /// Sends a request that has an answer at once. A leader does not let it wait behind a fetch that has no records yet: it answers
     /// that first.
     private func hurry(_ connection: BrokerConnection) {
-        connection.send(
-            OutgoingRequest(
-                apiKey: .fetch, versions: FetchQuery.versions,
-                deadline: now + environment.plan.maximumWait + environment.requestTimeout,
-                encode: { (writer, version) throws(EncodeError) in
-                    try FetchQuery.empty.encode(into: &writer, version: version)
-                },
-                complete: { _ in }))
+        connection.send(FetchQuery.empty.request(deadline: fetchDeadline) { _ in })
     }
 
     /// Asks the leader something else than for records; nil if there is no answer.

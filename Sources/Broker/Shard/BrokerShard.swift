@@ -110,6 +110,7 @@ final class BrokerShard {
             connections.reconfigure()
         }
         if !delta.changedBrokers.isEmpty { followers.update(delta.image) }
+        followers.repairs.image = delta.image
         partitions.apply(delta) { [unowned self] in
             proposals.control?.post(.applied(update: update.number))
             resumeMoves()
@@ -148,6 +149,8 @@ extension BrokerShard: PartitionEvents {
     }
 
     func logStartMoved(_ partition: HostedPartition) { followers.logStartMoved(partition.follower) }
+
+    func foundDamage(in partition: HostedPartition) { followers.repairs.add(partition) }
 
     func closed(_ partition: HostedPartition) {
         coordinators.closed(partition)

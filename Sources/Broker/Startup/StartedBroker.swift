@@ -5,6 +5,7 @@ package import Files
 import HTTPServer
 import Logging
 import Partitions
+import Replication
 package import Runtime
 
 /// The threads of a broker and what they share. The threads start and stop the broker by sending each other messages,
@@ -40,6 +41,18 @@ package struct StartedBroker: Sendable {
         try BrokerStartup(
             configuration, fileSystem: fileSystem, build: build, etcd: etcd, interruption: interruption, failed: failed
         ).run(then: then)
+    }
+
+    /// Shows each open replica to `observer` at the end of every tick of its shard, before anything of that tick is sent. For the
+    /// simulation, which checks what no client can see.
+    package func observeReplicas(_ observer: @escaping @Sendable (Partition) -> Void) {
+        for shard in shards {
+            shard.post(
+                .call { [observer] shard in
+                    let topics = shard.partitions.topics
+                    shard.loop.onEndOfTick { for hosted in topics.hosted { observer(hosted.replica) } }
+                })
+        }
     }
 
     /// Whether a failed start had opened the logs, so that `end` and `close` can stop the broker as after any other start.

@@ -21,7 +21,6 @@ public struct LogCopy: Sendable {
     private var part: (name: String, status: FileStatus, bytes: Int64)?
     /// Whether the last pass copied everything up to its position.
     public private(set) var isCaughtUp = false
-    private static let chunkSize = 1 << 20
 
     /// Bytes of records copied so far.
     public private(set) var bytes: Int64 = 0
@@ -103,8 +102,10 @@ public struct LogCopy: Sendable {
 
     private static func isOfLog(_ name: String) -> Bool {
         LogFiles.parse(name) != nil
-            || [LogFiles.leaderEpochCheckpoint, LogFiles.transactionChecksums, LogFiles.partitionMetadata].contains(
-                name)
+            || [
+                LogFiles.leaderEpochCheckpoint, LogFiles.transactionChecksums, LogFiles.partitionMetadata,
+                LogFiles.gapMarker,
+            ].contains(name)
     }
 
     /// Copies a segment. The active one is continued where the last pass stopped. Any other is copied again if its size
@@ -134,16 +135,7 @@ public struct LogCopy: Sendable {
         }
         let output = try fileSystem.open("\(directory)/\(name)", .readWriteCreate)
         let end = min(try input.size(), limit ?? Int64.max)
-        var position = start
-        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: LogCopy.chunkSize, alignment: 4096)
-        defer { buffer.deallocate() }
-        while position < end {
-            let part = UnsafeMutableRawBufferPointer(rebasing: buffer[..<Int(min(Int64(buffer.count), end - position))])
-            let count = try input.read(into: part, at: position)
-            guard count > 0 else { break }
-            try output.writeAll([UnsafeRawBufferPointer(rebasing: part[..<count])], at: position)
-            position += Int64(count)
-        }
+        let position = try input.copy(start..<max(start, end), to: output)
         try output.truncate(to: position)
         return position - start
     }

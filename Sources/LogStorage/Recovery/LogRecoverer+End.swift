@@ -139,16 +139,7 @@ extension LogRecoverer {
     /// Writes the bytes again that may not be on the disk. After a failed sync the kernel counts their pages as clean:
     /// they can be read from memory, but another sync would not write them.
     private func rewrite(_ file: any File, from start: Int64, to end: Int64) throws(ReadFailure) {
-        let window = MutableBuffer(uninitializedCount: Int(min(Int64(BatchWalker.contentWindow), max(end - start, 0))))
-        var position = start
-        while position < end {
-            let part = UnsafeMutableRawBufferPointer(
-                rebasing: window.bytes.prefix(Int(min(end - position, Int64(window.count)))))
-            let count = try file.read(into: part, at: position, .blocking)
-            guard count > 0 else { return }
-            let bytes = UnsafeRawBufferPointer(rebasing: part[..<count])
-            try disk { () throws(FileError) in try file.writeAll([bytes], at: position) }
-            position += Int64(count)
-        }
+        guard start < end else { return }
+        _ = try disk { () throws(FileError) in try file.copy(start..<end, to: file) }
     }
 }

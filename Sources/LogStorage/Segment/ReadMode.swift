@@ -1,3 +1,4 @@
+import Bytes
 import Files
 
 /// Whether a read may wait for the disk.
@@ -35,5 +36,24 @@ extension File {
         }
         guard let count else { throw .needsDisk }
         return count
+    }
+}
+
+extension File {
+    /// Copies bytes into another file, where they lie `shift` bytes further on. Blocks.
+    ///
+    /// - Returns: the end of what was copied, which is before that of `positions` if this file is shorter.
+    func copy(_ positions: Range<Int64>, to target: any File, shift: Int64 = 0) throws(FileError) -> Int64 {
+        let window = MutableBuffer(uninitializedCount: min(positions.count, 1 << 20))
+        var position = positions.lowerBound
+        while position < positions.upperBound {
+            let part = UnsafeMutableRawBufferPointer(
+                rebasing: window.bytes.prefix(Int(positions.upperBound - position)))
+            let count = try read(into: part, at: position)
+            guard count > 0 else { break }
+            try target.writeAll([UnsafeRawBufferPointer(rebasing: part[..<count])], at: position + shift)
+            position += Int64(count)
+        }
+        return position
     }
 }

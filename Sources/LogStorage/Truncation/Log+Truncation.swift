@@ -47,6 +47,20 @@ extension Log {
             recoveryPoint: offset, logStartOffset: offset, now: now)
     }
 
+    /// Has a repaired segment take the place of the damaged one; otherwise as `beginTruncation`. nil if records or files were removed
+    /// since the repair began.
+    public func beginReplacement(by repair: SegmentRepair, now: Int64) -> LogTruncation? {
+        precondition(isIdle, "the files of a log are replaced while nothing else uses them")
+        precondition(repair.isComplete, "a segment is replaced by a whole one")
+        guard repair.generation == generation, let index = segments.index(of: repair.baseOffset) else { return nil }
+        isTruncating = true
+        generation += 1
+        return LogTruncation(
+            change: .repair(repair, size: segments.segments[index].writtenSize, snapshots: snapshotOffsets),
+            place: place, configuration: configuration, recoveryPoint: recoveryPoint, logStartOffset: logStartOffset,
+            now: now)
+    }
+
     /// The files are as the log says: it goes on from there.
     public func endTruncation(_ recovered: RecoveredLog) {
         precondition(isTruncating, "no truncation is under way")

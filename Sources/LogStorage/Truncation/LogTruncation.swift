@@ -1,6 +1,6 @@
 import Files
 
-/// The disk's part of `Log.beginTruncation` and `Log.beginRestart`, for the blocking pool.
+/// The disk's part of `Log.beginTruncation`, `Log.beginRestart` and `Log.beginReplacement`, for the blocking pool.
 ///
 /// After `prepare` the log directory's checkpoints have to be stored durably with what the log says then. Only after that may
 /// `perform` be called: it changes the files, and a checkpoint from before may have a recovery point that lies past the
@@ -11,6 +11,7 @@ public struct LogTruncation: Sendable {
     enum Change: Sendable {
         case cut(LogCut)
         case restart(LogRestart)
+        case repair(SegmentRepair, size: Int64, snapshots: [Int64])
     }
 
     let change: Change
@@ -23,10 +24,14 @@ public struct LogTruncation: Sendable {
     let now: Int64
 
     /// Whether `prepare` has something to do.
-    public var needsPreparation: Bool { if case .restart = change { true } else { false } }
+    public var needsPreparation: Bool { if case .cut = change { false } else { true } }
 
     public func prepare() throws(FileError) {
-        if case .restart(let restart) = change { try restart.announce() }
+        switch change {
+        case .cut: break
+        case .restart(let restart): try restart.announce()
+        case .repair(let repair, let size, let snapshots): try repair.replace(size: size, snapshots: snapshots)
+        }
     }
 
     /// Changes the files. The result is durable, and is for `Log.endTruncation`.
@@ -40,13 +45,14 @@ public struct LogTruncation: Sendable {
             } catch {
                 throw place.unreadable
             }
-            return try LogRecovery.recover(
-                directory: place.directory, fileSystem: place.fileSystem, configuration: configuration,
-                wasCleanShutdown: false, recoveryPoint: recoveryPoint, logStartOffset: logStartOffset, now: now)
+        case .repair: try place.fileSystem.syncDirectory(place.directory)
         case .restart(let restart):
             try restart.perform()
             return RecoveredLog(emptyAt: restart.offset, place, configuration, now: now)
         }
+        return try LogRecovery.recover(
+            directory: place.directory, fileSystem: place.fileSystem, configuration: configuration,
+            wasCleanShutdown: false, recoveryPoint: recoveryPoint, logStartOffset: logStartOffset, now: now)
     }
 
     /// Removes the later segments, the newest first, so that a crash leaves no hole, and then the end of the last one.

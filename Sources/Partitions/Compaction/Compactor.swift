@@ -200,7 +200,9 @@ final class Compactor {
             uncleanable.insert(PartitionKey(hosted))
             metadata["error"] = "\(error)"
             resources.log.error(
-                "a log cannot be compacted: it is left as it is until the next start", metadata: metadata)
+                "a log cannot be compacted: it is left as it is until it is repaired, or the next start",
+                metadata: metadata)
+            if case .corrupt(let segment, _) = error { hosted.repair.examine(from: segment) }
         }
     }
 }

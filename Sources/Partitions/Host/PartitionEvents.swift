@@ -10,6 +10,8 @@ public protocol PartitionEvents: AnyObject {
     func becameFollower(_ partition: HostedPartition, of leader: NodeID)
     /// Records at the beginning of the log were deleted.
     func logStartMoved(_ partition: HostedPartition)
+    /// The log has records that cannot be read. Told again each time that they are met.
+    func foundDamage(in partition: HostedPartition)
     /// The partition is not here any more.
     func closed(_ partition: HostedPartition)
     /// Another shard has looked at a batch of this shard's connection, and staged or refused it. Where it was staged,

@@ -6,7 +6,7 @@ import Metadata
 import Replication
 import Runtime
 
-/// Leaves partitions to other brokers while their log directory has failed, or does not answer.
+/// Leaves partitions to other brokers while their log directory has failed, is full, or does not answer.
 extension ReplicaRoles {
     func lookAtDisks() {
         let timeout = Interval.milliseconds(resources.configuration.atStart.replication.diskTimeout)
@@ -16,7 +16,7 @@ extension ReplicaRoles {
             // After a pause of the whole process everything is late once.
             let isStuck = isLate && late.contains(directory)
             if isLate { late.insert(directory) } else { late.remove(directory) }
-            let isUnusable = isStuck || resources.disk.isFailed(directory)
+            let isUnusable = isStuck || resources.health.isFull(directory) || resources.disk.isFailed(directory)
             if isUnusable != unusable.contains(directory) { setUnusable(directory, isUnusable) }
         }
         let leaving = unusable.isEmpty ? [] : replicasInSync().filter { $0.hasOthers }
@@ -26,14 +26,15 @@ extension ReplicaRoles {
     private func setUnusable(_ directory: DirectoryIndex, _ isUnusable: Bool) {
         if isUnusable { unusable.insert(directory) } else { unusable.remove(directory) }
         for hosted in topics.hosted where hosted.directory == directory && !hosted.replica.isLeader { follow(hosted) }
+        guard topics.entries.contains(where: { $0.partitions.contains { $0.state.replicas.count > 1 } }) else { return }
         let path = resources.environment.directories[directory.rawValue].path
         guard isUnusable else {
-            return resources.log.warning("a log directory answers again", metadata: ["directory": "\(path)"])
+            return resources.log.warning(
+                "the replicas in a log directory follow their leaders again", metadata: ["directory": "\(path)"])
         }
         let alone = replicasInSync().count { !$0.hasOthers }
-        guard topics.entries.contains(where: { $0.partitions.contains { $0.state.replicas.count > 1 } }) else { return }
         resources.log.error(
-            "a log directory has failed or does not answer: its partitions are left to other brokers where these are in sync",
+            "a log directory has failed, is full or does not answer: its partitions are left to other brokers where these are in sync",
             metadata: ["directory": "\(path)", "partitions-without-others": .init(alone)])
     }
 

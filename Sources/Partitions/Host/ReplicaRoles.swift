@@ -1,5 +1,6 @@
 public import Bytes
 import Configuration
+import LogStorage
 import Logging
 import Metadata
 public import Replication
@@ -14,7 +15,7 @@ public final class ReplicaRoles {
     let resources: PartitionResources
     let topics: TopicTable
     weak var events: (any PartitionEvents)?
-    /// Log directories that have failed, or do not answer now.
+    /// Log directories that have failed, are full, or do not answer now.
     var unusable: Set<DirectoryIndex> = []
     /// Those whose writes or syncs took too long when they were last looked at.
     var late: Set<DirectoryIndex> = []
@@ -34,15 +35,24 @@ public final class ReplicaRoles {
         case .epoch where assignment.role == .leader: break
         case .role, .epoch: follow(hosted)
         }
+        if assignment.role != .none, !hosted.log.corruptOffsets.isEmpty { events?.foundDamage(in: hosted) }
     }
 
     /// Has a partition that this broker does not lead copied from its leader, as long as its disk can be used.
     func follow(_ hosted: HostedPartition) {
-        if case .follower(let leader) = hosted.replica.role, !unusable.contains(hosted.directory) {
+        if case .follower(let leader) = hosted.replica.role, !unusable.contains(hosted.directory),
+            hosted.interruptions.repair != .replacing
+        {
             events?.becameFollower(hosted, of: leader)
         } else {
             events?.becameFollower(hosted, of: .none)
         }
+    }
+
+    /// A log is recovered after its repair, which may take long: meanwhile others lead, and do not wait for this replica.
+    func repairChanged(_ hosted: HostedPartition) {
+        if hosted.interruptions.repair == .replacing { events?.leave([PartitionKey(hosted)]) }
+        if !hosted.replica.isLeader { follow(hosted) }
     }
 
     func start() {

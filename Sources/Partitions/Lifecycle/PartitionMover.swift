@@ -83,7 +83,9 @@ final class PartitionMover {
 
     private func copyMore(_ move: PartitionMove) {
         guard isUnderWay(move) else { return abandon(move) }
-        if move.source.log.isTruncating { return move.source.afterTruncation { [self] in copyMore(move) } }
+        if move.source.log.isTruncating {
+            return move.source.interruptions.postponedQuestions.append { [self] in copyMore(move) }
+        }
         let (position, end, copy) = (move.source.log.copyPosition, move.source.log.writtenOffset, move.copy)
         let limit = resources.configuration.current.quotas.moveBytesPerSecond
         let bytes = limit.map { PartitionMover.chunk($0) } ?? .max

@@ -16,11 +16,15 @@ struct DirectoryHealth {
 
     init(count: Int) { room = Array(repeating: .enough, count: count) }
 
+    /// Whether a write found no room a moment ago.
+    func isFull(_ directory: DirectoryIndex) -> Bool {
+        if case .lacking = room[directory.rawValue] { true } else { false }
+    }
+
     /// A write found no room. True where that is news, which is to be logged, and `reminded` to be called after a while.
     mutating func lacked(_ directory: DirectoryIndex) -> Bool {
         defer { room[directory.rawValue] = .lacking(hasWrittenSince: false) }
-        if case .lacking = room[directory.rawValue] { return false }
-        return true
+        return !isFull(directory)
     }
 
     /// A write succeeded. True where it is news that there is room.

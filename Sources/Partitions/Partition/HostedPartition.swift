@@ -156,6 +156,9 @@ extension HostedPartition: DiskClient {
         replica.revert(to: log.logEndOffset, because: .outOfSpace, into: &resources.outcomes.acknowledgements)
         following.failAll()
         resources.directoryFull(directory, error)
+        if PlantedBug.recordsTakenBackInEpoch.isOn, replica.isLeader {
+            follower.truncate(to: replica.highWatermark) { _ in }
+        }
     }
 
     public func diskFailed(_ error: FileError) {

@@ -1,6 +1,7 @@
 /// What keeps a partition from its ordinary work for a while.
 struct Interruptions {
     var move = MovePhase.none
+    var repair = RepairPhase.none
     /// Whether this leader hears neither from etcd nor from any other in-sync replica. Another broker may lead by now.
     var isIsolated = false
     /// How many truncations of the log have begun.
@@ -9,7 +10,7 @@ struct Interruptions {
     var postponedQuestions: [() -> Void] = []
 
     /// Whether the log takes no batches, so that its files come to rest.
-    var isDraining: Bool { move == .draining }
+    var isDraining: Bool { move == .draining || repair == .replacing }
 }
 
 /// How far a partition is on its way to another log directory.
@@ -20,4 +21,14 @@ enum MovePhase {
     case copying
     /// It takes no more batches, until all that it has is durable and copied.
     case draining
+}
+
+/// How far the repair of a partition's damaged records is.
+enum RepairPhase {
+    /// No damage is known, or no other replica is expected to have the records.
+    case none
+    /// Other replicas are asked for the records, while the partition serves all others.
+    case copying
+    /// The log takes no batches until the repaired segment is a part of it.
+    case replacing
 }

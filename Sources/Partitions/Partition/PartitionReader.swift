@@ -27,15 +27,6 @@ extension HostedPartition {
         guard epoch >= 0, epoch <= replica.leaderEpoch else { return nil }
         return (epoch == replica.leaderEpoch ? epoch : log.latestLeaderEpoch ?? epoch, log.logEndOffset)
     }
-
-    public func reportCorruption(of offsets: Range<Int64>) {
-        resources.log.error(
-            "corrupt records: these offsets cannot be read",
-            metadata: [
-                "topic": "\(id.topic)", "partition": .init(id.partition), "first": .init(offsets.lowerBound),
-                "end": .init(offsets.upperBound),
-            ])
-    }
 }
 
 /// One look at a partition for a fetch: the checks of Kafka's leader in their order, then whole batches up to the offset at which
@@ -88,6 +79,7 @@ public struct PartitionReader {
         // A broker that has no replica of the partition cannot follow it.
         if let follower, !hosted.replica.isFollowed(by: follower) { return refused(.notLeaderOrFollower) }
         guard hosted.replica.isLeader || mayReadFollower else { return refused(.notLeaderOrFollower) }
+        if PlantedBug.epochAdoptedFromFetch.isOn { adoptEpoch() }
         if let error = hosted.checkLeaderEpoch(LeaderEpoch(wanted.currentLeaderEpoch)) { return refused(error) }
         var marks = marks
         if PlantedBug.offsetCountedBeforeComparison.isOn, let follower {
@@ -130,6 +122,12 @@ public struct PartitionReader {
         case .failed(let error): unanswered = UnansweredRead(.failed(error))
         }
         return nil
+    }
+
+    private func adoptEpoch() {
+        guard let inSync = hosted.replica.leadership?.inSyncReplicas else { return }
+        let epoch = LeaderEpoch(wanted.currentLeaderEpoch)
+        _ = hosted.take(ReplicaAssignment(role: .leader, leaderEpoch: epoch, replicas: inSync, inSyncReplicas: inSync))
     }
 
     /// A follower says by the offset that it asks for which records it has.
@@ -207,8 +205,7 @@ public struct PartitionReader {
         case .empty: return FetchedPartition(marks, upTo: bound(marks), wasLeftOut: true)
         case .offsetOutOfRange: return refused(.offsetOutOfRange)
         case .corrupt(let offsets):
-            hosted.reportCorruption(of: offsets)
-            return refused(.corruptMessage)
+            return refused(hosted.repair.report(offsets) ? .kafkaStorageError : .corruptMessage)
         }
     }
 

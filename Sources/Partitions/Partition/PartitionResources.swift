@@ -73,6 +73,10 @@ struct HostActions {
     var endCompaction: (HostedPartition, @escaping () -> Void) -> Void = { _, action in action() }
     /// Tells the floors above that records at the beginning of a log were deleted.
     var logStartMoved: (HostedPartition) -> Void = { _ in }
+    /// Has other replicas asked for records that are damaged here.
+    var foundDamage: (HostedPartition) -> Void = { _ in }
+    /// Leaves a partition to other brokers while its log is being repaired, or follows them again.
+    var repairChanged: (HostedPartition) -> Void = { _ in }
     /// Begins to move a partition to the log directory of a path.
     var move: (HostedPartition, String) -> ErrorCode = { _, _ in .unknownServerError }
 }

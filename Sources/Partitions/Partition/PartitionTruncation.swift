@@ -16,6 +16,8 @@ final class PartitionTruncation {
         case end(Int64)
         /// No record stays, and the log begins at this offset.
         case beginning(Int64)
+        /// All records stay, and a repaired segment replaces a damaged one.
+        case repaired(SegmentRepair)
     }
 
     private static let restInterval = Interval.milliseconds(1)
@@ -39,14 +41,15 @@ final class PartitionTruncation {
     }
 
     private var log: Log { hosted.log }
-    private var isPossible: Bool { !hosted.replica.isClosed && log.failure == nil }
+    private var dropsRecords: Bool { if case .repaired = target { false } else { true } }
+    private var isPossible: Bool { !hosted.replica.isClosed && log.failure == nil && !resources.disk.isClosed }
 
     // MARK: Waiting
 
     func begin() {
         guard isPossible else { return then(false) }
         // The broker may lead now, and have taken records that must not be cut.
-        guard hosted.replica.leaderEpoch == leaderEpoch else { return then(true) }
+        guard hosted.replica.leaderEpoch == leaderEpoch || !dropsRecords else { return then(true) }
         if log.isCompacting { return resources.host.endCompaction(hosted) { [self] in begin() } }
         guard log.isIdle, hosted.beginning.deletions.isEmpty else {
             resources.loop.schedule(after: PartitionTruncation.restInterval) { [self] in begin() }
@@ -54,6 +57,11 @@ final class PartitionTruncation {
         }
         switch target {
         case .beginning(let offset): restart(at: offset)
+        case .repaired(let repair):
+            guard let replacement = log.beginReplacement(by: repair, now: resources.loop.wallClockMs) else {
+                return then(false)
+            }
+            prepare(replacement)
         case .end(let offset) where offset >= log.logEndOffset: then(true)
         case .end(let offset): findCut(before: offset)
         }
@@ -135,6 +143,10 @@ final class PartitionTruncation {
         resources.disk.release(hosted)
         guard isPossible else { return finish(false) }
         resources.outcomes.moved[hosted.id] = hosted
+        guard dropsRecords else {
+            hosted.diskSynced()
+            return finish(true)
+        }
         resources.log.info(
             "truncated the log",
             metadata: [
@@ -152,7 +164,7 @@ final class PartitionTruncation {
     }
 
     private func finish(_ isTruncated: Bool) {
-        if isTruncated { hosted.replica.logWasCut() }
+        if isTruncated, dropsRecords { hosted.replica.logWasCut() }
         then(isTruncated)
         let questions = hosted.interruptions.postponedQuestions
         hosted.interruptions.postponedQuestions = []

@@ -19,6 +19,11 @@ public final class SimulatedProcess {
         random = SeededGenerator(seed: seed)
     }
 
+    /// Stops the steps of one thread, as a call does that hangs in the kernel, or lets it go on.
+    public func setHanging(_ isHanging: Bool, thread name: String) {
+        for case let loop as SimulatedLoop in steppers where loop.name == name { loop.isHanging = isHanging }
+    }
+
     func kill() {
         for stepper in steppers { stepper.kill() }
         steppers = []
@@ -49,14 +54,17 @@ final class SimulatedLoop: Stepper {
         case ended
     }
 
+    let name: String
     let waker: ShardWaker
+    var isHanging = false
     private let poll: SimulatedPoll
     private var state: State
     private var isInStep = false
     /// When it has something to do, as long as its poll has no news and nobody wakes it.
     private var due = MonotonicTime.atOnce
 
-    init(_ waker: ShardWaker, _ network: SimulatedNetwork, start: @escaping (SimulatedPoll) -> Shard) {
+    init(name: String, _ waker: ShardWaker, _ network: SimulatedNetwork, start: @escaping (SimulatedPoll) -> Shard) {
+        self.name = name
         self.waker = waker
         poll = SimulatedPoll(network, waker)
         state = .new(start)
@@ -68,7 +76,7 @@ final class SimulatedLoop: Stepper {
 
     var nextStep: MonotonicTime {
         // Its thread waits for others.
-        if isInStep { return .distantFuture }
+        if isInStep || isHanging { return .distantFuture }
         if waker.isSignalled { return .atOnce }
         if poll.hasNews {
             poll.hasNews = false

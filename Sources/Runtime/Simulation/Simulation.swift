@@ -152,7 +152,7 @@ public final class Simulation {
 
     func start(name: String, options: ShardOptions, _ waker: ShardWaker, _ body: @escaping (Shard) -> Void) {
         caller.steppers.append(
-            SimulatedLoop(waker, network) { poll in
+            SimulatedLoop(name: name, waker, network) { poll in
                 let shard = Shard(name: name, options: options, waker: waker, poll: EventPoll(poll))
                 body(shard)
                 shard.begin()

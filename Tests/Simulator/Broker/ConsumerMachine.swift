@@ -18,10 +18,10 @@ struct ConsumerMachine: ClientMachine {
     private let version: Int16
     private var generator: SeededGenerator
 
-    init(_ id: Int = 0, seed: UInt64) {
+    init(_ id: Int = 0, readsFollowers: Bool = false, seed: UInt64) {
         self.id = id
         generator = SeededGenerator(seed: seed)
-        version = Int16.random(in: 4...12, using: &generator)
+        version = Int16.random(in: (readsFollowers ? 11 : 4)...12, using: &generator)
     }
 
     mutating func connected(_ model: inout ClusterModel) { model.readEnds[id] = [:] }
@@ -55,6 +55,8 @@ struct ConsumerMachine: ClientMachine {
         parameters.maxWaitMs = Int32.random(in: 0...300, using: &generator)
         parameters.minBytes = generator.chance(0.9) ? 1 : 10_000
         parameters.maxBytes = generator.chance(0.8) ? 1 << 20 : 5_000
+        // A client may know an older leader epoch than the broker, or a newer one.
+        let epoch = model.isReplicated && generator.chance(0.02) ? Int32.random(in: 0...20, using: &generator) : -1
         var asked: [ClusterModel.Place: (offset: Int64, known: Int64)] = [:]
         for place in model.places { asked[place] = (model.readEnds[id]?[place] ?? 0, model[place].end) }
         return try ClientRequest(.fetch, version: version, .fetch(asked)) { writer in
@@ -65,9 +67,10 @@ struct ConsumerMachine: ClientMachine {
                     name: topic.name, topicId: .zero, partitionCount: topic.partitions.count, into: &writer)
                 for partition in topic.partitions.indices {
                     let offset = model.readEnds[id]?[ClusterModel.Place(topic: index, partition: partition)] ?? 0
-                    fetch.partition(
-                        FetchPartition(index: Int32(partition), fetchOffset: offset, partitionMaxBytes: 1 << 20),
-                        into: &writer)
+                    var wanted = FetchPartition(
+                        index: Int32(partition), fetchOffset: offset, partitionMaxBytes: 1 << 20)
+                    wanted.currentLeaderEpoch = epoch
+                    fetch.partition(wanted, into: &writer)
                 }
                 fetch.endTopic(into: &writer)
             }
@@ -132,6 +135,7 @@ struct ConsumerMachine: ClientMachine {
         switch error {
         case .none: return true
         case .kafkaStorageError, .notLeaderOrFollower: return false
+        case .fencedLeaderEpoch where model.isReplicated, .unknownLeaderEpoch where model.isReplicated: return false
         case .leaderNotAvailable, .offsetNotAvailable,
             .unknownTopicOrPartition where model.isReplicated:
             return false

@@ -1,6 +1,7 @@
 import Broker
 import Configuration
 import Files
+import Replication
 import Runtime
 import Synchronization
 
@@ -57,6 +58,16 @@ package struct SimulatedBroker {
 
     /// Stops its steps, as SIGSTOP does, or lets it go on.
     package func setPaused(_ isPaused: Bool) { process.isPaused = isPaused }
+
+    /// Has the syncs of its first log directory hang, or go on.
+    func setSyncsHanging(_ isHanging: Bool) { process.setHanging(isHanging, thread: "sync-0") }
+
+    /// Sets how far its wall clock is ahead.
+    func setClockError(_ error: Interval) { process.clockError = error }
+
+    func observeReplicas(_ observer: @escaping @Sendable (Partition) -> Void) {
+        simulation.run(in: process) { broker.observeReplicas(observer) }
+    }
 
     /// Begins a clean stop.
     ///

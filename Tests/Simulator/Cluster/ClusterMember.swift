@@ -12,16 +12,19 @@ final class ClusterMember {
     private var input = ConfigurationInput()
     private let simulation: Simulation
     private let etcd: SimulatedEtcd
+    private let audit: ReplicaAudit
     private(set) var disk: SimulatedFileSystem
     private(set) var broker: SimulatedBroker?
 
     init(
         _ id: Int, settings: [(String, String)], in simulation: Simulation, _ etcd: SimulatedEtcd,
+        _ audit: ReplicaAudit,
         using generator: inout SeededGenerator
     ) throws {
         self.id = id
         self.simulation = simulation
         self.etcd = etcd
+        self.audit = audit
         address = try ClusterMember.address(id)
         disk = SimulatedFileSystem(seed: generator.next())
         let own = [
@@ -43,6 +46,8 @@ final class ClusterMember {
         simulation.withNetworkFaults { $0.join(address) }
         do {
             broker = try SimulatedBroker(BrokerConfiguration(input), at: address, on: disk, in: simulation, etcd: etcd)
+            broker?.observeReplicas(audit.observe)
+            diskTrouble = nil
         } catch {
             throw ModelFailure("start: broker \(id) does not start: \(error)")
         }
@@ -79,6 +84,25 @@ final class ClusterMember {
         losePower(using: &generator)
         disk = SimulatedFileSystem(seed: generator.next())
         input.arguments.append(.init(key: "martlet.log.dirs.accept.lost", value: "true"))
+    }
+
+    var node: NodeID { NodeID(Int32(id)) }
+    var hasStarted: Bool { if case .success? = broker?.started { true } else { false } }
+
+    enum DiskTrouble {
+        case full, hanging, failing
+    }
+
+    /// Ends with the broker's process at the latest.
+    var diskTrouble: DiskTrouble? {
+        didSet {
+            broker?.setSyncsHanging(diskTrouble == .hanging)
+            disk.withFaults { [diskTrouble] faults in
+                faults = SimulatedFaults()
+                if diskTrouble == .full { faults.script(.write, .full, times: .max) }
+                if diskTrouble == .failing { faults.syncErrors = 0.5 }
+            }
+        }
     }
 
     var isPaused = false {

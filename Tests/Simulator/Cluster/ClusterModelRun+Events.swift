@@ -23,6 +23,10 @@ enum Disturbance: CaseIterable {
     case etcdAway
     case etcdCutOff
     case etcdSlow
+    case diskFull
+    case diskHangs
+    case diskFails
+    case clockJumps
 }
 
 extension ClusterModelRun {
@@ -53,13 +57,42 @@ extension ClusterModelRun {
         case .etcdAway: etcd.setAway(true)
         case .etcdCutOff: member.setCutOff(true)
         case .etcdSlow: member.setSlow(true)
+        case .diskFull: trouble(member, .full)
+        case .diskHangs: trouble(member, .hanging)
+        case .diskFails: trouble(member, .failing)
+        case .clockJumps: member.broker?.setClockError(.seconds(Int64.random(in: -1_800...36_000, using: &generator)))
         }
     }
 
+    private func trouble(_ member: ClusterMember, _ trouble: ClusterMember.DiskTrouble) {
+        if member.hasStarted, member.diskTrouble == nil { member.diskTrouble = trouble }
+    }
+
+    /// A byte changes on the disk of a broker while that is stopped. Consumers read from it until it has the right one again, and
+    /// never hear of the damage.
+    mutating func damageReplica() throws {
+        let member = members[Int.random(in: members.indices, using: &generator)]
+        guard member.hasStarted else { return }
+        try stop(member)
+        let damage = try ReplicaDamage(on: member.disk, using: &generator)
+        note("damage on \(member.id): \(damage?.path ?? "none")")
+        try member.start()
+        guard let damage else { return }
+        let reader = try start(ConsumerMachine(-1, readsFollowers: true, seed: generator.next()), of: member)
+        defer { simulation.kill(reader) }
+        try passSome()
+        if generator.chance(0.5) { member.kill() }
+        try mend()
+        guard try isMet(within: ClusterModelRun.patience, { !damage.isThere(on: member.disk) }) else {
+            throw ModelFailure("repair: \(damage.path) of broker \(member.id) stays damaged")
+        }
+        try heal()
+    }
+
     private mutating func leader() -> ClusterMember? {
-        let partitions = etcd.image(of: "test").topics.all.flatMap(\.partitions)
+        let partitions = metadata.image.topics.all.flatMap(\.partitions)
         let leader = partitions.randomElement(using: &generator)?.leader
-        return members.first { NodeID(Int32($0.id)) == leader }
+        return members.first { $0.node == leader }
     }
 
     /// A machine gets an empty disk, alone or while all lose power.
@@ -68,6 +101,7 @@ extension ClusterModelRun {
         note("loseDisk \(member.id)")
         if generator.chance(0.5) { for member in members { member.losePower(using: &generator) } }
         member.loseDisk(using: &generator)
+        audit.diskWasLost(of: member.node, metadata.image)
     }
 
     private mutating func relay() throws {
@@ -85,7 +119,7 @@ extension ClusterModelRun {
 
     /// Stops a broker cleanly, and starts it again.
     private func restart(_ member: ClusterMember) throws {
-        guard !member.isPaused, case .success? = member.broker?.started else { return }
+        guard !member.isPaused, member.hasStarted, member.diskTrouble == nil else { return }
         try stop(member)
         note("broker \(member.id) has stopped")
         try member.start()
@@ -108,6 +142,9 @@ extension ClusterModelRun {
             member.setCutOff(false)
             member.setSlow(false)
             member.isPaused = false
+            // Only a restart makes a broker trust such a disk again.
+            if member.diskTrouble == .failing { member.kill() }
+            member.diskTrouble = nil
             simulation.withNetworkFaults { $0.join(member.address) }
             if member.broker == nil { try member.start() }
         }

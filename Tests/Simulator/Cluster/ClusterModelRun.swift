@@ -14,6 +14,8 @@ package struct ClusterModelRun: ModelRun {
     let simulation: Simulation
     private let world = SharedModel(isReplicated: true)
     let etcd = SimulatedEtcd()
+    let metadata: CurrentMetadata
+    let audit = ReplicaAudit()
     let members: [ClusterMember]
     var generator: SeededGenerator
     /// What may go wrong.
@@ -31,14 +33,16 @@ package struct ClusterModelRun: ModelRun {
     package init(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         simulation = Simulation(seed: generator.next())
+        metadata = CurrentMetadata(of: "test", in: etcd)
         let settings = [
             ("martlet.shards", "\(Int.random(in: 1...2, using: &generator))"), ("min.insync.replicas", "2"),
             ("offsets.topic.num.partitions", "1"), ("offsets.topic.replication.factor", "3"),
             ("group.initial.rebalance.delay.ms", "0"),
+            ("replica.lag.time.max.ms", generator.chance(0.5) ? "30000" : "2000"),
             ("unclean.leader.election.enable", PlantedBug.uncleanElection.isOn ? "true" : "false"),
         ]
-        members = try (1...(generator.chance(0.2) ? 5 : 3)).map { [simulation, etcd] id in
-            try ClusterMember(id, settings: settings, in: simulation, etcd, using: &generator)
+        members = try (1...(generator.chance(0.2) ? 5 : 3)).map { [simulation, etcd, audit] id in
+            try ClusterMember(id, settings: settings, in: simulation, etcd, audit, using: &generator)
         }
         // Each run has its own mixture, so that what is frequent does not hide what needs peace.
         let mixture = Disturbance.allCases.filter { _ in generator.chance(0.4) }
@@ -63,7 +67,7 @@ package struct ClusterModelRun: ModelRun {
     }
 
     @discardableResult
-    private mutating func start(_ client: some ClientMachine, of broker: ClusterMember? = nil) throws
+    mutating func start(_ client: some ClientMachine, of broker: ClusterMember? = nil) throws
         -> SimulatedProcess
     {
         let place = clients.count
@@ -85,10 +89,13 @@ package struct ClusterModelRun: ModelRun {
         }
         try heal()
         // Every partition has other replicas now.
+        if generator.chance(0.2) { try damageReplica() }
         if generator.chance(0.2) { loseDisk() }
         for _ in 0..<Int.random(in: 1...8, using: &generator) {
             try disturb()
             try passSome()
+            // Longer than every time-out.
+            if generator.chance(0.03) { try pass(.seconds(60)) }
             if generator.chance(0.3) { try mend() }
         }
         try heal()
@@ -97,11 +104,11 @@ package struct ClusterModelRun: ModelRun {
     }
 
     /// Waits until all brokers serve, and each replica is in sync.
-    private func heal() throws {
+    func heal() throws {
         try mend()
-        let problem = { [etcd, members] () -> String? in
-            let image = etcd.image(of: "test")
-            for member in members where image.brokers[NodeID(Int32(member.id))]?.isFenced != false {
+        let problem = { [metadata, members] () -> String? in
+            let image = metadata.image
+            for member in members where image.brokers[member.node]?.isFenced != false {
                 return "broker \(member.id) is fenced"
             }
             for topic in image.topics.all.sorted(by: { $0.name < $1.name }) {
@@ -152,10 +159,10 @@ package struct ClusterModelRun: ModelRun {
         for member in members {
             try stop(member)
         }
-        let image = etcd.image(of: "test")
+        let image = metadata.image
         for topic in image.topics.all.sorted(by: { $0.name < $1.name }) {
             for (index, partition) in topic.partitions.enumerated() {
-                let replicas = members.filter { partition.replicas.contains(NodeID(Int32($0.id))) }
+                let replicas = members.filter { partition.replicas.contains($0.node) }
                 let logs = try replicas.map {
                     try ReplicaLog($0.disk, "\(ClusterMember.directory)/\(topic.name)-\(index)")
                 }
@@ -181,7 +188,8 @@ package struct ClusterModelRun: ModelRun {
         let end = simulation.now + time
         while simulation.now < end {
             simulation.step(until: end)
-            if let failure = world.change({ $0.failure }) { throw failure }
+            if metadata.update() { audit.take(metadata.image) }
+            if let failure = audit.failure ?? world.change({ $0.failure }) { throw failure }
         }
         for member in members { try member.check() }
     }

@@ -56,13 +56,10 @@ package final class SimulatedEtcd: Sendable {
 
     /// The metadata of a cluster.
     package func image(of cluster: String) -> ClusterImage {
-        let client = ImmediateEtcdClient(self)
-        let follower = MetadataFollower()
-        let log = EtcdMetadataLog(
-            client, timers: client, random: SeededGenerator(seed: 1), settings: .init(prefix: "/martlet/\(cluster)/"))
-        log.follow(follower.take) {}
-        return follower.image
+        CurrentMetadata(of: cluster, in: self).image
     }
+
+    fileprivate var revision: Int64 { state.withLock { $0.model.revision } }
 
     fileprivate func join(_ client: Mailbox<Bool>) { state.withLock { $0.clients.append(client) } }
 
@@ -184,9 +181,43 @@ private final class SimulatedEtcdClient: EtcdClient {
     }
 }
 
-/// Reads what is in etcd at once, and only once.
+/// Follows the metadata of a cluster without any delay: no broker knows more.
+final class CurrentMetadata {
+    private let etcd: SimulatedEtcd
+    private let client: ImmediateEtcdClient
+    private let follower = MetadataFollower()
+    private let log: EtcdMetadataLog
+    private var revision: Int64
+
+    var image: ClusterImage { follower.image }
+
+    init(of cluster: String, in etcd: SimulatedEtcd) {
+        self.etcd = etcd
+        revision = etcd.revision
+        client = ImmediateEtcdClient(etcd)
+        log = EtcdMetadataLog(
+            client, timers: client, random: SeededGenerator(seed: 1), settings: .init(prefix: "/martlet/\(cluster)/"))
+        log.follow(follower.take) {}
+    }
+
+    deinit { client.scheduled = [] }
+
+    /// Reads what is new in etcd. False if nothing is.
+    func update() -> Bool {
+        guard etcd.revision != revision else { return false }
+        revision = etcd.revision
+        let actions = client.scheduled
+        client.scheduled = []
+        for action in actions { action() }
+        return true
+    }
+}
+
+/// Reads what is in etcd at once. Its timers do not fire by themselves.
 private final class ImmediateEtcdClient: EtcdClient, EtcdTimers {
     private let etcd: SimulatedEtcd
+
+    var scheduled: [() -> Void] = []
 
     init(_ etcd: SimulatedEtcd) { self.etcd = etcd }
 
@@ -204,7 +235,7 @@ private final class ImmediateEtcdClient: EtcdClient, EtcdTimers {
     func endLease(_ lease: Int64) {}
     func compact(before revision: Int64) {}
     func readUsage(then: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {}
-    func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) {}
+    func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) { scheduled.append(action) }
 }
 
 private final class SimulatedEtcdWatch: EtcdWatch {

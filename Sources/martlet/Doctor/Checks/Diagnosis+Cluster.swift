@@ -116,7 +116,8 @@ extension Diagnosis {
             let places = corrupt.map { "\($0.partition) at \($0.offsets.text)" }
             find(
                 .error, "broker.logs.corrupt", "broker \(node.id) has records that cannot be read: \(named(places))",
-                why: "They are damaged on its disk. Consumers that reach them get CORRUPT_MESSAGE and stop.",
+                why:
+                    "They are damaged on its disk, and no other replica has sent them. Consumers that reach them get CORRUPT_MESSAGE and stop.",
                 fix: """
                     move a group past them: martlet group reset-offsets GROUP --topic \(first.partition.topic):\
                     \(first.partition.partition) --to-offset \(first.offsets.upperBound &+ 1) --execute; then check the \

@@ -1,0 +1,116 @@
+import Bytes
+import Files
+import LogStorage
+import Records
+import Simulator
+import Testing
+
+/// Damaged batches that are replaced by those of another replica.
+@Suite struct RepairTests {
+    private static let firstSegment = "00000000000000000000.log"
+
+    let disk = SimulatedFileSystem()
+    let damaged: LogHarness
+    let good: LogHarness
+
+    init() throws {
+        damaged = try LogHarness(disk, "/t-0", configuration: .small)
+        good = try LogHarness(SimulatedFileSystem(), "/t-0", configuration: .small)
+        try disk.syncDirectory("/")
+        for harness in [damaged, good] {
+            for index in 0..<60 {
+                try harness.append(
+                    Batch(count: 2, valueSize: 60, producer: (Int64(index), 0, 0)), leaderEpoch: Int32(index / 20))
+            }
+        }
+    }
+
+    /// Overwrites the end of a segment with zeros, and has the log find that.
+    private func damage(lastBytes count: Int) throws -> SegmentRepair {
+        try damaged.reopen()
+        let file = try disk.open(damaged.path(RepairTests.firstSegment), .readWrite)
+        try file.writeAll([UInt8](repeating: 0, count: count), at: try file.size() - Int64(count))
+        try file.sync()
+        _ = damaged.read(from: 0)
+        return try #require(SegmentRepair(damaged.log))
+    }
+
+    private func batch(at offset: Int64) throws -> [UInt8] { try good.bytes(from: offset, maximumBytes: 1) }
+
+    private func take(_ bytes: [UInt8], into repair: inout SegmentRepair) throws -> Bool {
+        try bytes.withUnsafeBytes { try repair.take($0) }
+    }
+
+    private func complete(_ begun: SegmentRepair) throws {
+        var repair = begun
+        while !repair.isComplete {
+            let isTaken = try take(try batch(at: repair.nextOffset), into: &repair)
+            try #require(isTaken)
+        }
+        let replacement = try #require(damaged.log.beginReplacement(by: repair, now: damaged.now))
+        try replacement.prepare()
+        damaged.log.endTruncation(try replacement.perform())
+    }
+
+    @Test func theSegmentIsWhatItWasBefore() throws {
+        let repair = try damage(lastBytes: 500)
+        #expect(repair.offsets.count > 2)
+        try complete(repair)
+        #expect(try damaged.content(RepairTests.firstSegment) == good.content(RepairTests.firstSegment))
+        #expect(try damaged.offsets() == good.offsets())
+        #expect(damaged.log.corruptOffsets.isEmpty && damaged.log.activeProducers == good.log.activeProducers)
+    }
+
+    @Test func batchesThatThisLogNeverHadAreRefused() throws {
+        var repair = try damage(lastBytes: 500)
+        let right = try batch(at: repair.nextOffset)
+        var (ofAnotherEpoch, damagedToo) = (right, right)
+        ofAnotherEpoch[15] += 1
+        damagedToo[70] ^= 1
+        let (earlier, later) = (try batch(at: repair.nextOffset - 1), try batch(at: repair.nextOffset + 2))
+        for wrong in [[], Array(right.dropLast()), ofAnotherEpoch, damagedToo, earlier, later] {
+            let isTaken = try take(wrong, into: &repair)
+            #expect(!isTaken)
+        }
+    }
+
+    @Test func whatTheOtherReplicaHasCompactedAwayIsNotMissed() throws {
+        damaged.configuration.cleanupPolicy = .compact
+        var repair = try damage(lastBytes: 500)
+        let gone = repair.offsets
+        _ = try take(try batch(at: gone.upperBound), into: &repair)
+        #expect(repair.isComplete)
+        try complete(repair)
+        try damaged.reopen(cleanly: false, recoveryPoint: 0)
+        #expect(damaged.log.corruptOffsets.isEmpty)
+        #expect(try damaged.offsets().filter { $0.count == 2 } == good.offsets().filter { !$0.overlaps(gone) })
+    }
+
+    @Test func aTruncationMakesARepairUseless() throws {
+        var repair = try damage(lastBytes: 10)
+        _ = try take(try batch(at: repair.nextOffset), into: &repair)
+        try damaged.truncate(to: 2)
+        #expect(damaged.log.beginReplacement(by: repair, now: damaged.now) == nil)
+    }
+
+    @Test func aPowerLossAtAnyMomentLosesNothingMore() throws {
+        var generator = SeededGenerator(seed: TestSettings.seed)
+        for changes in 0... {
+            let test = try RepairTests()
+            let repair = try test.damage(lastBytes: 500)
+            test.disk.cutPower(afterChanges: changes)
+            let isDone = (try? test.complete(repair)) != nil
+            let log = Log(
+                try LogRecovery.recover(
+                    directory: "/t-0", fileSystem: test.disk.crash(using: &generator), configuration: .small,
+                    wasCleanShutdown: false, recoveryPoint: 120, logStartOffset: nil, now: good.now))
+            test.damaged.log = log
+            for offset in stride(from: Int64(0), to: 120, by: 2) {
+                if case .corrupt(repair.offsets) = test.damaged.read(from: offset), !isDone { continue }
+                #expect(
+                    try test.damaged.bytes(from: offset, maximumBytes: 1) == batch(at: offset), "\(changes) changes")
+            }
+            if isDone { break }
+        }
+    }
+}

@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+"""Goes on with the simulation of clusters where the last campaign has ended, and adds a row to the table that ends a file.
+
+    campaign.py SIMULATE TABLE MINUTES
+
+There is a process for each processor. A seed that fails ends the campaign. The row has the clean seeds before its block, so the
+next campaign tries that seed again.
+"""
+import datetime
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+BLOCK = 20
+
+
+def run(simulate, first):
+    """The simulated seconds of a block of seeds; None if one of them fails."""
+    done = subprocess.run(
+        [simulate, "cluster", str(first), str(BLOCK)], text=True, capture_output=True,
+        env=os.environ | {"SWIFT_DETERMINISTIC_HASHING": "1"})
+    print(done.stdout + done.stderr, end="", flush=True)
+    if done.returncode != 0:
+        print(f"the seeds from {first} on have ended with status {done.returncode}")
+        return None
+    return int(re.search(r"(\d+) s simulated", done.stdout)[1])
+
+
+def main():
+    simulate, table, minutes = sys.argv[1], pathlib.Path(sys.argv[2]), float(sys.argv[3])
+    rows = re.findall(r"^\| \d{4}-.* \| (\d+) \| ([\d.]+) \|$", table.read_text(), re.MULTILINE)
+    first = int(rows[-1][0]) + 1 if rows else 1
+    commit = subprocess.run(
+        ["git", "describe", "--always", "--dirty", "--exclude=*"], text=True, capture_output=True).stdout.strip()
+    end, processors = time.monotonic() + 60 * minutes, len(os.sched_getaffinity(0))
+    blocks, clean = [], []
+    with ThreadPoolExecutor(processors) as pool:
+        while len(clean) < len(blocks) or time.monotonic() < end:
+            while len(blocks) <= len(clean) + processors and time.monotonic() < end:
+                blocks.append(pool.submit(run, simulate, first + len(blocks) * BLOCK))
+            seconds = blocks[len(clean)].result()
+            if seconds is None:
+                break
+            clean.append(seconds)
+    last, hours = first + len(clean) * BLOCK - 1, sum(clean) / 3600
+    if clean:
+        with table.open("a") as file:
+            file.write(f"| {datetime.date.today()} | {commit} | {first} | {last} | {hours:.1f} |\n")
+        print(f"seeds {first} to {last} are clean: {hours:.1f} simulated hours, {hours + sum(float(row[1]) for row in rows):.1f} in all")
+    sys.exit(len(clean) < len(blocks))
+
+
+if __name__ == "__main__":
+    main()
