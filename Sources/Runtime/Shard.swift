@@ -98,12 +98,21 @@ public final class Shard {
         self.poll = poll
         now = .current()
         origin = now
+        expiryClock = ExpiryClock(wall: MonotonicTime.wallClockMilliseconds(), monotonic: now.nanoseconds / 1_000_000)
         scratch = Scratch(capacity: options.scratchBytes)
         inputBuffers = InputBufferPool(keeping: options.keptInputBytes)
         pieces = .allocate(capacity: 64)
     }
 
     // MARK: - Time
+
+    private var expiryClock: ExpiryClock
+
+    /// By how many milliseconds the wall clock has jumped within the last day, forward if positive.
+    public var clockJumpMs: Int64 { expiryClock.jump(wall: wallClockMs, monotonic: now.nanoseconds / 1_000_000) }
+
+    /// Milliseconds since 1970, for deciding what is old enough to be deleted: see `ExpiryClock`.
+    public var expiryClockMs: Int64 { wallClockMs - max(clockJumpMs, 0) }
 
     /// Milliseconds since 1970 by the wall clock, read at most once a tick.
     public var wallClockMs: Int64 {

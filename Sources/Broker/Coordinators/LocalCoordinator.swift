@@ -77,7 +77,7 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
     var machine: Machine? { phase == .running ? coordinator.machine : nil }
 
     private var now: CoordinatorTime {
-        CoordinatorTime(clock: writer.loop.nowMs, wall: writer.loop.wallClockMs)
+        CoordinatorTime(clock: writer.loop.nowMs, wall: writer.loop.expiryClockMs)
     }
 
     // MARK: Questions

@@ -65,6 +65,7 @@ final class BrokerShard {
         mesh.connect(self, peers.map { mailbox in { mailbox.post(.call($0)) } })
         proposals.control = control
         partitions.startMaintenance()
+        if mesh.index == 0 { loop.logClockJumps() }
         loop.repeat(every: .seconds(600)) { [unowned self] in services.quotas.expire() }
         loop.repeat(every: .seconds(5)) { [unowned self] in releaseMemory() }
     }

@@ -80,7 +80,7 @@ final class Compactor {
             && !uncleanable.contains(PartitionKey(hosted))
         {
             let need = hosted.log.compactionNeed(
-                lastStableOffset: hosted.replica.lastStableOffset, now: resources.loop.wallClockMs)
+                lastStableOffset: hosted.replica.lastStableOffset, now: resources.loop.expiryClockMs)
             switch need {
             case .answer(let need):
                 dirtiest = max(dirtiest, need.dirtyRatio)
@@ -100,7 +100,7 @@ final class Compactor {
     // MARK: Running
 
     private func begin(_ hosted: HostedPartition) -> Bool {
-        let now = resources.loop.wallClockMs
+        let now = resources.loop.expiryClockMs
         let begun = hosted.log.beginCompaction(lastStableOffset: hosted.replica.lastStableOffset, now: now)
         guard let compaction = begun else { return false }
         let options = options(now: now)

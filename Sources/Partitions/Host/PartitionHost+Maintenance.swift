@@ -19,7 +19,7 @@ extension PartitionHost {
             }
         }
         resources.loop.repeat(every: .milliseconds(logs.producerIdExpirationCheckInterval)) { [unowned self] in
-            let (now, limit) = (resources.loop.wallClockMs, resources.configuration.current.logs.producerIdExpiration)
+            let (now, limit) = (resources.loop.expiryClockMs, resources.configuration.current.logs.producerIdExpiration)
             for hosted in topics.hosted { hosted.log.expireProducers(now: now, after: limit) }
         }
         resources.loop.repeat(every: PartitionHost.checkpointInterval) { [unowned self] in

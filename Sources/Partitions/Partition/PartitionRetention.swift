@@ -24,14 +24,14 @@ public struct PartitionRetention {
     func enforce(_ scope: RetentionScope = .all) {
         if log.isCompacting || log.isTruncating { return hosted.beginning.postpone(scope) }
         guard scope == .all else { return deleteSegments(scope) }
-        hosted.consult(log.confirmTimes(now: resources.loop.wallClockMs)) { _ in deleteSegments(scope) }
+        hosted.consult(log.confirmTimes(now: resources.loop.expiryClockMs)) { _ in deleteSegments(scope) }
     }
 
     /// The log is not compacted or truncated any more.
     func logIsFree() { if let scope = hosted.beginning.takePostponedLook() { enforce(scope) } }
 
     private func deleteSegments(_ scope: RetentionScope) {
-        let (now, replica) = (resources.loop.wallClockMs, hosted.replica)
+        let (now, replica) = (resources.loop.expiryClockMs, hosted.replica)
         guard let deletion = log.enforceRetention(now: now, highWatermark: replica.highWatermark, scope: scope) else {
             return
         }

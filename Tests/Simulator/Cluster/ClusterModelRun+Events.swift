@@ -60,7 +60,9 @@ extension ClusterModelRun {
         case .diskFull: trouble(member, .full)
         case .diskHangs: trouble(member, .hanging)
         case .diskFails: trouble(member, .failing)
-        case .clockJumps: member.broker?.setClockError(.seconds(Int64.random(in: -1_800...36_000, using: &generator)))
+        case .clockJumps:
+            guard member.hasStarted else { return }
+            member.broker?.setClockError(.seconds(generator.chance(0.5) ? -1_800 : 30 * 86_400))
         }
     }
 

@@ -1,0 +1,22 @@
+import Runtime
+import Testing
+
+@Suite struct ExpiryClockTests {
+    private static let day: Int64 = 86_400_000
+
+    /// The jumps that are seen if the wall clock is wrong by so much at these times.
+    private func jumps(_ readings: [(time: Int64, error: Int64)]) -> [Int64] {
+        var clock = ExpiryClock(wall: 100 * Self.day, monotonic: 0)
+        return readings.map { clock.jump(wall: 100 * Self.day + $0.time + $0.error, monotonic: $0.time) }
+    }
+
+    @Test func correctionsAddUp() { #expect(jumps([(1, 50_000), (2, 100_000), (3, 150_000)]) == [0, 0, 0]) }
+
+    @Test(arguments: [day, -day]) func aJumpThatIsTakenBackLeavesNothing(error: Int64) {
+        #expect(jumps([(1, error), (2, 0), (2 * Self.day, error)]) == [error, 0, error])
+    }
+
+    @Test func aJumpThatLastsIsBelievedAfterADay() {
+        #expect(jumps([(1, 70_000), (Self.day, 70_000), (Self.day + 1, 70_000)]) == [70_000, 70_000, 0])
+    }
+}
