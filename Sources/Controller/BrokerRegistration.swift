@@ -19,6 +19,8 @@ public struct BrokerRegistration: Sendable {
     /// Log directories that keep only what was synced, because the last run did not end cleanly. The broker keeps its places
     /// there for topics that sync each record before they acknowledge it.
     public var keepsSyncedReplicas: [UUID] = []
+    /// Partitions whose files are missing from directories that are kept otherwise.
+    public var lostReplicas: Set<TopicPartition> = []
     /// Whether the lease of the registered incarnation is still alive.
     public var isPreviousAlive = false
 

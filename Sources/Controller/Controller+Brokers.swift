@@ -119,8 +119,8 @@ extension Controller {
 
     private func check(_ registration: BrokerRegistration) throws(ControllerError) {
         let directories = Set(registration.logDirectories)
-        if let previous = image.brokers[registration.brokerId]?.registration, registration.isPreviousAlive,
-            previous.incarnationId != registration.incarnationId, directories.isDisjoint(with: previous.logDirectories)
+        if let previous = image.brokers[registration.brokerId], registration.isPreviousAlive,
+            !registration.replaces(previous)
         {
             throw ControllerError(
                 .duplicateBrokerRegistration, "Another broker is registered with that broker id, and it is running.")
@@ -148,9 +148,12 @@ extension Controller {
         let places = ReplicaPlaces(registration, previous)
         return changePartitions(
             of: image.topics.all, where: { $0.replicas.contains(id) },
-            { partition, topic in
+            { partition, key in
                 let directory = partition.state.directory(of: id)
-                if !places.isComplete(directory, { self.syncsBeforeAcknowledging(topic.name, broker: id) }) {
+                if places.isGone(directory) { partition.emptied = id }
+                if registration.lostReplicas.contains(key)
+                    || !places.isComplete(directory, { self.syncsBeforeAcknowledging(key.topic, broker: id) })
+                {
                     partition.unreliable = id
                 }
                 partition.removeInSync(id)
@@ -166,12 +169,18 @@ private struct ReplicaPlaces {
     private let complete: Set<UUID>
     private let synced: Set<UUID>
     private let before: [UUID]
+    private let present: Set<UUID>
 
     init(_ registration: BrokerRegistration, _ previous: BrokerImage?) {
-        let present = Set(registration.logDirectories)
+        present = Set(registration.logDirectories)
         complete = present.intersection(registration.keepsReplicas)
         synced = present.intersection(registration.keepsSyncedReplicas)
         before = previous?.registration.logDirectories ?? []
+    }
+
+    /// Whether the log directory of a replica was given up.
+    func isGone(_ directory: UUID) -> Bool {
+        directory.isZero ? !before.isEmpty && present.isDisjoint(with: before) : !present.contains(directory)
     }
 
     /// Whether a replica has all the records that it had.
@@ -194,5 +203,16 @@ extension PartitionState {
     fileprivate mutating func setDirectory(_ directory: UUID, of id: NodeID) {
         guard let index = replicas.firstIndex(of: id), directories.indices.contains(index) else { return }
         directories[index] = directory
+    }
+}
+
+extension BrokerRegistration {
+    /// Whether the registered run has ended or is this one, although its lease lives. The same directories do not prove that, as
+    /// they may be copies.
+    fileprivate func replaces(_ broker: BrokerImage) -> Bool {
+        let previous = broker.registration
+        return previous.incarnationId == incarnationId
+            || logDirectories.contains(where: previous.logDirectories.contains)
+                && (broker.isFenced || previous.endpoints == endpoints)
     }
 }

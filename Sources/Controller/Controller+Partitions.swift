@@ -23,7 +23,7 @@ extension Controller {
     /// Changes the partitions that match, and elects leaders for them.
     func changePartitions(
         of topics: some Sequence<TopicImage>, _ election: PartitionChange.Election = .available, limit: Int = .max,
-        where matches: (PartitionState) -> Bool, _ change: (inout PartitionChange, TopicImage) -> Void = { _, _ in }
+        where matches: (PartitionState) -> Bool, _ change: (inout PartitionChange, TopicPartition) -> Void = { _, _ in }
     ) -> [MetadataRecord] {
         var records: [MetadataRecord] = []
         for topic in topics {
@@ -32,7 +32,7 @@ extension Controller {
                 let topicRules = rules ?? electionRules(of: topic.name)
                 rules = topicRules
                 var partition = PartitionChange(state)
-                change(&partition, topic)
+                change(&partition, TopicPartition(topic: topic.name, partition: Int32(clamping: index)))
                 guard let next = partition.conclude(topicRules, election) else { continue }
                 let record = PartitionRecord(topicId: topic.id, partition: Int32(clamping: index), state: next)
                 records.append(.partition(record))

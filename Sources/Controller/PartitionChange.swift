@@ -31,6 +31,8 @@ struct PartitionChange {
     var state: PartitionState
     /// A replica that may have lost records which it had while it was in sync.
     var unreliable: NodeID?
+    /// A replica that has lost all its records. It is no last resort where there are others, which would cut their logs to nothing.
+    var emptied: NodeID?
 
     init(_ state: PartitionState) {
         before = state
@@ -103,6 +105,7 @@ struct PartitionChange {
         } else if state.lastKnownLeader == .none {
             state.lastKnownLeader = before.leader
         }
+        if state.lastKnownLeader == emptied, state.replicas.count > 1 { state.lastKnownLeader = .none }
     }
 
     /// A replica that has every acknowledged record, and may lead: one in sync, or an eligible one if none is in sync.

@@ -1,6 +1,8 @@
 import Bytes
 import Files
 import LogStorage
+import Logging
+import Metadata
 import Partitions
 
 /// The log directories in which this start of the broker finds the replicas of the last run, by their ids.
@@ -9,6 +11,8 @@ struct KeptReplicas: Sendable {
     var complete: [UUID] = []
     /// They may lack what was not synced.
     var synced: [UUID] = []
+    /// The partitions whose files are missing all the same.
+    var lost: Set<TopicPartition> = []
 
     /// Compares the directories with the registration, and prepares them for the next one. For the blocking pool.
     ///
@@ -18,13 +22,17 @@ struct KeptReplicas: Sendable {
     /// - Parameters:
     ///   - registered: the run that the metadata knows; nil if the broker was never registered.
     ///   - incarnationID: this run, which will be registered.
+    ///   - missing: what `missing` has found.
     static func claim(
-        _ directories: [BrokerDirectory], registered: UUID?, incarnationID: UUID, _ fileSystem: any FileSystem
+        _ directories: [BrokerDirectory], registered: UUID?, incarnationID: UUID, missing: Set<TopicPartition> = [],
+        _ fileSystem: any FileSystem
     ) throws(FileError) -> KeptReplicas {
-        var kept = KeptReplicas()
+        var kept = KeptReplicas(lost: missing)
         for directory in directories {
             let path = "\(directory.path)/broker-incarnations"
-            let known = try read(path, fileSystem)
+            let (known, lost) = try read(path, fileSystem)
+            // The last start has made empty logs in place of the missing ones, and has ended before it could tell the cluster.
+            if known.last != registered { kept.lost.formUnion(lost) }
             let isKept = registered.map(known.contains) ?? false || PlantedBug.emptiedDirectoryKept.isOn
             if isKept {
                 if directory.directory.wasCleanShutdown {
@@ -35,15 +43,42 @@ struct KeptReplicas: Sendable {
             }
             // If this start ends before it is registered, the next one still has to find the registered run.
             let next = (isKept ? registered.map { [$0] } ?? [] : []) + [incarnationID]
-            let text = next.map { "\($0)\n" }.joined()
+            let text = (next.map { "\($0)\n" } + kept.lost.map { "\($0.topic) \($0.partition)\n" }).joined()
             try fileSystem.replace(path, with: CheckedText.encode(text), sync: true)
             try fileSystem.syncDirectory(directory.path)
         }
         return kept
     }
 
-    private static func read(_ path: String, _ fileSystem: any FileSystem) throws(FileError) -> [UUID] {
-        guard let bytes = try fileSystem.readAll(path), let text = CheckedText.decode(bytes) else { return [] }
-        return String(decoding: text, as: UTF8.self).split(separator: "\n").compactMap { UUID(String($0)) }
+    /// The partitions that the metadata would let this broker lead, although their files are not there. For the blocking pool.
+    static func missing(
+        in directories: [BrokerDirectory], of node: NodeID, _ image: ClusterImage, _ fileSystem: any FileSystem
+    ) throws -> Set<TopicPartition> {
+        var missing: Set<TopicPartition> = []
+        for topic in image.topics.all {
+            for (index, state) in topic.partitions.enumerated()
+            where state.inSyncReplicas.contains(node) || state.eligibleLeaderReplicas.contains(node) {
+                let id = TopicPartition(topic: topic.name, partition: Int32(index))
+                if try !directories.contains(where: { try $0.hasLog(of: id, fileSystem) }) { missing.insert(id) }
+            }
+        }
+        if !missing.isEmpty {
+            let first = missing.map { "\($0)" }.sorted().prefix(5).joined(separator: ", ")
+            Logger(label: "cluster").warning(
+                "the files of partitions are missing: other replicas lead them, where there are any",
+                metadata: ["count": .init(missing.count), "first": "\(first)"])
+        }
+        return missing
+    }
+
+    private static func read(
+        _ path: String, _ fileSystem: any FileSystem
+    ) throws(FileError) -> (runs: [UUID], lost: [TopicPartition]) {
+        guard let bytes = try fileSystem.readAll(path), let text = CheckedText.decode(bytes) else { return ([], []) }
+        let lines = String(decoding: text, as: UTF8.self).split(separator: "\n")
+        let lost = lines.map { $0.split(separator: " ") }.filter { $0.count == 2 }.compactMap { words in
+            Int32(words[1]).map { TopicPartition(topic: String(words[0]), partition: $0) }
+        }
+        return (lines.compactMap { UUID(String($0)) }, lost)
     }
 }

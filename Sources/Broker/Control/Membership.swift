@@ -109,7 +109,10 @@ final class Membership {
         registration.isFenced = true
         registration.isPreviousAlive = isPreviousAlive
         // A broker that was fenced while it was running has lost nothing.
-        if !hasServed { (registration.keepsReplicas, registration.keepsSyncedReplicas) = (kept.complete, kept.synced) }
+        if !hasServed {
+            (registration.keepsReplicas, registration.keepsSyncedReplicas) = (kept.complete, kept.synced)
+            registration.lostReplicas = kept.lost
+        }
         decider.register(registration) { [self] result in
             guard state == .joining else { return }
             switch result {

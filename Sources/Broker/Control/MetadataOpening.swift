@@ -163,9 +163,11 @@ struct MetadataOpening {
                         try directory.directory.takeOver(newClusterID: context.identity.id)
                     }
                     if isAlone { return KeptReplicas() }
+                    let fileSystem = context.partitions.fileSystem
                     return try KeptReplicas.claim(
                         directories, registered: registered, incarnationID: context.incarnationID,
-                        context.partitions.fileSystem)
+                        missing: KeptReplicas.missing(in: directories, of: context.nodeID, image, fileSystem),
+                        fileSystem)
                 }
             }, then: then)
     }

@@ -35,7 +35,7 @@ extension LogRecoverer {
     }
 
     /// Renames a whole segment's log file to the `.cut` name, and removes its indexes.
-    private func setAside(segment base: Int64) throws(ReadFailure) {
+    func setAside(segment base: Int64) throws(ReadFailure) {
         try disk { () throws(FileError) in
             try place.fileSystem.rename(place.path(base, .log), to: LogFiles.cutPath(place.directory, base))
         }
@@ -44,7 +44,7 @@ extension LogRecoverer {
 
     /// Copies the bytes to be cut off into a file of their own, unless all of them are zero. Returns the name of the
     /// file.
-    private func keepCut(_ file: any File, _ range: Range<Int64>, _ offset: Int64) throws(ReadFailure) -> String? {
+    func keepCut(_ file: any File, _ range: Range<Int64>, _ offset: Int64) throws(ReadFailure) -> String? {
         let path = LogFiles.cutPath(place.directory, offset)
         let window = MutableBuffer(uninitializedCount: BatchWalker.contentWindow)
         var target: (any File)?

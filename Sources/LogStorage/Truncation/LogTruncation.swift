@@ -22,6 +22,8 @@ public struct LogTruncation: Sendable {
     let logStartOffset: Int64
     /// Milliseconds since 1970.
     let now: Int64
+    /// Whether the batches behind a cut are kept in files named `.cut`, which nobody removes.
+    public var keepsCutRecords = false
 
     /// Whether `prepare` has something to do.
     public var needsPreparation: Bool { if case .cut = change { false } else { true } }
@@ -62,10 +64,14 @@ public struct LogTruncation: Sendable {
         let inventory = try recoverer.settleReplacements()
         for snapshot in inventory.snapshots where snapshot > cut.end { try recoverer.remove(snapshot: snapshot) }
         for base in inventory.segments.reversed() where base > cut.segment {
-            try recoverer.remove(segment: base)
+            try keepsCutRecords ? recoverer.setAside(segment: base) : recoverer.remove(segment: base)
             try recoverer.disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
         }
         let file = try place.open(cut.segment, .log, .readWrite)
+        if keepsCutRecords {
+            let size = try recoverer.disk(file.size)
+            _ = try recoverer.keepCut(file, cut.position..<max(size, cut.position), cut.end)
+        }
         try recoverer.disk { () throws(FileError) in
             try file.truncate(to: cut.position)
             if !PlantedBug.truncationNotSynced.isOn { try file.sync() }

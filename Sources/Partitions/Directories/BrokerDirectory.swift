@@ -40,6 +40,13 @@ public struct BrokerDirectory: Sendable {
             found.partitions.map { ($0.partition, $0.topicID) }, uniquingKeysWith: { first, _ in first })
     }
 
+    /// Whether the partition had a directory here at the start, with segments if it is known to have had records. Blocks.
+    public func hasLog(of id: TopicPartition, _ fileSystem: any FileSystem) throws(FileError) -> Bool {
+        guard partitions[id] != nil else { return false }
+        guard recoveryPoints[id] ?? 0 > logStartOffsets[id] ?? 0 else { return true }
+        return try fileSystem.list(directory.path(of: id)).contains { $0.hasSuffix(".log") }
+    }
+
     /// nil if there is no such checkpoint, or it cannot be read, which an operator has to know.
     private static func read(
         _ checkpoint: OffsetCheckpoint, in path: String, _ fileSystem: any FileSystem

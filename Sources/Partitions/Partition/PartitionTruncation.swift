@@ -79,9 +79,23 @@ final class PartitionTruncation {
                     hosted.replica.leaderEpoch == leaderEpoch
                 else { return begin() }
                 if cut.end < log.logStartOffset { return restart(at: cut.end) }
-                prepare(log.beginTruncation(at: cut, now: resources.loop.wallClockMs))
+                truncate(at: cut)
             }
         }
+    }
+
+    private func truncate(at cut: LogCut) {
+        var truncation = log.beginTruncation(at: cut, now: resources.loop.wallClockMs)
+        if cut.end < hosted.replica.highWatermark {
+            truncation.keepsCutRecords = true
+            resources.log.error(
+                "the leader lacks committed records, after an unclean election or with a directory from a backup: this replica keeps them in files named .cut",
+                metadata: [
+                    "directory": "\(log.directory)", "first": .init(cut.end),
+                    "end": .init(hosted.replica.highWatermark),
+                ])
+        }
+        prepare(truncation)
     }
 
     private func restart(at offset: Int64) {

@@ -86,6 +86,19 @@ final class ClusterMember {
         input.arguments.append(.init(key: "martlet.log.dirs.accept.lost", value: "true"))
     }
 
+    /// Somebody removes the directory of a partition while the machine is down.
+    func losePartition(using generator: inout SeededGenerator) throws {
+        losePower(using: &generator)
+        guard let path = try ClusterMember.partitions(on: disk).randomElement(using: &generator) else { return }
+        try disk.removeDirectory(path)
+        try disk.syncDirectory(ClusterMember.directory)
+    }
+
+    /// The directories of the partitions that clients write to.
+    static func partitions(on disk: SimulatedFileSystem) throws -> [String] {
+        try disk.list(directory).filter { $0.hasPrefix("topic") && !$0.contains(".") }.map { "\(directory)/\($0)" }
+    }
+
     var node: NodeID { NodeID(Int32(id)) }
     var hasStarted: Bool { if case .success? = broker?.started { true } else { false } }
 

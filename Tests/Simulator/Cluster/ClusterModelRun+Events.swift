@@ -97,12 +97,16 @@ extension ClusterModelRun {
         return members.first { $0.node == leader }
     }
 
-    /// A machine gets an empty disk, alone or while all lose power.
-    mutating func loseDisk() {
+    /// A machine gets an empty disk or loses one partition, alone or while all lose power.
+    mutating func loseDisk() throws {
         let member = members[Int.random(in: members.indices, using: &generator)]
         note("loseDisk \(member.id)")
         if generator.chance(0.5) { for member in members { member.losePower(using: &generator) } }
-        member.loseDisk(using: &generator)
+        if generator.chance(0.5) {
+            member.loseDisk(using: &generator)
+        } else {
+            try member.losePartition(using: &generator)
+        }
         audit.diskWasLost(of: member.node, metadata.image)
     }
 

@@ -90,7 +90,7 @@ package struct ClusterModelRun: ModelRun {
         try heal()
         // Every partition has other replicas now.
         if generator.chance(0.2) { try damageReplica() }
-        if generator.chance(0.2) { loseDisk() }
+        if generator.chance(0.2) { try loseDisk() }
         for _ in 0..<Int.random(in: 1...8, using: &generator) {
             try disturb()
             try passSome()

@@ -10,8 +10,7 @@ struct ReplicaDamage {
 
     /// Flips the bit; nil if the disk has no records of clients.
     init?(on disk: SimulatedFileSystem, using generator: inout SeededGenerator) throws {
-        let partitions = try disk.list(ClusterMember.directory).filter { $0.hasPrefix("topic") && !$0.contains(".") }
-        let paths = try partitions.map { "\(ClusterMember.directory)/\($0)" }.flatMap { directory in
+        let paths = try ClusterMember.partitions(on: disk).flatMap { directory in
             try disk.list(directory).filter { $0.hasSuffix(".log") }.map { "\(directory)/\($0)" }
         }
         guard let path = paths.randomElement(using: &generator), var bytes = try disk.readAll(path),
