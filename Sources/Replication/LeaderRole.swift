@@ -102,6 +102,11 @@ public struct LeaderRole: Sendable {
         }?.node
     }
 
+    /// Whether the logs of all in-sync followers start at this offset, or behind it.
+    public func haveFollowersDeleted(before offset: Int64) -> Bool {
+        followers.allSatisfy { $0.logStartOffset >= offset || !inSyncReplicas.contains($0.node) }
+    }
+
     /// Whether a follower has what it needs to join the in-sync replicas.
     private func canJoin(_ follower: FollowerProgress, highWatermark: Int64) -> Bool {
         let startOffset = PlantedBug.joinedAtHighWatermark.isOn ? 0 : startOffset

@@ -2,6 +2,7 @@ import KafkaProtocol
 import KafkaProtocolMore
 import Metadata
 import Partitions
+import Runtime
 
 /// DeleteRecords, versions 0 to 2. Version 2 added flexible encoding. The offset -1 stands for the high watermark.
 enum DeleteRecordsHandler {
@@ -10,7 +11,8 @@ enum DeleteRecordsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             DeleteRecordsRequest.self, maximumElements: context.limits.partitions)
-        context.gather(body.topics, ask: delete) { topics in
+        let timeout = Interval.milliseconds(Int64(max(body.timeoutMs, 0)))
+        context.gather(body.topics, ask: { delete($0, timeout, $1) }) { topics in
             var response = DeleteRecordsResponse()
             response.topics = topics.map { topic, rows in
                 var row = DeleteRecordsResponse.DeleteRecordsTopicResult()
@@ -22,7 +24,9 @@ enum DeleteRecordsHandler {
         }
     }
 
-    private static func delete(_ topic: DeleteRecordsRequest.DeleteRecordsTopic, _ gathering: Gathering<Row>) {
+    private static func delete(
+        _ topic: DeleteRecordsRequest.DeleteRecordsTopic, _ timeout: Interval, _ gathering: Gathering<Row>
+    ) {
         for partition in topic.partitions {
             let index = partition.partitionIndex
             guard !TopicName.isInternal(topic.name) else {
@@ -30,7 +34,7 @@ enum DeleteRecordsHandler {
                 continue
             }
             gathering.ask(topic.name, index, failed: { failed(index, $0) }) { local, reply in
-                local.retention.deleteRecords(before: partition.offset) { result in
+                local.retention.deleteRecords(before: partition.offset, timeout: timeout) { result in
                     switch result {
                     case .success(let start): reply(deleted(index, start))
                     case .failure(let refusal): reply(failed(index, refusal.error))

@@ -103,12 +103,8 @@ public struct PartitionFollower {
     /// Takes up where the leader's log starts and what is committed.
     public func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64) {
         replica.leaderTold(highWatermark: highWatermark, into: &resources.outcomes.acknowledgements)
-        if logStartOffset > log.logStartOffset, logStartOffset <= replica.highWatermark,
-            log.deleteRecords(before: logStartOffset)
-        {
-            hosted.logStartMoved()
-            hosted.retention.enforce(.deletedRecords)
-        }
+        let start = min(logStartOffset, replica.highWatermark)
+        if start > log.logStartOffset { hosted.retention.raiseStart(to: start) { _ in } }
     }
 
     /// Cuts the log so that it ends at `offset`, while it stays open: waits until nothing is written, synced or compacted, does the

@@ -5,7 +5,7 @@ public import KafkaProtocol
 import LogStorage
 import Logging
 import Replication
-import Runtime
+public import Runtime
 
 /// What lets go of a partition's oldest records: retention, and DeleteRecords.
 public struct PartitionRetention {
@@ -13,6 +13,8 @@ public struct PartitionRetention {
     private static let retryInterval = Interval.seconds(1)
     /// How often a new log start is tried to be stored, while deleted segments make room for it.
     private static let storeAttempts = 5
+    /// How often a leader looks whether its followers have a new log start.
+    private static let followerInterval = Interval.milliseconds(20)
 
     let hosted: HostedPartition
 
@@ -82,10 +84,11 @@ public struct PartitionRetention {
         public let error: ErrorCode
     }
 
-    /// DeleteRecords: raises the log start. `then` runs when a restart would find it.
+    /// DeleteRecords: raises the log start. `then` runs when a restart would find it, and all in-sync replicas have it.
     ///
     /// - Parameter offset: the new start; -1 stands for the high watermark.
-    public func deleteRecords(before offset: Int64, then: @escaping (Result<Int64, Refusal>) -> Void) {
+    public func deleteRecords(before offset: Int64, timeout: Interval, then: @escaping (Result<Int64, Refusal>) -> Void)
+    {
         let policy = log.configuration.cleanupPolicy
         if policy.contains(.compact), !policy.contains(.delete) {
             return then(.failure(Refusal(error: .policyViolation)))
@@ -94,14 +97,36 @@ public struct PartitionRetention {
         guard wanted >= 0, wanted <= hosted.replica.highWatermark else {
             return then(.failure(Refusal(error: .offsetOutOfRange)))
         }
-        if log.deleteRecords(before: wanted) {
+        let deadline = resources.loop.now + timeout
+        raiseStart(to: wanted) { result in
+            if case .success(let start) = result { awaitFollowers(start, until: deadline, then) } else { then(result) }
+        }
+    }
+
+    /// `then` runs when a restart would find the new start.
+    func raiseStart(to offset: Int64, then: @escaping (Result<Int64, Refusal>) -> Void) {
+        if log.deleteRecords(before: offset) {
             hosted.logStartMoved()
             enforce(.deletedRecords)
             resources.disk.requestSync(hosted)
-        } else if wanted <= hosted.beginning.keptStart {
+        } else if offset <= hosted.beginning.keptStart {
             return then(.success(log.logStartOffset))
         }
         storeStart(log.logStartOffset, attempts: PartitionRetention.storeAttempts, then)
+    }
+
+    /// A follower that does not know the new start would serve the records again as a leader.
+    private func awaitFollowers(
+        _ start: Int64, until deadline: MonotonicTime, _ then: @escaping (Result<Int64, Refusal>) -> Void
+    ) {
+        guard let leadership = hosted.replica.leadership, !hosted.replica.isClosed else {
+            return then(.failure(Refusal(error: .notLeaderOrFollower)))
+        }
+        if leadership.haveFollowersDeleted(before: start) { return then(.success(start)) }
+        guard resources.loop.now < deadline else { return then(.failure(Refusal(error: .requestTimedOut))) }
+        resources.loop.schedule(after: PartitionRetention.followerInterval) {
+            awaitFollowers(start, until: deadline, then)
+        }
     }
 
     private func storeStart(_ start: Int64, attempts: Int, _ then: @escaping (Result<Int64, Refusal>) -> Void) {
