@@ -1,5 +1,6 @@
 import Bytes
 import LogStorage
+import Replication
 import Runtime
 import Synchronization
 
@@ -58,6 +59,8 @@ final class RunningCompaction: CompactionHost, Sendable {
             home { [key] topics in
                 guard let hosted = topics.hosted(key.topicID, key.partition) else { return outcome.put(false) }
                 action(hosted.log)
+                // The newest batches in memory may be among those that were compacted.
+                hosted.tail.clear()
                 outcome.put(true)
             }
             return outcome.wait()
