@@ -9,15 +9,19 @@ import Runtime
 /// Connects one shard with the control plane: sends the changes that it requests, and keeps the producer IDs that it
 /// was allocated.
 final class Proposals {
+    private static let reservedIDs = 500
+
     private let loop: Shard
     private let autoCreatesTopics: Bool
     private let log = Logger(label: "broker")
     /// Set before the first connection.
     var control: Mailbox<ControlMessage>?
-    /// The producer IDs that this shard can still hand out.
-    private var producerIDs: Range<Int64> = 0..<0
-    /// Callers that wait for the next block of producer IDs. While this is not empty, a block has been requested.
-    private var waitingForIDs: [(Int64?) -> Void] = []
+    /// The blocks of producer IDs that this shard can still hand out. None of them is empty.
+    private var producerIDs: [Range<Int64>] = []
+    /// Callers that wait for the next block of producer IDs; nil if none has been requested.
+    private var waitingForIDs: [(Int64?) -> Void]?
+    /// Whether `reservedIDs` are kept in reserve, so that producers can start while etcd does not answer.
+    var reservesProducerIDs = false { didSet { refill() } }
     /// Topics that the control plane is creating on demand.
     private var autoCreating: Set<String> = []
 
@@ -90,16 +94,29 @@ final class Proposals {
 
     /// Passes a producer ID to `then` that was never used before; nil if the metadata cannot be stored.
     func nextProducerID(_ then: @escaping (Int64?) -> Void) {
-        if let id = producerIDs.popFirst() { return then(id) }
-        waitingForIDs.append(then)
-        guard waitingForIDs.count == 1 else { return }
+        guard !producerIDs.isEmpty else {
+            requestBlock()
+            waitingForIDs?.append(then)
+            return
+        }
+        let id = producerIDs[0].removeFirst()
+        producerIDs.removeAll(where: \.isEmpty)
+        refill()
+        then(id)
+    }
+
+    private func refill() {
+        if reservesProducerIDs, producerIDs.map(\.count).reduce(0, +) < Proposals.reservedIDs { requestBlock() }
+    }
+
+    private func requestBlock() {
+        guard waitingForIDs == nil else { return }
+        waitingForIDs = []
         control?.post(.producerIDs(reply: loop.expect { [unowned self] in received($0) }))
     }
 
     private func received(_ block: Range<Int64>?) {
-        if let block { producerIDs = block }
-        let waiting = waitingForIDs
-        waitingForIDs.removeAll()
-        for then in waiting { if block == nil { then(nil) } else { nextProducerID(then) } }
+        if let block { producerIDs.append(block) }
+        for then in waitingForIDs.take() ?? [] { if block == nil { then(nil) } else { nextProducerID(then) } }
     }
 }

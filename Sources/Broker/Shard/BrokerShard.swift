@@ -111,6 +111,8 @@ final class BrokerShard {
             connections.reconfigure()
         }
         if !delta.changedBrokers.isEmpty { followers.update(delta.image) }
+        let own = delta.image.brokers[view.context.nodeID]?.registration
+        proposals.reservesProducerIDs = delta.image.isShared && own?.incarnationId == view.context.incarnationID
         followers.repairs.image = delta.image
         partitions.apply(delta) { [unowned self] in
             proposals.control?.post(.applied(update: update.number))
