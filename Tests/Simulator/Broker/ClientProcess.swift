@@ -50,7 +50,7 @@ final class ClientProcess<Machine: ClientMachine> {
         guard let broker = brokers.randomElement(using: &generator) else { return }
         loop.connect(to: broker, timeout: .seconds(1)) { [self] outcome in
             guard case .success(let connection) = outcome else {
-                loop.schedule(after: .milliseconds(Int64.random(in: 1...100, using: &generator))) { [self] in connect()
+                loop.schedule(after: pause()) { [self] in connect()
                 }
                 return nil
             }
@@ -64,6 +64,14 @@ final class ClientProcess<Machine: ClientMachine> {
             goOn()
             return self
         }
+    }
+
+    /// For how much longer there is little traffic.
+    private var calm: Interval { world.change { $0.calmUntil } - loop.now }
+
+    private func pause() -> Interval {
+        let short = Interval.milliseconds(Int64.random(in: 1...100, using: &generator))
+        return max(short, min(calm, .nanoseconds(short.nanoseconds * 50)))
     }
 
     /// Sends what the machine has to ask. Where that is nothing, it is asked again after a pause.
@@ -80,7 +88,7 @@ final class ClientProcess<Machine: ClientMachine> {
         }
         guard !isPausing else { return }
         isPausing = true
-        loop.schedule(after: .milliseconds(Int64.random(in: 1...100, using: &generator))) { [self] in
+        loop.schedule(after: pause()) { [self] in
             isPausing = false
             goOn()
         }
@@ -96,7 +104,7 @@ extension ClientProcess: ConnectionHandler {
             try machine.received(body, to: request, &model)
         }
         if machine.isMisdirected { connection?.close(afterFlush: false) }
-        goOn()
+        if calm <= .zero { goOn() }
         return .consumed
     }
 
@@ -107,6 +115,7 @@ extension ClientProcess: ConnectionHandler {
             model.connections -= 1
             machine.lost(purposes, &model)
         }
-        if reason != .shardEnded { connect() }
+        guard reason != .shardEnded else { return }
+        if calm > .zero { loop.schedule(after: pause()) { [self] in connect() } } else { connect() }
     }
 }

@@ -2,6 +2,7 @@ import Bytes
 import Glibc
 import KafkaProtocol
 import Records
+import Runtime
 import Synchronization
 
 /// What all clients of a run know together: what was sent, what was promised to them, and what they have read.
@@ -57,6 +58,8 @@ struct ClusterModel {
     var hasGrown = false
     /// Whether it was alone again since.
     var hasShrunk = false
+    /// Until this moment clients pause for seconds between their requests.
+    var calmUntil = MonotonicTime(nanoseconds: 0)
     /// Connections that a client has and did not see closed.
     var connections = 0
     /// Records that were acknowledged.

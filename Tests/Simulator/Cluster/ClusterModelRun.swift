@@ -94,8 +94,8 @@ package struct ClusterModelRun: ModelRun {
         for _ in 0..<Int.random(in: 1...8, using: &generator) {
             try disturb()
             try passSome()
-            // Longer than every time-out.
-            if generator.chance(0.03) { try pass(.seconds(60)) }
+            // Long enough for leases, lags, sessions and idle connections to end, and for leaders to be balanced.
+            if generator.chance(0.08) { try pass(.seconds(Int64.random(in: 10...900, using: &generator))) }
             if generator.chance(0.3) { try mend() }
         }
         try heal()
@@ -184,8 +184,16 @@ package struct ClusterModelRun: ModelRun {
 
     mutating func passSome() throws { try pass(.milliseconds(1 << Int64.random(in: 0...12, using: &generator))) }
 
+    /// Clients are busy right after what has happened and right before what happens next, where mistakes show. Between the two
+    /// there is little traffic, so that a second of the processor is enough for more disturbances.
     func pass(_ time: Interval) throws {
-        let end = simulation.now + time
+        let (end, busy) = (simulation.now + time, Interval.milliseconds(200))
+        try step(until: min(end, simulation.now + busy))
+        world.change { $0.calmUntil = end + (.zero - busy) }
+        try step(until: end)
+    }
+
+    private func step(until end: MonotonicTime) throws {
         while simulation.now < end {
             simulation.step(until: end)
             if metadata.update() { audit.take(metadata.image) }
