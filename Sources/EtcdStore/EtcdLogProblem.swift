@@ -2,6 +2,8 @@
 public enum EtcdLogProblem: Error, Sendable, Equatable {
     /// etcd has another log than the one that was followed until now: it was restored from a backup, or replaced.
     case otherHistory(String)
+    /// The log was recovered from a broker that knew less than this one. Both values are offsets in the lost log.
+    case aheadOfRecovery(applied: Int64, recovered: Int64)
     /// A value cannot be read, usually because a later version of Martlet has written it.
     case unreadable(key: String, reason: String)
 }
@@ -10,7 +12,11 @@ extension EtcdLogProblem: CustomStringConvertible {
     public var description: String {
         switch self {
         case .otherHistory(let evidence):
-            "etcd has another metadata log than before: it was restored from a backup or replaced (\(evidence))"
+            "etcd has another metadata log than before: it was restored from a backup or replaced (\(evidence)). "
+                + "Keep the brokers running that still run, and store their metadata in etcd by 'martlet cluster recover'"
+        case .aheadOfRecovery(let applied, let recovered):
+            "this broker has newer metadata (record \(applied)) than was recovered (record \(recovered)), and does not go "
+                + "back. To give up the newer changes, delete metadata-entry-checkpoint in its log directories and start it"
         case .unreadable(let key, let reason): "the value of \(key) in etcd cannot be read: \(reason)"
         }
     }
@@ -24,4 +30,6 @@ public enum EtcdLogNotice: Sendable, Equatable {
     case nearlyFull(EtcdUsage)
     case hasRoomAgain
     case stopped(EtcdLogProblem)
+    /// The log was recovered, or etcd has its data back.
+    case followsAgain
 }

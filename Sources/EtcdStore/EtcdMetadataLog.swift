@@ -21,7 +21,7 @@ public final class EtcdMetadataLog: MetadataLog {
 
     /// The newest entry that was delivered. The next run should be given it as `Settings.remembered`.
     public var newestEntry: AppliedEntry { reader.newest }
-    /// Set when the log has stopped for good.
+    /// Set while the log has stopped.
     public var problem: EtcdLogProblem? { reader.problem }
 
     private let client: RepeatingClient
@@ -52,6 +52,7 @@ public final class EtcdMetadataLog: MetadataLog {
             snapshots?.count(entries, size: size)
             proposer?.take(entries)
         }
+        reader.onResume = { notify(.followsAgain) }
         reader.onStop = { [weak proposer, weak snapshots] problem in
             notify(.stopped(problem))
             proposer?.fail("\(problem)")
@@ -93,6 +94,20 @@ public final class EtcdMetadataLog: MetadataLog {
             closeIfIdle()
         }
         failIfHurried()
+    }
+
+    /// Stores an image as the new beginning of the log, if etcd has lost entries that the image includes. This broker and the
+    /// others then get it as a snapshot.
+    ///
+    /// - Parameters:
+    ///   - image: the metadata up to the newest entry that was delivered.
+    ///   - isTrial: whether it is only found out if that would be done.
+    ///   - then: gets the reason if the log is not recovered. It is not called after the log was closed.
+    public func recover(
+        from image: ClusterImage, clusterID: String, isTrial: Bool, then: @escaping (RecoveryProblem?) -> Void
+    ) {
+        guard image.position == reader.newest.position else { return then(.unreadable) }
+        MetadataRecovery(reader, image, clusterID: clusterID, then: then).run(isTrial: isTrial)
     }
 
     /// From now on proposals fail at once while etcd does not answer. To be called when the broker begins to stop.

@@ -7,7 +7,7 @@ struct LogHistory {
     private static let looksThatProve = 10
 
     /// An entry that an earlier run has delivered, and that the log therefore has to contain; nil once that is checked.
-    private var remembered: AppliedEntry?
+    private(set) var remembered: AppliedEntry?
     /// How many looks in a row have found that etcd lacks entries.
     private var doubts = 0
 

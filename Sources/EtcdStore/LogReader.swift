@@ -28,6 +28,10 @@ final class LogReader {
     /// The follower has exactly the entries up to this one.
     private(set) var newest = AppliedEntry.none
     private var history: LogHistory
+    /// The logs before the one that `newest` belongs to.
+    private(set) var formerLogs = FormerLogs()
+    /// How often the reader has stopped. Answers to looks from before a stop are ignored.
+    private var stops = 0
     /// The revision of the last look that ended with `resting`: a watch from the next revision on misses no entry.
     private(set) var revision: Int64 = 0
     /// They are called when a look that begins later has ended with `resting`.
@@ -42,6 +46,8 @@ final class LogReader {
     /// Runs after entries were delivered, with the size of their stored values in bytes.
     var onEntries: (_ entries: [MetadataEntry], _ size: Int) -> Void = { _, _ in }
     var onStop: (EtcdLogProblem) -> Void = { _ in }
+    /// Runs when the reader has caught up after a stop.
+    var onResume: () -> Void = {}
 
     init(_ client: RepeatingClient, keys: StoreKeys, remembered: AppliedEntry?) {
         self.client = client
@@ -84,8 +90,8 @@ final class LogReader {
         state = .looking
         let asked = newest
         let operations = LogView.operations(behind: asked.endOffset, limit: pageSize, keys)
-        client.run(EtcdTransaction(operations)) { [self] result in
-            guard state == .looking else { return }
+        client.run(EtcdTransaction(operations)) { [self, stopsBefore = stops] result in
+            guard state == .looking, stops == stopsBefore else { return }
             switch result {
             case .success(let response): take(response, behind: asked)
             case .failure where pageSize > 1:
@@ -156,10 +162,27 @@ final class LogReader {
 
     private func lookRegularly() {
         client.timers.schedule(afterMilliseconds: LogReader.lookInterval) { [self] in
+            // A start that has failed does not go on.
+            if case .otherHistory? = problem, revision > 0 { return lookForRecovery() }
             guard isActive else { return }
             watch.check()
             if state == .resting { look() }
             lookRegularly()
+        }
+    }
+
+    /// Follows the log again if it was recovered, or if etcd has its data back.
+    private func lookForRecovery() {
+        let operations = LogView.operations(behind: newest.endOffset, limit: 1, keys)
+        client.run(EtcdTransaction(operations)) { [self] result in
+            lookRegularly()
+            guard let view = try? LogView(result.get()) else { return }
+            let isRecovered =
+                view.head.position.controllerEpoch > newest.position.controllerEpoch
+                && view.head.endOffset > newest.endOffset
+            guard isRecovered || view.contains(newest) else { return }
+            state = .resting
+            catchUp(then: onResume)
         }
     }
 
@@ -235,9 +258,11 @@ final class LogReader {
     }
 
     /// Delivers a snapshot if it has entries that were not delivered yet, and reads on behind it.
-    func take(_ snapshot: MetadataSnapshot, upTo last: AppliedEntry) {
+    func take(_ snapshot: MetadataSnapshot, upTo last: AppliedEntry, after formerLogs: FormerLogs) {
         guard state == .fetching else { return }
         if last.endOffset > newest.endOffset {
+            if let problem = formerLogs.problem(with: history.remembered ?? newest) { return stop(problem) }
+            self.formerLogs = formerLogs
             history.skip(to: last)
             newest = last
             deliver(.snapshot(MetadataSnapshotPart(entry: last.id, content: snapshot)))
@@ -261,6 +286,7 @@ final class LogReader {
         guard isActive else { return }
         watch.close()
         state = .stopped(problem)
+        stops += 1
         (waiting, served) = ([], [])
         onStop(problem)
     }

@@ -23,6 +23,9 @@ struct LogView {
         for value in response.reads[1] { entries.append(try StoredEntry(value.value)) }
         revision = response.revision
     }
+
+    /// Whether this shows that the log has the entry that it was read behind.
+    func contains(_ entry: AppliedEntry) -> Bool { head == entry || entries.first?.predecessor == entry.id }
 }
 
 /// How an entry relates to the newest one that was delivered.

@@ -6,14 +6,15 @@ final class SnapshotReading {
     private static let pause: Int64 = 1_000
 
     private let reader: LogReader
+    private var formerLogs = FormerLogs()
 
     init(_ reader: LogReader) { self.reader = reader }
 
     func start() {
         guard reader.state == .fetching else { return }
         let names = EtcdTransaction.Operation.read(reader.keys.snapshots, namesOnly: true)
-        run(names) { [self] names in
-            let ends = names.compactMap { reader.keys.snapshotEnd($0.key) }.filter { $0 > reader.newest.endOffset }
+        run([names]) { [self] reads in
+            let ends = reads[0].compactMap { reader.keys.snapshotEnd($0.key) }.filter { $0 > reader.newest.endOffset }
             read(ends.sorted(by: >)[...])
         }
     }
@@ -22,10 +23,11 @@ final class SnapshotReading {
     private func read(_ ends: ArraySlice<Int64>) {
         guard let end = ends.first else { return reader.foundNoSnapshot() }
         let key = reader.keys.snapshot(endingAt: end)
-        run(.read(EtcdKeys(key))) { [self] values in
+        run([.read(EtcdKeys(key)), .read(EtcdKeys(reader.keys.formerLogs))]) { [self] reads in
             // It may have been deleted since the names were read, because there are newer ones.
-            guard let value = values.first else { return restart() }
+            guard let value = reads[0].first else { return restart() }
             do throws(StoredValueError) {
+                if let stored = reads[1].first { formerLogs = try FormerLogs(stored.value) }
                 read(try StoredSnapshot(value.value), olderOnes: ends.dropFirst())
             } catch {
                 reader.stop(.unreadable(key: key, reason: "\(error)"))
@@ -40,7 +42,8 @@ final class SnapshotReading {
             do throws(StoredValueError) {
                 let records = try RecordList.decode(bytes)
                 reader.take(
-                    MetadataSnapshot(position: snapshot.newest.position, records: records), upTo: snapshot.newest)
+                    MetadataSnapshot(position: snapshot.newest.position, records: records), upTo: snapshot.newest,
+                    after: formerLogs)
             } catch {
                 reader.stop(.unreadable(key: prefix, reason: "\(error)"))
             }
@@ -51,10 +54,11 @@ final class SnapshotReading {
         reader.client.timers.schedule(afterMilliseconds: SnapshotReading.pause) { [self] in start() }
     }
 
-    private func run(_ operation: EtcdTransaction.Operation, then: @escaping ([EtcdValue]) -> Void) {
-        reader.client.run(EtcdTransaction([operation])) { [self] result in
-            guard case .success(let response) = result, let values = response.reads.first else { return restart() }
-            then(values)
+    /// - Parameter then: gets the values that each of the reads has found.
+    private func run(_ reads: [EtcdTransaction.Operation], then: @escaping ([[EtcdValue]]) -> Void) {
+        reader.client.run(EtcdTransaction(reads)) { [self] result in
+            guard case .success(let response) = result, response.reads.count == reads.count else { return restart() }
+            then(response.reads)
         }
     }
 }

@@ -14,6 +14,9 @@ struct StoreKeys: Sendable {
     /// The id of the first entry, if the log began with a broker that was alone; see `LogFounder`.
     var origin: String { prefix + "origin" }
 
+    /// How much was recovered of the logs that etcd has lost; see `FormerLogs`.
+    var formerLogs: String { prefix + "former-logs" }
+
     /// The broker that may append, if there is such a key; see `Turn`.
     var turn: String { prefix + "turn" }
 

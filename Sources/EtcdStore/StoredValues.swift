@@ -28,13 +28,13 @@ extension AppliedEntry {
         self = try StoredValue.decode(bytes) { (cursor) throws(DecodeError) in try AppliedEntry(from: &cursor) }
     }
 
-    fileprivate func encode(into writer: inout ByteWriter) {
+    func encode(into writer: inout ByteWriter) {
         writer.write(id.value)
         writer.write(position.offset)
         writer.write(position.controllerEpoch)
     }
 
-    fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
+    init(from cursor: inout ByteCursor) throws(DecodeError) {
         id = ProposalID(try cursor.uuid())
         position = MetadataPosition(offset: try cursor.int64(), controllerEpoch: try cursor.int32())
         guard position.offset >= 0, position.offset < .max else { throw .invalidNumber }

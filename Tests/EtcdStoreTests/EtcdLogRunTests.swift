@@ -21,6 +21,23 @@ import Testing
         #expect(stored > 100)
     }
 
+    @Test func aLostLogIsRecovered() throws {
+        print("MetadataRecovery: MARTLET_SEED=\(TestSettings.seed)")
+        var refusals = 0
+        for round in 0..<16 as Range<UInt64> {
+            let seed = TestSettings.seed &* 1000 &+ round
+            var run = try EtcdRecoveryRun(seed: seed)
+            do {
+                for _ in 0..<EtcdRecoveryRun.lives { try run.live() }
+            } catch let failure as ModelFailure {
+                Issue.record("run \(seed): \(failure)\n\(run.trace.joined(separator: "\n"))")
+                return
+            }
+            refusals += run.refusals
+        }
+        #expect(refusals > 0)
+    }
+
     /// Near brokers win every race against a distant one. It gets its turn all the same.
     @Test func aDistantBrokerGetsItsTurn() throws {
         let (distant, near) = try DistantBrokerRun(seed: TestSettings.seed).run()

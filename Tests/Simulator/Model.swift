@@ -8,6 +8,7 @@ package enum Model: String, CaseIterable {
     case metadata
     case metadataLog
     case etcdLog
+    case etcdRecovery
     case broker
     case cluster
     case growth
@@ -23,6 +24,7 @@ package enum Model: String, CaseIterable {
         case .metadata: try outcome(in: StoreModelRun(seed: seed))
         case .metadataLog: try outcome(in: MetadataLogModelRun(seed: seed))
         case .etcdLog: try outcome(in: EtcdLogModelRun(seed: seed))
+        case .etcdRecovery: try outcome(in: EtcdRecoveryRun(seed: seed))
         case .broker: try outcome(in: BrokerModelRun(seed: seed))
         case .cluster: try outcome(in: ClusterModelRun(seed: seed))
         case .growth: try outcome(in: GrowthModelRun(seed: seed))

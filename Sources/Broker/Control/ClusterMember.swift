@@ -1,6 +1,8 @@
 import Bytes
+import Controller
 import EtcdGateway
 internal import EtcdStore
+import KafkaProtocol
 import Logging
 import Metadata
 import Runtime
@@ -42,6 +44,10 @@ final class ClusterMember {
                 care.fence([peer.id: peer.epoch], because: "two brokers find that its process has ended")
             }, doubted: doubted)
         care.reachesAll = { [unowned neighbours] in neighbours.reachesAll }
+        store.onStop = { problem in
+            // As long as this broker kept its lease, nobody else would lead its partitions.
+            if case .aheadOfRecovery = problem { context.status.fail(StartupError(.identity, "\(problem)")) }
+        }
     }
 
     /// - Parameter then: gets the reason if the broker cannot join.
@@ -71,6 +77,19 @@ final class ClusterMember {
             let image = store.follower.image
             membership.take(image)
             if membership.isServing { neighbours.update(image) }
+        }
+    }
+
+    /// Stores this broker's metadata in an etcd that has lost it. `reply` gets the reason if that is not done.
+    func recover(isTrial: Bool, reply: @escaping (ControllerError?) -> Void) {
+        let image = store.follower.image
+        store.metadataLog.recover(from: image, clusterID: context.identity.id, isTrial: isTrial) { problem in
+            if problem == nil, !isTrial {
+                Logger(label: "cluster").warning(
+                    "the metadata log in etcd begins anew, with the metadata of this broker",
+                    metadata: ["record": .init(image.position.offset)])
+            }
+            reply(problem.map { ControllerError(.invalidRequest, "\($0)") })
         }
     }
 

@@ -14,7 +14,7 @@ final class ClusterStore {
     /// The prefix of the cluster's keys.
     let prefix: String
     let follower: MetadataFollower
-    /// Runs when the log has stopped for good.
+    /// Runs when the log has stopped.
     var onStop: ((EtcdLogProblem) -> Void)?
     private let jobs: PoolJobs
     private let files: [NewestEntryFile]
@@ -105,6 +105,9 @@ final class ClusterNotices {
             status.set(.metadataStopped, true)
             log.error("this broker does not follow the metadata any more", metadata: ["reason": "\(problem)"])
             onStop(problem)
+        case .followsAgain:
+            status.set(.metadataStopped, false)
+            log.info("this broker follows the metadata in etcd again")
         }
     }
 }

@@ -148,6 +148,10 @@ final class ControlPlane {
         case .leaveInSyncReplicas(let partitions): decider.leaveInSyncReplicas(partitions)
         case .producerIDs(let reply): decider.allocateProducerIDs(reply)
         case .move(let store, let isTrial, let reply): move(to: store, isTrial: isTrial, reply)
+        case .recover(let isTrial, let reply):
+            if let cluster { return cluster.recover(isTrial: isTrial, reply: reply) }
+            reply(
+                ControllerError(.invalidRequest, "there is nothing to recover: this broker is alone, and uses no etcd"))
         case .applied(let update): publications.applied(update)
         case .metrics(let reply): answerMetrics(reply)
         }

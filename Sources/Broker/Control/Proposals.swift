@@ -63,6 +63,11 @@ final class Proposals {
         control?.post(.move(to: store, isTrial: isTrial, reply: loop.expect(then)))
     }
 
+    /// Has this broker's metadata stored in an etcd that has lost it. `then` gets the reason if that is not done.
+    func recoverMetadata(isTrial: Bool, then: @escaping (ControllerError?) -> Void) {
+        control?.post(.recover(isTrial: isTrial, reply: loop.expect(then)))
+    }
+
     // MARK: Topics that are created on demand
 
     /// Has topics created that a client named, if `auto.create.topics.enable` allows it. The client is told that they

@@ -10,11 +10,17 @@ import Metadata
 ///
 /// A broker that is alone accepts `martlet.metadata.store`, by itself: it moves its metadata there, and becomes the first broker
 /// of a cluster. If the last broker of a cluster is to delete this setting, it moves its metadata back, and is alone.
+/// `martlet.metadata.recover=true` is no setting, but has the broker store its metadata in an etcd that has lost it.
 enum IncrementalAlterConfigsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(IncrementalAlterConfigsRequest.self, maximumElements: RequestLimits.settings)
-        if let change = changeOfStore(body, context) {
-            return moveMetadata(to: change.configOperation == 0 ? change.value : nil, body, context)
+        let proposals = context.desks.proposals
+        if let change = onlyChange(of: "martlet.metadata.store", body, context) {
+            let store = change.configOperation == 0 ? change.value : nil
+            return proposals.moveMetadata(to: store, isTrial: body.validateOnly, then: answerLater(body, context))
+        }
+        if let change = onlyChange(of: "martlet.metadata.recover", body, context), change.value == "true" {
+            return proposals.recoverMetadata(isTrial: body.validateOnly, then: answerLater(body, context))
         }
         context.decide { controller, _ in
             controller.incrementalAlterConfigs(body) { changes throws(ControllerError) in
@@ -23,12 +29,12 @@ enum IncrementalAlterConfigsHandler {
         }
     }
 
-    /// The change of this broker's metadata store, if the request has no other one.
-    private static func changeOfStore(
-        _ body: IncrementalAlterConfigsRequest, _ context: RequestContext
+    /// The change of a setting of this broker, if the request has no other one.
+    private static func onlyChange(
+        of name: String, _ body: IncrementalAlterConfigsRequest, _ context: RequestContext
     ) -> IncrementalAlterConfigsRequest.AlterableConfig? {
         guard body.resources.count == 1, let resource = body.resources.first, resource.configs.count == 1,
-            let change = resource.configs.first, change.name == "martlet.metadata.store",
+            let change = resource.configs.first, change.name == name,
             change.configOperation == 0 && change.value != nil || change.configOperation == 1,
             resource.resourceType == ConfigurationResource.Kind.broker.rawValue,
             Int32(resource.resourceName).map({ NodeID($0) }) == context.view.nodeID
@@ -36,12 +42,13 @@ enum IncrementalAlterConfigsHandler {
         return change
     }
 
-    private static func moveMetadata(
-        to store: String?, _ body: IncrementalAlterConfigsRequest, _ context: RequestContext
-    ) {
+    /// Lets the session wait until the returned function is given the outcome.
+    private static func answerLater(
+        _ body: IncrementalAlterConfigsRequest, _ context: RequestContext
+    ) -> (ControllerError?) -> Void {
         let (session, reply) = (context.session, context.reply)
         session.beginBusy()
-        context.desks.proposals.moveMetadata(to: store, isTrial: body.validateOnly) { error in
+        return { error in
             var response = IncrementalAlterConfigsResponse()
             response.responses = body.resources.map { resource in
                 var row = IncrementalAlterConfigsResponse.AlterConfigsResourceResponse()

@@ -43,14 +43,7 @@ extension Client {
     /// Asks for the time on the controller's clock, at some moment between question and answer; nil from brokers that do
     /// not tell (before Kafka 3.3).
     public func controllerTime(completion: @escaping (Result<ControllerTime?, ClientError>) -> Void) {
-        var partition = DescribeQuorumRequest.PartitionData()
-        partition.partitionIndex = 0
-        var topic = DescribeQuorumRequest.TopicData()
-        topic.topicName = "__cluster_metadata"
-        topic.partitions = [partition]
-        var request = DescribeQuorumRequest()
-        request.topics = [topic]
-        send(request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
+        send(quorumRequest, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
             completion(
                 result.map { response in
                     guard let row = response.topics.first?.partitions.first, row.errorCode == 0 else { return nil }
@@ -60,6 +53,34 @@ extension Client {
                     return ControllerTime(controller: row.leaderId, time: leader.lastCaughtUpTimestamp)
                 })
         }
+    }
+
+    /// Asks a broker of Martlet for the offset of the newest record in its metadata.
+    ///
+    /// - Parameter timeout: for all attempts together.
+    public func metadataOffset(
+        of broker: Int32, timeout: Interval, completion: @escaping (Result<Int64, ClientError>) -> Void
+    ) {
+        send(quorumRequest, to: .node(broker), timeout: timeout, refusal: { ErrorCode(rawValue: $0.errorCode) }) {
+            result in
+            completion(
+                result.flatMap { response -> Result<Int64, ClientError> in
+                    guard let row = response.topics.first?.partitions.first, row.errorCode == 0, row.highWatermark > 0
+                    else { return .failure(.leftOut("the metadata log")) }
+                    return .success(row.highWatermark - 1)
+                })
+        }
+    }
+
+    private var quorumRequest: DescribeQuorumRequest {
+        var partition = DescribeQuorumRequest.PartitionData()
+        partition.partitionIndex = 0
+        var topic = DescribeQuorumRequest.TopicData()
+        topic.topicName = "__cluster_metadata"
+        topic.partitions = [partition]
+        var request = DescribeQuorumRequest()
+        request.topics = [topic]
+        return request
     }
 
     /// Asks a broker for features, sorted by name; there are none from brokers that do not tell.
@@ -82,7 +103,8 @@ extension Client {
     ///
     /// - Parameter timeout: for all attempts together; nil is the configuration's `callTimeout`.
     public func describeLogDirectories(
-        of broker: Int32, timeout: Interval? = nil, completion: @escaping (Result<[DescribedLogDirectory], ClientError>) -> Void
+        of broker: Int32, timeout: Interval? = nil,
+        completion: @escaping (Result<[DescribedLogDirectory], ClientError>) -> Void
     ) {
         var request = DescribeLogDirsRequest()
         request.topics = nil

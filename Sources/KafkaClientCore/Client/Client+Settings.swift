@@ -92,7 +92,25 @@ extension Client {
         of resource: SettingsOwner, _ changes: [SettingOverride],
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
+        alter(resource, changes, isTrial: false, doing: "changing the settings of \(resource)", completion: completion)
+    }
+
+    /// Has a broker of Martlet store its metadata in an etcd that has lost it.
+    ///
+    /// - Parameter isTrial: whether the broker only finds out if it would do that.
+    public func recoverMetadata(
+        from broker: Int32, isTrial: Bool, completion: @escaping (Result<Void, ClientError>) -> Void
+    ) {
+        let change = SettingOverride(name: "martlet.metadata.recover", value: "true")
+        alter(.broker(broker), [change], isTrial: isTrial, doing: "asking broker \(broker)", completion: completion)
+    }
+
+    private func alter(
+        _ resource: SettingsOwner, _ changes: [SettingOverride], isTrial: Bool, doing what: String,
+        completion: @escaping (Result<Void, ClientError>) -> Void
+    ) {
         var request = IncrementalAlterConfigsRequest()
+        request.validateOnly = isTrial
         var entry = IncrementalAlterConfigsRequest.AlterConfigsResource()
         entry.resourceType = resource.type
         entry.resourceName = resource.name
@@ -106,7 +124,7 @@ extension Client {
         request.resources = [entry]
         change(
             request, to: resource.destination == .any ? .controller : resource.destination, subject: "\(resource)",
-            doing: "changing the settings of \(resource)",
+            doing: what,
             answer: { $0.responses.first.map { ChangeAnswer($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
 }
