@@ -63,6 +63,14 @@ final class Neighbours {
     /// Whether there is a connection to every active broker.
     var reachesAll: Bool { links.values.allSatisfy(\.isOpen) }
 
+    /// Whether another broker has newer metadata than `image`, in which this broker is fenced. Newer metadata alone proves nothing:
+    /// etcd may have gone away for all before this broker has read the last change.
+    func haveMovedOn(from image: ClusterImage) -> Bool {
+        links.values.compactMap(\.view).contains { view in
+            view.endOffset > image.position.offset + 1 && !view.unfenced.contains(context.nodeID)
+        }
+    }
+
     private func tellDoubts() {
         let now = Set(links.filter(\.value.isInDoubt).keys)
         if now != inDoubt { doubted(now) }

@@ -1,10 +1,9 @@
 import Bytes
-import KafkaProtocol
 import Metadata
 import Runtime
 
-/// A connection to another broker that is only there to show when that broker's process ends, or when its machine refuses to
-/// talk.
+/// A connection to another broker that shows when that broker's process ends, when its machine refuses to talk, and what it knows of
+/// the cluster.
 final class PeerLink {
     /// The broker as it is registered. Another registration needs another link.
     struct Peer: Equatable {
@@ -25,8 +24,14 @@ final class PeerLink {
     private static let connectTimeout = Interval.seconds(2)
     /// The time between two requests. Without them nobody would notice that a firewall has begun to refuse.
     private static let requestInterval = Interval.seconds(1)
+    /// A broker that has closed this many connections in a row without an answer takes none: further attempts come after a pause.
+    private static let hastyAttempts = 3
 
     let peer: Peer
+    /// The broker's newest answer.
+    private(set) var view: PeerView?
+    /// How many connections were lost since that answer.
+    private var losses = 0
     private let loop: Shard
     private let resolvers: BlockingPool
     private let clientID: String
@@ -88,7 +93,8 @@ final class PeerLink {
                 self.connection = connection
                 keepAsking(connection)
                 take(.opened)
-                return PeerLinkHandler { [weak self] in self?.lost() }
+                return PeerLinkHandler(
+                    answered: { [weak self] in self?.answered($0) }, ended: { [weak self] in self?.lost() })
             case .failure(let error):
                 if !error.isRefused { self.address = nil }
                 take(error.isRefused ? .refused : .failed)
@@ -99,28 +105,17 @@ final class PeerLink {
 
     private func keepAsking(_ connection: Connection) {
         guard self.connection === connection else { return }
-        ask(connection)
+        connection.withOutput { PeerView.ask(clientID: clientID, into: &$0) }
         loop.schedule(after: PeerLink.requestInterval) { [weak self, weak connection] in
             if let connection { self?.keepAsking(connection) }
         }
     }
 
-    private func ask(_ connection: Connection) {
-        let header = RequestHeader(apiKey: .apiVersions, version: 0, correlationId: 0, clientId: clientID)
-        connection.withOutput { writer in
-            let start = writer.count
-            writer.write(Int32(0))
-            do throws(EncodeError) {
-                try header.encode(into: &writer)
-            } catch {
-                preconditionFailure("the header of ApiVersions can be written: \(error)")
-            }
-            writer.overwrite(Int32(writer.count - start - 4), at: start)
-        }
-    }
+    private func answered(_ answer: PeerView) { (view, losses) = (answer, 0) }
 
     private func lost() {
         connection = nil
+        losses += 1
         if !isClosed { take(.closed) }
     }
 
@@ -128,20 +123,28 @@ final class PeerLink {
         let wasInDoubt = isInDoubt
         let reaction = health.take(event)
         if isInDoubt != wasInDoubt { doubted() }
-        if let wait = reaction.connectAfter {
+        if var wait = reaction.connectAfter {
+            if losses > PeerLink.hastyAttempts { wait = max(wait, PeerHealth.shortestWait) }
             if wait == 0 { open() } else { loop.schedule(after: .milliseconds(wait)) { [weak self] in self?.open() } }
         }
         if let judgement = reaction.judgement { judged(judgement) }
     }
 }
 
-/// Reports the end of a connection. Answers are ignored.
+/// Reports the answers on a connection, and its end.
 private final class PeerLinkHandler: ConnectionHandler {
+    private let answered: (PeerView) -> Void
     private let ended: () -> Void
 
-    init(ended: @escaping () -> Void) { self.ended = ended }
+    init(answered: @escaping (PeerView) -> Void, ended: @escaping () -> Void) {
+        self.answered = answered
+        self.ended = ended
+    }
 
-    func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition { .consumed }
+    func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition {
+        if let view = PeerView(answer: UnsafeRawBufferPointer(frame)) { answered(view) }
+        return .consumed
+    }
 
     func closed(_ reason: CloseReason) { ended() }
 }

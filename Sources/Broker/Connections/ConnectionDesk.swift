@@ -28,6 +28,7 @@ final class ConnectionDesk {
     private var lastAssigned = 0
     /// The number of refused connections that wait to be closed. Used only on the first shard.
     private var delayedConnections = 0
+    private var admits = true
 
     /// - Parameter server: gets the requests of all connections.
     init(
@@ -57,6 +58,12 @@ final class ConnectionDesk {
     }
 
     // MARK: Accepting
+
+    /// With false, closes all connections, and from then on each new one.
+    func admit(_ admits: Bool) {
+        self.admits = admits
+        if !admits { for session in sessions.all { session.connection.close(afterFlush: false) } }
+    }
 
     /// Opens a listener on an address. Connections are accepted after `Shard.startAccepting`, and are given to the
     /// shards in turn.
@@ -93,6 +100,7 @@ final class ConnectionDesk {
 
     /// Accepts a connection in a broker with one shard, unless a limit refuses it.
     private func acceptHere(_ connection: Connection, _ listener: ListenerInfo) -> (any ConnectionHandler)? {
+        guard admits else { return nil }
         guard let refusal = refuse(connection.peer) else { return accept(connection, listener) }
         guard case .quota = refusal else { return nil }
         let handler = RefusedConnection()
@@ -110,6 +118,7 @@ final class ConnectionDesk {
     }
 
     private func adopt(_ handoff: ConnectionHandoff, _ listener: ListenerInfo) {
+        guard admits else { return connectionEnded(handoff.peer) }
         do {
             try services.loop.adopt(handoff, options: connectionOptions) { accept($0, listener) }
         } catch {

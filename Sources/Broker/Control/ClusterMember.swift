@@ -20,6 +20,8 @@ final class ClusterMember {
     private let care: ClusterCare
     /// When etcd has answered last, in milliseconds of the monotonic clock; nil before and after the broker's membership.
     var etcdAnsweredAt: Int64? { care.etcdAnsweredAt }
+    /// Whether the others go on without this broker, by metadata that it has not read.
+    var isLeftBehind: Bool { neighbours.haveMovedOn(from: store.follower.image) }
 
     /// - Parameters:
     ///   - kept: what the log directories still have of the last run.

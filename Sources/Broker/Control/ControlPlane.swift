@@ -98,6 +98,7 @@ final class ControlPlane {
             news.tell(delta, at: loop.nowMs)
             replicaEvents.take(delta, nodeID: context.nodeID)
             publications.publish(delta)
+            isolation?.openIfCaughtUp()
             cluster?.followChange()
         }
         scheduleUpkeep()
@@ -133,7 +134,9 @@ final class ControlPlane {
         case .measure(let sources): metrics.start(sources)
         case .watch(let shards):
             contacts = shards
-            isolation = IsolationWatch(loop, shards) { [unowned self] in cluster?.etcdAnsweredAt }
+            isolation = IsolationWatch(
+                loop, shards, answeredAt: { [unowned self] in cluster?.etcdAnsweredAt },
+                isLeftBehind: { [unowned self] in cluster?.isLeftBehind ?? false })
         case .publishStart(let done): publishStart(done)
         case .register(let endpoints, let done): register(endpoints, done)
         case .beginLeaving(let done):

@@ -221,7 +221,8 @@ struct BrokerStartup {
             ShardContacts(
                 followers: { reply in shard.post(.call { reply($0.fetches.followers) }) },
                 tell: { reached in shard.post(.call { $0.partitions.roles.takeReached(reached) }) },
-                doubt: { brokers in shard.post(.call { $0.services.lostBrokers.doubt(brokers) }) })
+                doubt: { brokers in shard.post(.call { $0.services.lostBrokers.doubt(brokers) }) },
+                admit: { admits in shard.post(.call { $0.connections.admit(admits) }) })
         }
         control.post(.watch(contacts))
     }
