@@ -181,6 +181,7 @@ final class LogReader {
                 view.head.position.controllerEpoch > newest.position.controllerEpoch
                 && view.head.endOffset > newest.endOffset
             guard isRecovered || view.contains(newest) else { return }
+            history = LogHistory(remembered: nil)
             state = .resting
             catchUp(then: onResume)
         }

@@ -111,6 +111,7 @@ final class MetadataRecovery {
         whenLost { [self] conditions in
             guard roundsLeft > 0 else { return then(error.map { .unavailable($0) } ?? .changing) }
             let end = snapshot.newest.endOffset
+            let parts = snapshot.parts.arePresent(under: keys.snapshotParts(endingAt: end, writer: snapshot.writer))
             let deletions = keys.outdated(by: end).map { EtcdTransaction.Operation.delete($0) }
             let values: [EtcdTransaction.Operation] = [
                 .put(key: keys.clusterID, value: clusterID), .put(key: keys.formerLogs, value: formerLogs),
@@ -118,7 +119,7 @@ final class MetadataRecovery {
                 .put(key: keys.snapshot(endingAt: end), value: snapshot.encoded),
             ]
             // Whatever the outcome, what is in etcd then counts.
-            client.run(EtcdTransaction(if: conditions, deletions + values), attempts: 1) { [self] result in
+            client.run(EtcdTransaction(if: conditions + parts, deletions + values), attempts: 1) { [self] result in
                 let error: EtcdError? = if case .failure(let error) = result { error } else { nil }
                 replaceLog(by: snapshot, roundsLeft: roundsLeft - 1, after: error)
             }

@@ -20,6 +20,7 @@ final class Proposer {
         var value: [UInt8]?
         /// The keys of the records, if they are too large for the entry.
         var body: EtcdKeys?
+        var bodyIsPresent: [EtcdTransaction.Condition] = []
         /// Whether etcd has left the transaction unanswered, so that it may have been carried out, or may still be.
         var isUncertain = false
         let then: (ProposalOutcome) -> Void
@@ -80,6 +81,7 @@ final class Proposer {
         let parts = StoredParts(of: bytes, partSize: client.partSize)
         let prefix = reader.keys.body(of: entry.id, at: entry.firstOffset)
         current?.body = .under(prefix)
+        current?.bodyIsPresent = parts.arePresent(under: prefix)
         client.store(bytes, as: parts, under: prefix) { [self] error in
             if let error { return end(entry.id, Proposer.outcome(of: error)) }
             var short = entry
@@ -96,7 +98,7 @@ final class Proposer {
 
     private func transaction(_ proposal: Proposal, _ value: [UInt8]) -> EtcdTransaction {
         let keys = reader.keys
-        var conditions = [keys.headIs(proposal.predecessor)]
+        var conditions = [keys.headIs(proposal.predecessor)] + proposal.bodyIsPresent
         // A broker that was alone may be about to bring its log here.
         if proposal.predecessor == .none { conditions.append(.absent(key: keys.origin)) }
         if let mayAppend = turn.condition(isUrgent: proposal.isUrgent) { conditions.append(mayAppend) }

@@ -88,8 +88,10 @@ final class SnapshotWriter {
         guard attemptsLeft > 0 else { return end("the metadata changes too fast") }
         reader.catchUp { [self] in
             let key = reader.keys.snapshot(endingAt: snapshot.newest.endOffset)
+            let prefix = reader.keys.snapshotParts(endingAt: snapshot.newest.endOffset, writer: snapshot.writer)
             let transaction = EtcdTransaction(
-                if: [.absent(key: key), reader.keys.headIs(reader.newest)], [.put(key: key, value: snapshot.encoded)],
+                if: [.absent(key: key), reader.keys.headIs(reader.newest)] + snapshot.parts.arePresent(under: prefix),
+                [.put(key: key, value: snapshot.encoded)],
                 otherwise: [.read(EtcdKeys(key))])
             run(transaction) { [self] response in
                 // If it exists, another broker was faster, or an earlier attempt has succeeded without an answer.

@@ -3,6 +3,9 @@ import CSystem
 
 /// Bytes that are stored as several values, since etcd takes at most 1.5 MiB in a request.
 struct StoredParts: Sendable, Equatable {
+    /// etcd takes 128 conditions in a transaction.
+    private static let mostConditions = 120
+
     var count: Int
     var size: Int
     /// The CRC-32C of all bytes.
@@ -16,6 +19,11 @@ struct StoredParts: Sendable, Equatable {
     }
 
     func key(_ index: Int, under prefix: String) -> String { "\(prefix)\(index)" }
+
+    /// Conditions for the transaction that names the parts: etcd may have been restored since they were stored.
+    func arePresent(under prefix: String) -> [EtcdTransaction.Condition] {
+        (0..<count).suffix(StoredParts.mostConditions).map { .present(key: key($0, under: prefix)) }
+    }
 
     func matches(_ bytes: [UInt8]) -> Bool { bytes.count == size && StoredParts.checksum(bytes) == checksum }
 
