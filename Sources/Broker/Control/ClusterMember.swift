@@ -9,7 +9,7 @@ import Runtime
 
 /// The parts that make a broker a member of a cluster.
 final class ClusterMember {
-    /// How long a stop waits for each of its two changes of the metadata. Others notice the end of this broker anyway.
+    /// How long a stop waits for each of its steps. Others notice the end of this broker anyway.
     private static let patience = Interval.seconds(3)
 
     private let context: BrokerContext
@@ -108,12 +108,12 @@ final class ClusterMember {
     /// Leaves the cluster. To be called when this broker's connections have ended.
     func leave(then: @escaping () -> Void) {
         neighbours.close()
-        briefly(membership.leave) { [context] in
+        briefly(membership.leave) { [self] in
             if context.status.troubles.contains(.metadataUnavailable) {
                 Logger(label: "cluster").warning(
                     "etcd does not answer: this broker stops without telling the others, which notice it by themselves")
             }
-            then()
+            briefly({ store.noteNewestEntry(then: $0) }, then)
         }
     }
 

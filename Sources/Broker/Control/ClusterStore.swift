@@ -57,9 +57,14 @@ final class ClusterStore {
     }
 
     /// Keeps the newest entry for the next run, if it has changed.
-    func noteNewestEntry() {
+    ///
+    /// - Parameter then: runs when the files are written. Without it, nothing is done while an earlier entry is being written.
+    func noteNewestEntry(then: (() -> Void)? = nil) {
         let newest = metadataLog.newestEntry
-        guard !isClosed, !isNoting, newest != .none, newest != noted else { return }
+        guard !isClosed, !isNoting || then != nil, newest != .none, newest != noted else {
+            then?()
+            return
+        }
         isNoting = true
         let files = files
         jobs.run({
@@ -67,6 +72,7 @@ final class ClusterStore {
         }) { [self] result in
             isNoting = false
             if case .success = result { noted = newest }
+            then?()
         }
     }
 }
