@@ -30,6 +30,7 @@ package struct EtcdRecoveryRun: ModelRun {
             trace.append("etcd gets its newest data back")
             cluster.etcd = newest
             try expectRefusal()
+            restartStragglers()
         } else {
             try recover()
         }
@@ -69,6 +70,15 @@ package struct EtcdRecoveryRun: ModelRun {
         brokers[0].recover { isRefused = $0 != nil }
         try advance(by: 15_000)
         if !isRefused { throw ModelFailure("a log was recovered that was not lost") }
+    }
+
+    /// A broker that has stopped cannot recognize its log if a snapshot has replaced the entries that it lacks.
+    private mutating func restartStragglers() {
+        let newest = brokers.map(\.changes).max()
+        for (index, broker) in brokers.enumerated() where broker.log.problem != nil && broker.changes != newest {
+            broker.client.isDead = true
+            brokers[index] = RecoveringBroker(cluster, ledger, after: broker)
+        }
     }
 
     /// Puts an older state in the place of etcd's, to which a new broker may append.
