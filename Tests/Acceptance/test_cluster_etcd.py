@@ -1,0 +1,159 @@
+"""etcd loses the metadata of a cluster, or one broker loses etcd."""
+import contextlib
+import shutil
+import socket
+import struct
+import threading
+
+import pytest
+
+import brokers
+from clients import Confluent, wait_until
+from clusters import Cluster, ask, run
+from raw import Raw
+from test_cluster_losses import Writer
+
+pytestmark = pytest.mark.martlet
+
+
+class Relay:
+    """The way of one broker to etcd, which can be cut."""
+
+    def __init__(self, etcd, broker):
+        host, port = etcd.store.split("/")[2].split(":")
+        self.target = (host, int(port))
+        self.listener = socket.create_server((host, 0))
+        self.is_cut = False
+        broker.settings["martlet.metadata.store"] = etcd.store.replace(f":{port}", f":{self.listener.getsockname()[1]}")
+
+    def __enter__(self):
+        threading.Thread(target=self.accept, daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self.serve, args=(self.listener.accept()[0],), daemon=True).start()
+
+    def serve(self, near):
+        with contextlib.suppress(OSError), near, socket.create_connection(self.target) as far:
+            back = threading.Thread(target=self.copy, args=(far, near), daemon=True)
+            back.start()
+            self.copy(near, far)
+            back.join()
+
+    def copy(self, source, target):
+        with contextlib.suppress(OSError):
+            while (data := source.recv(1 << 16)) and not self.is_cut:
+                target.sendall(data)
+        with contextlib.suppress(OSError):
+            target.shutdown(socket.SHUT_RDWR)
+
+
+@contextlib.contextmanager
+def stopped_etcd(cluster):
+    """The data directory of etcd, which is started again afterwards."""
+    cluster.etcd.__exit__()
+    yield cluster.directory / "etcd"
+    cluster.etcd.__enter__()
+
+
+def await_line(broker, text):
+    wait_until(lambda: text in broker.log_text())
+
+
+def producer_id(broker):
+    with contextlib.closing(Raw(broker)) as connection:
+        connection.send(22, 0, struct.pack(">hi", -1, 0))
+        _, error, found = struct.unpack_from(">ihq", connection.receive()[1])
+    assert error == 0
+    return found
+
+
+def test_the_metadata_is_recovered_after_etcd_was_restored(tmp_path):
+    with Cluster(tmp_path) as cluster:
+        first, second, third = cluster.brokers
+        with stopped_etcd(cluster) as data:
+            shutil.copytree(data, tmp_path / "backup")
+        cluster.ask("topic", "create", "later")
+        writer = Writer(Confluent(), cluster, "later", 0)
+        writer.goes_on()
+        assert "nothing to recover" in run(first, "cluster", "recover").stderr
+        assert third.stop() == 0
+        with stopped_etcd(cluster) as data:
+            shutil.rmtree(data)
+            shutil.move(tmp_path / "backup", data)
+        with pytest.raises(brokers.StartFailed):
+            third.start()
+        for broker in cluster.brokers:
+            await_line(broker, "martlet cluster recover")
+
+        assert "would store" in ask(first, "cluster", "recover", "--dry-run")
+        assert "cannot be stored" in run(second, "topic", "create", "afterwards").stderr
+        print(ask(first, "cluster", "recover"))
+        assert "nothing to recover" in run(first, "cluster", "recover").stderr
+        writer.goes_on()
+        third.start()
+        ask(second, "topic", "create", "afterwards")
+        cluster.heal()
+        writer.check()
+
+
+def test_a_broker_that_is_ahead_of_the_recovered_metadata_stops(tmp_path):
+    cluster = Cluster(tmp_path)
+    first, second, third = cluster.brokers
+    with Relay(cluster.etcd, first) as relay, cluster:
+        assert third.stop() == 0
+        relay.is_cut = True
+        given = producer_id(second)
+        with stopped_etcd(cluster) as data:
+            shutil.rmtree(data)
+        relay.is_cut = False
+        wait_until(lambda: "broker 2 would store" in run(second, "cluster", "recover", "--dry-run").stdout)
+
+        assert "the recovery stops it" in ask(first, "cluster", "recover", "--from", "1")
+        assert second.process.wait(60) != 0
+        assert "has newer metadata" in second.log_text()
+        assert producer_id(first) > given
+        with pytest.raises(brokers.StartFailed, match="has newer metadata"):
+            second.start()
+        (second.data / "metadata-entry-checkpoint").unlink()
+        second.start()
+
+
+def test_a_broker_that_alone_has_lost_etcd_sends_its_clients_away(tmp_path):
+    cluster = Cluster(tmp_path)
+    first, second, third = cluster.brokers
+    with Relay(cluster.etcd, first) as relay, cluster:
+        cluster.ask("topic", "create", "orders")
+        cluster.ask("cluster", "move", "orders", "--to", "1,2,3")
+        writer = Writer(Confluent(), first, "orders", 0)
+        writer.goes_on()
+        client = Raw(first)
+        client.api_versions()
+
+        relay.is_cut = True
+        with pytest.raises(ConnectionError):
+            client.receive()
+        with pytest.raises(ConnectionError):
+            Raw(first).api_versions()
+        writer.goes_on()
+        relay.is_cut = False
+        await_line(first, "takes connections again")
+        cluster.heal()
+        writer.check()
+
+        # etcd goes away for all, just after a change that the first broker has missed.
+        client = Raw(first)
+        client.api_versions()
+        relay.is_cut = True
+        ask(second, "config", "set", "--broker", "2", "log.retention.ms=86400000")
+        cluster.etcd.__exit__()
+        # A change waits for etcd for longer than a lease lasts.
+        assert "etcd" in run(first, "topic", "create", "refused").stderr
+        client.api_versions()
+        assert [broker.log_text().count("closes its connections") for broker in (first, second, third)] == [1, 0, 0]
