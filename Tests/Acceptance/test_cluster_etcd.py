@@ -109,7 +109,7 @@ def test_a_broker_that_is_ahead_of_the_recovered_metadata_stops(tmp_path):
     with Relay(cluster.etcd, first) as relay, cluster:
         assert third.stop() == 0
         relay.is_cut = True
-        given = producer_id(second)
+        ask(second, "config", "set", "--broker", "2", "log.retention.ms=86400000")
         with stopped_etcd(cluster) as data:
             shutil.rmtree(data)
         relay.is_cut = False
@@ -118,7 +118,6 @@ def test_a_broker_that_is_ahead_of_the_recovered_metadata_stops(tmp_path):
         assert "the recovery stops it" in ask(first, "cluster", "recover", "--from", "1")
         assert second.process.wait(60) != 0
         assert "has newer metadata" in second.log_text()
-        assert producer_id(first) > given
         with pytest.raises(brokers.StartFailed, match="has newer metadata"):
             second.start()
         (second.data / "metadata-entry-checkpoint").unlink()
@@ -155,5 +154,6 @@ def test_a_broker_that_alone_has_lost_etcd_sends_its_clients_away(tmp_path):
         cluster.etcd.__exit__()
         # A change waits for etcd for longer than a lease lasts.
         assert "etcd" in run(first, "topic", "create", "refused").stderr
+        assert len({producer_id(broker) for broker in cluster.brokers}) == 3
         client.api_versions()
         assert [broker.log_text().count("closes its connections") for broker in (first, second, third)] == [1, 0, 0]

@@ -46,7 +46,10 @@ struct ClusterOpening {
         // Until the log has been read or has stopped, nobody else holds the store.
         store.onStop = { [store] problem in
             store.onStop = nil
-            then(.failure(StartupError(.environment, "\(problem)")))
+            let doubt = "the cluster '\(settings.address.name)' is misspelt in martlet.metadata.store, or "
+            let mayBeMisspelt =
+                if case .otherHistory = problem { store.metadataLog.newestEntry == .none } else { false }
+            then(.failure(StartupError(.environment, "\(mayBeMisspelt ? doubt : "")\(problem)")))
         }
         store.metadataLog.follow(store.follower.take) {
             store.onStop = nil

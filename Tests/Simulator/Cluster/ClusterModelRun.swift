@@ -189,7 +189,7 @@ package struct ClusterModelRun: ModelRun {
     func pass(_ time: Interval) throws {
         let (end, busy) = (simulation.now + time, Interval.milliseconds(200))
         try step(until: min(end, simulation.now + busy))
-        world.change { $0.calmUntil = end + (.zero - busy) }
+        world.change { $0.calmUntil = end + .nanoseconds(-busy.nanoseconds) }
         try step(until: end)
     }
 

@@ -1,0 +1,130 @@
+"""The disk of one broker of a cluster changes bytes, loses files, fills up, or comes back from a backup."""
+import shutil
+
+import pytest
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic
+
+import brokers
+import records
+from clients import Confluent, Progress, wait_until
+from clusters import Cluster
+
+pytestmark = pytest.mark.martlet
+SEGMENT = "t-0/00000000000000000000.log"
+
+
+def create(cluster):
+    """The topic t, which the first broker leads."""
+    admin = AdminClient({"bootstrap.servers": cluster.address})
+    admin.create_topics([NewTopic("t", 1, replica_assignment=[[1, 2, 3]])])["t"].result()
+
+
+@pytest.fixture
+def cluster(tmp_path, request):
+    """A cluster whose topic has 1,000 records."""
+    with Cluster(tmp_path) as cluster:
+        request.node.brokers = cluster.brokers
+        create(cluster)
+        write(cluster, range(1_000))
+        yield cluster
+
+
+def write(cluster, numbers):
+    progress = Progress()
+    Confluent().produce(cluster, "t", 0, "none", numbers, progress)
+    assert progress.delivered == len(numbers)
+
+
+def expect(cluster, numbers):
+    assert [record.value for record in Confluent().consume(cluster, "t", 0)] == list(map(records.value, numbers))
+
+
+def stop_all(cluster):
+    """The first broker stops last, so that it leads again after a start."""
+    assert [broker.stop() for broker in reversed(cluster.brokers)] == [0, 0, 0]
+
+
+def start_all(cluster):
+    for broker in cluster.brokers:
+        broker.start()
+    cluster.heal()
+
+
+def test_corrupt_records_of_a_leader_are_copied_from_a_follower(cluster):
+    stop_all(cluster)
+    segment = cluster.brokers[0].data / SEGMENT
+    right = segment.read_bytes()
+    segment.write_bytes(right[:70] + bytes(byte ^ 1 for byte in right[70:75]) + right[75:])
+    start_all(cluster)
+    expect(cluster, range(1_000))
+    wait_until(lambda: "corrupt records were replaced" in cluster.brokers[0].log_text())
+    assert segment.read_bytes() == right
+    write(cluster, range(1_000, 1_100))
+    cluster.heal()
+
+
+@pytest.mark.parametrize("remove", [lambda data: shutil.rmtree(data / "t-0"), lambda data: (data / SEGMENT).unlink()],
+                         ids=["directory", "segments"])
+def test_a_broker_does_not_lead_a_partition_whose_files_are_gone(cluster, remove):
+    stop_all(cluster)
+    remove(cluster.brokers[0].data)
+    start_all(cluster)
+    expect(cluster, range(1_000))
+    assert "the files of partitions are missing" in cluster.brokers[0].log_text()
+
+
+def test_brokers_with_new_disks_do_not_erase_the_last_copy(cluster):
+    stop_all(cluster)
+    *replaced, last = cluster.brokers
+    last.start()
+    for broker in reversed(replaced):
+        shutil.rmtree(broker.data)
+        broker.settings["martlet.log.dirs.accept.lost"] = "true"
+        broker.start()
+    assert AdminClient({"bootstrap.servers": replaced[0].address}).list_topics("t").topics["t"].partitions[0].leader == -1
+    assert [broker.stop() for broker in replaced] == [0, 0]
+    cluster.ask("config", "set", "--topic", "t", "unclean.leader.election.enable=true")
+    expect(cluster, range(1_000))
+
+
+def test_a_copy_of_a_running_brokers_directory_destroys_nothing(cluster, tmp_path):
+    first = cluster.brokers[0]
+    copy = brokers.Martlet(tmp_path / "copy", first.settings)
+    for place in (copy.data, tmp_path / "backup"):
+        shutil.copytree(first.data, place, ignore=shutil.ignore_patterns("*.tmp"))
+    write(cluster, range(1_000, 1_100))
+    with pytest.raises(brokers.StartFailed, match="it is running"):
+        copy.start()
+    stop_all(cluster)
+    everything = (first.data / SEGMENT).read_bytes()
+    shutil.rmtree(first.data)
+    shutil.move(tmp_path / "backup", first.data)
+    start_all(cluster)
+    for follower in cluster.brokers[1:]:
+        assert "the leader lacks committed records" in follower.log_text()
+        [aside] = follower.data.glob("t-0/*.cut")
+        assert (follower.data / SEGMENT).read_bytes() + aside.read_bytes() == everything
+
+
+def test_deleted_records_do_not_come_back_with_another_leader(cluster):
+    admin = AdminClient({"bootstrap.servers": cluster.address})
+    [deletion] = admin.delete_records([TopicPartition("t", 0, 990)]).values()
+    assert deletion.result().low_watermark == 990
+    cluster.brokers[0].kill()
+    read = cluster.ask("consume", "t", "--from", "beginning", "--until-end", "--format", "{offset}")
+    assert list(map(int, read.split())) == list(range(990, 1_000))
+
+
+def test_others_lead_while_the_leaders_disk_is_full(tmp_path, small_disk):
+    disk, cluster = small_disk(4), Cluster(tmp_path)
+    cluster.brokers[0].data = disk / "data"
+    with cluster:
+        create(cluster)
+        with pytest.raises(OSError, match="No space"):
+            (disk / "filler").write_bytes(bytes(4 << 20))
+        write(cluster, range(1_000))
+        assert "left to other brokers" in cluster.brokers[0].log_text()
+        (disk / "filler").unlink()
+        cluster.heal()
+        assert (disk / "data" / SEGMENT).read_bytes() == (cluster.brokers[1].data / SEGMENT).read_bytes()
