@@ -22,6 +22,8 @@ final class ClusterCare {
     private var caretaker: Caretaker
     /// Brokers that have to be fenced. While there are any, a decision is under way.
     private var dead: [NodeID: BrokerEpoch] = [:]
+    /// Brokers whose death has been logged, and that are not fenced yet.
+    private var announced: [NodeID: BrokerEpoch] = [:]
     private var lastBalance: Int64
     private var isEnded = false
     private(set) var etcdAnsweredAt: Int64?
@@ -77,6 +79,7 @@ final class ClusterCare {
     }
 
     private func take(_ alive: Set<NodeID>) {
+        announced = announced.filter { isUnfenced($0.key, $0.value) }
         let unfenced = image().brokers.values.filter { !$0.isFenced }
         let late = judge.take(
             alive: alive, unfenced: Dictionary(uniqueKeysWithValues: unfenced.map { ($0.id, $0.epoch) }),
@@ -96,7 +99,8 @@ final class ClusterCare {
     func fence(_ brokers: [NodeID: BrokerEpoch], because reason: String) {
         let news = brokers.filter { dead[$0.key] != $0.value && isUnfenced($0.key, $0.value) }
         guard !isEnded, !news.isEmpty else { return }
-        for id in news.keys.sorted() {
+        for id in news.keys.sorted() where announced[id] != news[id] {
+            announced[id] = news[id]
             log.warning(
                 "a broker is dead: others take over its partitions",
                 metadata: ["broker": .init(id.rawValue), "reason": "\(reason)"])
