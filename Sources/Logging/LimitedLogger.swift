@@ -34,6 +34,11 @@ public struct LimitedLogger: Sendable {
         log(.warning, message, at: now, metadata: metadata())
     }
 
+    /// Writes an error within the same limit.
+    public mutating func error(_ message: String, at now: Int64, metadata: @autoclosure () -> LogMetadata) {
+        log(.error, message, at: now, metadata: metadata())
+    }
+
     private mutating func log(
         _ level: LogLevel, _ message: String, at now: Int64, metadata: @autoclosure () -> LogMetadata
     ) {

@@ -49,6 +49,22 @@ final class Lines: LogSink {
         .configuration(ConfigurationRecord(resource: resource, key: key, value: value))
     }
 
+    @Test func onlyAnElectionThatMayLoseRecordsIsAnError() throws {
+        func partition(_ index: Int32, on replicas: [NodeID], inSync: [NodeID]) -> MetadataRecord {
+            let state = PartitionState(
+                replicas: replicas, directories: replicas.map { _ in UUID.zero }, inSyncReplicas: inSync,
+                leader: inSync[0])
+            return .partition(PartitionRecord(topicId: id, partition: index, state: state))
+        }
+        var news = news(level: .error)
+        let rows = (Int32(0)..<3).map { partition($0, on: [1, 2, 3], inSync: [1, 2]) }
+        let made = try delta([.topic(TopicRecord(name: "t", id: id))] + rows)
+        let (clean, unclean) = (partition(0, on: [1, 2, 3], inSync: [2]), partition(1, on: [1, 2, 3], inSync: [3]))
+        let moved = partition(2, on: [3], inSync: [3])
+        news.tell(try delta([clean, unclean, moved], over: made.image), at: 0)
+        #expect(lines.all.count == 1 && lines.contains("ERROR", "count=1 partitions=t-1"))
+    }
+
     @Test func eachChangeIsTold() throws {
         var news = news()
         let made = try delta(topic("t", id, partitions: 0..<2) + [setting(.topic("t"), "retention.ms", "5")])

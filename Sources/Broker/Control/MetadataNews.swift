@@ -3,10 +3,12 @@ import Configuration
 import Logging
 import Metadata
 
-/// Logs what each change of the metadata did to topics, settings and quotas.
+/// Logs what each change of the metadata did to topics, settings and quotas, and elections that may lose records.
 struct MetadataNews {
     /// How many bytes of a name or value are logged. Clients may send values as long as a request.
     private static let textLimit = 256
+    /// How many partitions one line names.
+    private static let partitionLimit = 100
 
     private var log: LimitedLogger
 
@@ -14,6 +16,7 @@ struct MetadataNews {
 
     /// - Parameter now: milliseconds of a monotonic clock.
     mutating func tell(_ delta: ClusterDelta, at now: Int64) {
+        tellUncleanElections(delta, at: now)
         guard log.logger.isEnabled(.info) else { return }
         for (id, name) in delta.removedTopics.sorted(by: { $0.value < $1.value }) {
             log.info(
@@ -32,6 +35,22 @@ struct MetadataNews {
 
     /// Logs how many lines the rate limit dropped in the last second. To be called at regular intervals.
     mutating func settle(at now: Int64) { log.settle(at: now) }
+
+    private mutating func tellUncleanElections(_ delta: ClusterDelta, at now: Int64) {
+        var names: [String] = []
+        for id in delta.changedTopics {
+            guard let old = delta.base.topics[id], let new = delta.image.topics[id] else { continue }
+            for (index, (before, after)) in zip(old.partitions, new.partitions).enumerated()
+            where after.isElectedUncleanly(after: before) {
+                names.append("\(new.name)-\(index)")
+            }
+        }
+        guard !names.isEmpty else { return }
+        let shown = names.sorted().prefix(MetadataNews.partitionLimit).joined(separator: ",")
+        log.error(
+            "replicas that were not in sync have become leaders: acknowledged records may be lost", at: now,
+            metadata: ["count": LogValue(names.count), "partitions": "\(shown)"])
+    }
 
     private mutating func tell(_ topic: TopicImage, before: TopicImage?, _ delta: ClusterDelta, at now: Int64) {
         let count = topic.partitions.count
