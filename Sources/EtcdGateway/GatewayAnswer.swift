@@ -45,7 +45,9 @@ enum GatewayAnswer {
     /// etcd 3.4 does not tell its quota; it is 2 GiB unless it is set.
     static func usage(_ json: JSON) throws(GatewayError) -> EtcdUsage {
         guard let size = json["dbSize"]?.integer else { throw unreadable("it has no size") }
-        return EtcdUsage(size: size, quota: json["dbSizeQuota"]?.integer ?? 2 << 30)
+        let alarms = (json["errors"]?.elements ?? []).compactMap(\.text).flatMap { $0.split(separator: " ") }
+        return EtcdUsage(
+            size: size, quota: json["dbSizeQuota"]?.integer ?? 2 << 30, isFull: alarms.contains("alarm:NOSPACE"))
     }
 
     static func lease(_ json: JSON) throws(GatewayError) -> Int64 {

@@ -121,10 +121,13 @@ public struct EtcdUsage: Sendable, Equatable {
     public var size: Int64
     /// etcd refuses writes above this size.
     public var quota: Int64
+    /// Whether etcd's alarm NOSPACE is on. etcd refuses all writes then, whatever its size, until the alarm is disarmed.
+    public var isFull: Bool
 
-    public init(size: Int64, quota: Int64) {
+    public init(size: Int64, quota: Int64, isFull: Bool = false) {
         self.size = size
         self.quota = quota
+        self.isFull = isFull
     }
 }
 

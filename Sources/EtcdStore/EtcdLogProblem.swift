@@ -29,6 +29,9 @@ public enum EtcdLogNotice: Sendable, Equatable {
     /// Most changes of the metadata are refused until there is more room.
     case nearlyFull(EtcdUsage)
     case hasRoomAgain
+    /// etcd refuses all changes, also those that replace a dead broker.
+    case full
+    case writableAgain
     case stopped(EtcdLogProblem)
     /// The log was recovered, or etcd has its data back.
     case followsAgain

@@ -2,7 +2,7 @@ import Metadata
 
 /// Keeps the last fifth of etcd's storage for the changes without which a cluster cannot go on.
 final class SpaceGuard {
-    private static let interval: Int64 = 30_000
+    private static let interval: Int64 = 5_000
 
     private let client: RepeatingClient
     private let notify: (EtcdLogNotice) -> Void
@@ -13,6 +13,8 @@ final class SpaceGuard {
         return usage.size / 4 >= usage.quota / 5
     }
 
+    private var isFull: Bool { usage?.isFull ?? false }
+
     init(_ client: RepeatingClient, notify: @escaping (EtcdLogNotice) -> Void) {
         self.client = client
         self.notify = notify
@@ -22,22 +24,28 @@ final class SpaceGuard {
     func start() {
         guard !client.isClosed else { return }
         client.etcd.readUsage { [self] result in
-            let wasNearlyFull = isNearlyFull
+            let (wasNearlyFull, wasFull) = (isNearlyFull, isFull)
             if case .success(let found) = result { usage = found }
             if isNearlyFull != wasNearlyFull, let usage { notify(isNearlyFull ? .nearlyFull(usage) : .hasRoomAgain) }
+            if isFull != wasFull { notify(isFull ? .full : .writableAgain) }
         }
         client.timers.schedule(afterMilliseconds: SpaceGuard.interval) { [self] in start() }
     }
 
     /// Why the records are refused; nil if they may be proposed.
     func refusal(of records: [MetadataRecord]) -> String? {
-        guard isNearlyFull, let usage, !records.allSatisfy(\.isUrgent) else { return nil }
+        guard isNearlyFull, let usage, !records.allSatisfy(\.mayUseReserve) else { return nil }
         return "etcd uses \(usage.size >> 20) of \(usage.quota >> 20) MiB, so only the changes are stored that keep "
             + "the cluster running"
     }
 }
 
 extension MetadataRecord {
+    /// Whether the record is stored while etcd is nearly full. A new idempotent producer cannot write without an id.
+    fileprivate var mayUseReserve: Bool {
+        if case .producerIds = self { true } else { isUrgent }
+    }
+
     /// Whether the record keeps partitions available (registrations, fences, elections, changes of in-sync replicas), or
     /// makes room.
     var isUrgent: Bool {

@@ -61,6 +61,9 @@ STORIES = {
     "one broker of three is dead, and the others report it": (
         "BrokerFenced", {f'kafka_controller_kafkacontroller_fencedbrokercount{{instance="{n}"}}': "0x5 1x10" for n in "ab"},
         12, {}),
+    "etcd is down": (
+        "EtcdUnavailable", {'martlet_etcd_problem{problem="unavailable"}': "0x5 1x5"}, 8, {"problem": "unavailable"}),
+    "etcd is full": ("EtcdFull", {'martlet_etcd_problem{problem="full"}': "0x5 1x5"}, 7, {}),
     "there was nothing new to commit": ("GroupNeverCommits", {UNCOMMITTED: "50x120", END: "50x120"}, 60, None),
 }
 

@@ -32,6 +32,11 @@ import TextFormats
         }
     }
 
+    @Test(arguments: ["NOSPACE", "CORRUPT"]) func theStatusTellsWhetherEtcdIsFull(alarm: String) throws {
+        let json = try JSON(Array(#"{"dbSize":"5","errors":["memberID:7 alarm:\#(alarm) "]}"#.utf8))
+        #expect(try GatewayAnswer.usage(json).isFull == (alarm == "NOSPACE"))
+    }
+
     @Test func watchesReportPutsAndTheirEnd() {
         func report(_ text: String) -> EtcdWatchReport? { GatewayAnswer.report(Array(text.utf8)) }
         #expect(report(#"{"result":{"header":{"revision":"4"},"created":true}}"#) == nil)

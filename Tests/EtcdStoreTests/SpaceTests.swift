@@ -36,8 +36,10 @@ import Testing
         ConfigurationRecord(resource: .topic("t"), key: "a", value: "1"))
     private static let rise = MetadataRecord.leaderEpochRise(LeaderEpochRiseRecord(brokerId: NodeID(1)))
 
-    private func outcome(of records: [MetadataRecord], size: Int64) -> (ProposalOutcome?, [EtcdLogNotice]) {
-        let etcd = SmallEtcd(usage: EtcdUsage(size: size << 20, quota: 100 << 20))
+    private func outcome(of records: [MetadataRecord], size: Int64, isFull: Bool = false) -> (
+        ProposalOutcome?, [EtcdLogNotice]
+    ) {
+        let etcd = SmallEtcd(usage: EtcdUsage(size: size << 20, quota: 100 << 20, isFull: isFull))
         var notices: [EtcdLogNotice] = []
         let log = EtcdMetadataLog(
             etcd, timers: etcd, random: SeededGenerator(seed: 1), settings: .init(prefix: "/martlet/a/")
@@ -46,6 +48,15 @@ import Testing
         var outcome: ProposalOutcome?
         log.propose(records, behind: .none, now: 0) { outcome = $0 }
         return (outcome, notices)
+    }
+
+    @Test func producersGetIdsToTheEnd() {
+        let ids = ProducerIdsRecord(brokerId: NodeID(1), brokerEpoch: BrokerEpoch(2), nextId: 1_000)
+        #expect(outcome(of: [.producerIds(ids)], size: 99).0 == .stored(.init(offset: 0, controllerEpoch: 1)))
+    }
+
+    @Test func theAlarmIsReportedWhateverTheSize() {
+        #expect(outcome(of: [Self.rise], size: 1, isFull: true).1 == [.full])
     }
 
     @Test func changesAreRefusedFromFourFifthsOn() {

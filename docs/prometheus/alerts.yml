@@ -32,6 +32,26 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations: {summary: 'the cluster takes a broker for dead'}
+      - alert: EtcdUnavailable
+        expr: 'martlet_etcd_problem{problem="unavailable"} > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'etcd does not answer this broker: if a broker dies now, no other takes over'}
+      - alert: EtcdNearlyFull
+        expr: 'max(martlet_etcd_problem{problem="nearly_full"}) > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'etcd is nearly full, and new topics and settings are refused: martlet doctor says how to make room'}
+      - alert: EtcdFull
+        expr: 'max(martlet_etcd_problem{problem="full"}) > 0'
+        for: 0s
+        labels: {severity: page}
+        annotations: {summary: 'etcd has no space left, and there is no failover: martlet doctor says how to make room'}
+      - alert: EtcdNotFollowed
+        expr: 'martlet_etcd_problem{problem="not_followed"} > 0'
+        for: 0s
+        labels: {severity: page}
+        annotations: {summary: 'the broker does not follow the metadata in etcd any more: its log says why'}
       - alert: ReplicasOffline
         expr: 'kafka_server_replicamanager_offlinereplicacount > 0'
         for: 1m

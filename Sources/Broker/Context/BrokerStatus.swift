@@ -30,13 +30,24 @@ final class BrokerStatus: Sendable {
 
     /// A problem with which the broker goes on serving clients.
     enum Trouble: Int, Sendable, CaseIterable {
-        case metadataUnavailable, metadataNearlyFull, metadataStopped
+        case metadataUnavailable, metadataNearlyFull, metadataFull, metadataStopped
+
+        /// The name in metrics, and for `martlet doctor`.
+        var name: String {
+            switch self {
+            case .metadataUnavailable: "unavailable"
+            case .metadataNearlyFull: "nearly_full"
+            case .metadataFull: "full"
+            case .metadataStopped: "not_followed"
+            }
+        }
 
         /// Has no character that JSON would escape.
         var description: String {
             switch self {
             case .metadataUnavailable: "etcd does not answer: changes of the metadata wait for it"
             case .metadataNearlyFull: "etcd is nearly full: most changes of the metadata are refused"
+            case .metadataFull: "etcd has no space left: the metadata cannot change, and there is no failover"
             case .metadataStopped: "the broker does not follow the metadata in etcd any more: its log says why"
             }
         }

@@ -107,6 +107,12 @@ final class ClusterNotices {
         case .hasRoomAgain:
             status.set(.metadataNearlyFull, false)
             log.info("etcd has room again")
+        case .full:
+            status.set(.metadataFull, true)
+            log.error("etcd has no space left: the metadata cannot change, and there is no failover")
+        case .writableAgain:
+            status.set(.metadataFull, false)
+            log.info("etcd takes changes again")
         case .stopped(let problem):
             status.set(.metadataStopped, true)
             log.error("this broker does not follow the metadata any more", metadata: ["reason": "\(problem)"])

@@ -9,12 +9,16 @@ import Runtime
 ///
 /// The controller is shown as the only voter, and the other brokers as observers. This broker knows how far it has read the
 /// metadata itself, but not how far the others have.
+///
+/// The error message names this broker's problems with etcd for `martlet doctor`, as in `etcd:nearly_full etcd:full`. Other
+/// clients ignore it, because there is no error code.
 enum DescribeQuorumHandler {
     typealias Row = DescribeQuorumResponse.PartitionData
 
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(DescribeQuorumRequest.self, maximumElements: RequestLimits.settings)
         var response = DescribeQuorumResponse()
+        response.errorMessage = context.view.context.status.troubles.map { "etcd:\($0.name)" }.joined(separator: " ")
         response.topics = body.topics.map { topic in
             var row = DescribeQuorumResponse.TopicData()
             row.topicName = topic.topicName

@@ -34,6 +34,10 @@ extension BrokerReport {
         writer.sample(logs.failed, [Dimension("state", "failed")])
         writer.begin("martlet_start_duration_seconds", .gauge, "Time from the start until clients were served.")
         writer.sample(startSeconds)
+        writer.begin("martlet_etcd_problem", .gauge, "1 while this broker has the problem with etcd, else 0.")
+        for trouble in BrokerStatus.Trouble.allCases {
+            writer.sample(troubles.contains(trouble) ? 1 : 0, [Dimension("problem", trouble.name)])
+        }
     }
 
     private func writeLoops(to writer: inout ExpositionWriter) {

@@ -15,6 +15,7 @@ struct BrokerReport: Sendable {
     /// The time of the answer, in milliseconds since 1970.
     let now: Int64
     let phase: BrokerStatus.Phase
+    let troubles: [BrokerStatus.Trouble]
     let logs: OpeningProgress.Logs
     let startSeconds: Double
     let build: BuildInfo

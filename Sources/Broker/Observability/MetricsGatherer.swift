@@ -153,7 +153,7 @@ final class MetricsGatherer {
         let (context, status) = (context, context.status)
         let report = BrokerReport(
             nodeID: context.nodeID, shards: reports, cluster: round.describe(), recent: recent, lags: lags,
-            recordTimes: recordTimes, now: loop.wallClockMs, phase: status.phase,
+            recordTimes: recordTimes, now: loop.wallClockMs, phase: status.phase, troubles: status.troubles,
             logs: status.progress.logs, startSeconds: Double(status.startDuration.nanoseconds) / 1e9,
             build: context.build, directories: context.directories.map(\.path), spaces: spaces.current)
         do {
