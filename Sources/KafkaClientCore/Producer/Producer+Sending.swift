@@ -278,7 +278,7 @@ extension Producer {
     private func identityDelayed(_ result: Result<InitProducerIdResponse, ClientError>) {
         let error =
             switch result {
-            case .success(let response): ClientError(response.errorCode, doing: "getting a producer id")
+            case .success(let response): response.refusal
             case .failure(let error): error
             }
         for partition in partitions.keys where partitions[partition]?.queue.needsIdentity == true {
@@ -293,7 +293,7 @@ extension Producer {
         case .success(let response) where response.errorCode == 0:
             identity = ProducerIdentity(id: response.producerId, epoch: response.producerEpoch)
         case .success(let response):
-            rejectWaiting(ClientError(response.errorCode, doing: "getting a producer id"))
+            rejectWaiting(response.refusal)
         case .failure(let error):
             rejectWaiting(ClientError(error.code, "getting a producer id: \(error)"))
         }
@@ -306,5 +306,13 @@ extension Producer {
             let batches = partitions[partition]?.queue.removeAll() ?? []
             for batch in batches { report(batch, partition, .failure(error)) }
         }
+    }
+}
+
+extension InitProducerIdResponse {
+    fileprivate var refusal: ClientError {
+        let hasNoIds = errorCode == ErrorCode.coordinatorNotAvailable.rawValue
+        let reason = hasNoIds ? "the broker cannot reserve ids in the cluster's metadata now" : nil
+        return ClientError(errorCode, reason, doing: "getting a producer id")
     }
 }
