@@ -172,6 +172,22 @@ def test_the_other_brokers_report_a_dead_one(tmp_path, cluster):
     assert sum(metric(cluster, n, f"{manager}underreplicatedpartitions") for n in (1, 2, 3)) == 0
 
 
+def test_commands_say_what_a_cluster_waits_for(tmp_path):
+    with clusters.Cluster(tmp_path) as three:
+        first, _, last = three.brokers
+        ask(first, "topic", "create", "t", "--partitions", "1")
+        assert "fewer than its min.insync.replicas=2" in clusters.run(first, "cluster", "move", "t", "--to", "3").stderr
+        last.kill()
+        three.await_fence(last)
+        assert "t-0 waits for broker 3" in ask(first, "topic", "describe", "t")
+        for command, reason in ("brokers --wait", "broker 3 is dead"), ("move t --to 1", "there is no leader to copy t-0"):
+            with Program(brokers.BINARY, "cluster", *command.split(), "--bootstrap", first.address) as waiting:
+                waiting.wait_for(f"waiting: {reason}")
+        three.etcd.process.kill()
+        while "[etcd.unavailable]" not in clusters.run(first, "doctor").stdout:
+            pass
+
+
 def test_make_cluster_says_which_package_has_etcd(tmp_path):
     tools = tmp_path / "bin"
     tools.mkdir()

@@ -39,11 +39,34 @@ public struct ControllerTime: Sendable, Equatable {
     public let time: Int64
 }
 
+/// A problem that a broker of Martlet has with the etcd of its cluster.
+public enum EtcdProblem: String, Sendable, CaseIterable {
+    case unavailable = "etcd:unavailable"
+    case nearlyFull = "etcd:nearly_full"
+    case full = "etcd:full"
+    /// The broker does not follow the metadata any more.
+    case notFollowed = "etcd:not_followed"
+}
+
 extension Client {
+    /// Asks a broker for its problems with etcd. Kafka's brokers have none.
+    public func etcdProblems(of broker: Int32, completion: @escaping (Result<[EtcdProblem], ClientError>) -> Void) {
+        send(
+            DescribeQuorumRequest.ofMetadata, to: .node(broker),
+            completion: { result in
+                completion(
+                    result.map { response in
+                        (response.errorMessage ?? "").split(separator: " ").compactMap {
+                            EtcdProblem(rawValue: String($0))
+                        }
+                    })
+            })
+    }
+
     /// Asks for the time on the controller's clock, at some moment between question and answer; nil from brokers that do
     /// not tell (before Kafka 3.3).
     public func controllerTime(completion: @escaping (Result<ControllerTime?, ClientError>) -> Void) {
-        send(quorumRequest, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
+        send(DescribeQuorumRequest.ofMetadata, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
             completion(
                 result.map { response in
                     guard let row = response.topics.first?.partitions.first, row.errorCode == 0 else { return nil }
@@ -61,7 +84,10 @@ extension Client {
     public func metadataOffset(
         of broker: Int32, timeout: Interval, completion: @escaping (Result<Int64, ClientError>) -> Void
     ) {
-        send(quorumRequest, to: .node(broker), timeout: timeout, refusal: { ErrorCode(rawValue: $0.errorCode) }) {
+        send(
+            DescribeQuorumRequest.ofMetadata, to: .node(broker), timeout: timeout,
+            refusal: { ErrorCode(rawValue: $0.errorCode) }
+        ) {
             result in
             completion(
                 result.flatMap { response -> Result<Int64, ClientError> in
@@ -70,17 +96,6 @@ extension Client {
                     return .success(row.highWatermark - 1)
                 })
         }
-    }
-
-    private var quorumRequest: DescribeQuorumRequest {
-        var partition = DescribeQuorumRequest.PartitionData()
-        partition.partitionIndex = 0
-        var topic = DescribeQuorumRequest.TopicData()
-        topic.topicName = "__cluster_metadata"
-        topic.partitions = [partition]
-        var request = DescribeQuorumRequest()
-        request.topics = [topic]
-        return request
     }
 
     /// Asks a broker for features, sorted by name; there are none from brokers that do not tell.
@@ -118,6 +133,19 @@ extension Client {
                     return .success(response.results.map(DescribedLogDirectory.init))
                 })
         }
+    }
+}
+
+extension DescribeQuorumRequest {
+    fileprivate static var ofMetadata: DescribeQuorumRequest {
+        var partition = DescribeQuorumRequest.PartitionData()
+        partition.partitionIndex = 0
+        var topic = DescribeQuorumRequest.TopicData()
+        topic.topicName = "__cluster_metadata"
+        topic.partitions = [partition]
+        var request = DescribeQuorumRequest()
+        request.topics = [topic]
+        return request
     }
 }
 

@@ -60,14 +60,17 @@ extension Client {
     }
 
     /// Lists the partitions whose replicas move at present.
+    ///
+    /// - Parameter destination: who is asked. Other brokers than the controller may learn of a move a moment later.
     public func listReassignments(
+        at destination: Destination = .controller,
         completion: @escaping (Result<[TopicPartition: OngoingReassignment], ClientError>) -> Void
     ) {
         var request = ListPartitionReassignmentsRequest()
         request.timeoutMs = Int32(clamping: configuration.requestTimeout.milliseconds)
         request.topics = nil
         send(
-            request, to: .controller, refusal: { ErrorCode(rawValue: $0.errorCode).retriedByAdministration }
+            request, to: destination, refusal: { ErrorCode(rawValue: $0.errorCode).retriedByAdministration }
         ) { result in
             completion(
                 result.flatMap { response in

@@ -1,3 +1,4 @@
+import Bytes
 import CommandLine
 import KafkaClientCore
 import KafkaProtocol
@@ -26,7 +27,11 @@ struct TopicDescribeCommand: ParsableCommand {
                 case .failure(let error): session.fail(error)
                 case .success(let cluster):
                     let there = cluster.topics.keys.sorted()
-                    addSettings(of: there[...], to: [:], session) { show(cluster, settings: $0, session) }
+                    addSettings(of: there[...], to: [:], session) { settings in
+                        session.client.awaitedBrokers(of: json ? [] : cluster.offlineTopics) {
+                            show(cluster, settings: settings, awaited: $0, session)
+                        }
+                    }
                 }
             }
         }
@@ -54,7 +59,10 @@ struct TopicDescribeCommand: ParsableCommand {
         }
     }
 
-    private func show(_ cluster: ClusterMetadata, settings: [String: TopicSettings], _ session: ClusterSession) {
+    private func show(
+        _ cluster: ClusterMetadata, settings: [String: TopicSettings], awaited: [TopicPartition: [Int32]],
+        _ session: ClusterSession
+    ) {
         let names = topics.isEmpty ? cluster.topics.keys.sorted() : topics
         var output: [UInt8] = []
         var hasFailed = false
@@ -70,6 +78,7 @@ struct TopicDescribeCommand: ParsableCommand {
                 json
                     ? output.appendDescription(of: topic, own)
                     : output.append(contentsOf: description(topic, own, session.terminal.outputStyle).utf8)
+                output.append(contentsOf: advice(on: name, awaited, session).utf8)
             } else {
                 let code = cluster.topicErrors[name]?.rawValue ?? -1
                 problem = ClientError(code, doing: "describing topic \(name)")
@@ -98,6 +107,16 @@ struct TopicDescribeCommand: ParsableCommand {
             ])
         }
         return text + table.text
+    }
+
+    /// What the topic's partitions without a leader wait for, and the way out.
+    private func advice(on topic: String, _ awaited: [TopicPartition: [Int32]], _ session: ClusterSession) -> String {
+        let offline = awaited.filter { $0.key.topic == topic }.sorted { $0.key < $1.key }
+        guard !offline.isEmpty else { return "" }
+        var lines = offline.map { OfflinePartitions.state($0.key, awaited: $0.value) }
+        lines.append("If no broker with all records comes back, another replica can lead. This may lose records:")
+        lines += OfflinePartitions.wayOut(topic: topic, hint: session.hint).map { "  \($0)" }
+        return lines.map { "  \($0)\n" }.joined()
     }
 
     private func list(_ ids: [Int32]) -> String { ids.map { "\($0)" }.joined(separator: ",") }

@@ -1,3 +1,4 @@
+import Bytes
 import CommandLine
 import KafkaClientCore
 import KafkaProtocol
@@ -63,17 +64,12 @@ final class ClusterExamination {
     }
 
     private func askMinimums(_ cluster: ClusterMetadata) {
-        let topics = cluster.topics.keys.sorted()
-        let resources = topics.map { SettingsOwner.topic($0) }
-        session.client.describeSettings(of: resources, names: ["min.insync.replicas"]) { results in
-            var minimums: [String: Int] = [:]
-            for (topic, result) in zip(topics, results) {
-                if case .success(let settings) = result, let text = settings.first?.value {
-                    minimums[topic] = Int(text)
-                }
-            }
+        session.readMinimums(of: cluster.topics.keys.sorted()) { minimums in
             self.facts.partitions = ClusterFacts.Partitions(cluster, minimums: minimums)
-            self.askTime()
+            self.session.client.awaitedBrokers(of: cluster.offlineTopics) { awaited in
+                self.facts.partitions.awaited = awaited
+                self.askTime()
+            }
         }
     }
 
@@ -132,8 +128,15 @@ final class ClusterExamination {
                 case .success(let directories): self.facts.nodes[index].directories = directories
                 case .failure(let error): self.facts.nodes[index].directoryFailure = error
                 }
-                self.askNode(index + 1)
+                self.askEtcd(index, client)
             }
+        }
+    }
+
+    private func askEtcd(_ index: Int, _ client: Client) {
+        client.etcdProblems(of: facts.nodes[index].id) { result in
+            if case .success(let problems) = result { self.facts.nodes[index].etcdProblems = problems }
+            self.askNode(index + 1)
         }
     }
 }

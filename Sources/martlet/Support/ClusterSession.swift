@@ -143,7 +143,10 @@ final class ClusterSession {
         case .broker(.nonEmptyGroup), .broker(.groupSubscribedToTopic):
             return "Stop its members first; '\(hint("martlet group describe"))' shows them."
         case .broker(.invalidReplicationFactor):
-            return "There are fewer brokers than replicas; omit --replication-factor to use the default."
+            return """
+                Each replica needs a broker of its own; '\(hint("martlet cluster brokers"))' shows them. Add one, or create \
+                the topic with a lower --replication-factor.
+                """
         default: return nil
         }
     }

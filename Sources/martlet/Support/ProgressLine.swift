@@ -51,6 +51,12 @@ func counted(_ count: some BinaryInteger, _ noun: String) -> String {
     "\(grouped(count)) \(noun)\(count == 1 ? "" : "s")"
 }
 
+/// The first few names, and how many more there are.
+func named(_ names: [String]) -> String {
+    let shown = names.prefix(5).joined(separator: ", ")
+    return names.count > 5 ? "\(shown) and \(grouped(names.count - 5)) more" : shown
+}
+
 /// A number with commas between thousands.
 func grouped(_ number: some BinaryInteger) -> String {
     var text = ""

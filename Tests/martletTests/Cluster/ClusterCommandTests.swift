@@ -54,6 +54,8 @@ struct ClusterCommandTests {
         #expect(
             try martlet("cluster", "move", "orders:7", "--to", "4").errors.contains("no partition 7 of topic orders"))
         #expect(try martlet("cluster", "cancel").output == "no partition is moving\n")
+        let cancel = try martlet("cluster", "cancel", "nothing")
+        #expect(cancel.status == 1 && cancel.errors.contains("there is no topic nothing"))
         #expect(try martlet("cluster", "remove", "4").errors.contains("broker 4 has 3 partitions"))
     }
 

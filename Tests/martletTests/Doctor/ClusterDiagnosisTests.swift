@@ -64,6 +64,10 @@ struct ClusterDiagnosisTests {
         ("warning broker.logs.uncleanable", { $0.nodes[0].directories[0].uncleanable = [orders] }),
         ("warning broker.directory.space", { $0.nodes[0].directories = [directory(usable: 4 << 30)] }),
         ("error broker.directory.space", { $0.nodes[0].directories = [directory(usable: 1 << 20)] }),
+        ("error etcd.unavailable", { $0.nodes[1].etcdProblems = [.unavailable] }),
+        ("error etcd.space", { $0.nodes[0].etcdProblems = [.nearlyFull] }),
+        ("error etcd.full", { $0.nodes[0].etcdProblems = [.nearlyFull, .full] }),
+        ("error etcd.unfollowed", { $0.nodes[0].etcdProblems = [.notFollowed] }),
         ("warning cluster.versions", { $0.nodes[1].features = [feature(29)] }),
         ("error partitions.offline", { $0.partitions.withoutLeader = ["t-0"] }),
         ("error partitions.minimum", { $0.partitions.belowMinimum = ["t-0"] }),
@@ -113,6 +117,17 @@ struct ClusterDiagnosisTests {
             finding.what
                 == "broker 1 has records that cannot be read: orders-1 at offsets 10 to 19, orders-1 at offset 40")
         #expect(finding.fix.contains("--topic orders:1 --to-offset 20 "))
+    }
+
+    @Test func anOfflinePartitionIsNamedWithTheBrokersThatItWaitsFor() throws {
+        var facts = ClusterDiagnosisTests.healthy()
+        facts.partitions.withoutLeader = ["orders-1"]
+        facts.partitions.awaited = [Self.orders: [3, 4]]
+        var diagnosis = Diagnosis()
+        diagnosis.examine(facts)
+        let finding = try #require(diagnosis.findings.first)
+        #expect(finding.why.contains("orders-1 waits for broker 3 or 4"))
+        #expect(finding.fix.contains("unclean.leader.election.enable=true"))
     }
 
     @Test func aSlowAnswerSaysLittleOfAClock() {

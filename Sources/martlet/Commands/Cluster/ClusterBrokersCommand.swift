@@ -26,13 +26,14 @@ struct ClusterBrokersCommand: ParsableCommand {
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
     func run() throws {
-        try ClusterSession.run(connection, show)
+        try ClusterSession.run(connection) { show($0, WaitNotice($0.terminal)) }
     }
 
-    private func show(_ session: ClusterSession) {
+    private func show(_ session: ClusterSession, _ notice: WaitNotice) {
         ClusterLayout.read(session) { layout in
-            if wait, !layout.isComplete {
-                session.shard.schedule(after: .seconds(1)) { show(session) }
+            if wait, !layout.shortcomings.isEmpty {
+                notice.tell(layout.shortcomings)
+                session.shard.schedule(after: .seconds(1)) { show(session, notice) }
                 return
             }
             session.write(json ? layout.brokerLines : Array(layout.brokerTable.text.utf8))

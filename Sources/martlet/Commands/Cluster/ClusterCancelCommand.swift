@@ -20,14 +20,26 @@ struct ClusterCancelCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.ask(session.client.listReassignments) { moving in
-                let chosen = topics.isEmpty ? Array(moving.keys) : topics.flatMap { $0.chosen(from: moving.keys) }
-                guard !chosen.isEmpty else {
-                    session.write("no partition is moving\n")
-                    return session.finish()
+            session.ask({ session.client.describeCluster(topics: topics.map(\.topic), completion: $0) }) { cluster in
+                for argument in topics {
+                    let existing = cluster.topics[argument.topic]?.partitions.map(\.index) ?? []
+                    if let absence = argument.absence(among: existing) {
+                        return session.refuse(absence.reason, absence.advice)
+                    }
                 }
-                cancel(Set(chosen), areAll: chosen.count == moving.count, session)
+                cancelMoving(session)
             }
+        }
+    }
+
+    private func cancelMoving(_ session: ClusterSession) {
+        session.ask({ session.client.listReassignments(completion: $0) }) { moving in
+            let chosen = topics.isEmpty ? Array(moving.keys) : topics.flatMap { $0.chosen(from: moving.keys) }
+            guard !chosen.isEmpty else {
+                session.write("no partition is moving\n")
+                return session.finish()
+            }
+            cancel(Set(chosen), areAll: chosen.count == moving.count, session)
         }
     }
 

@@ -57,10 +57,12 @@ extension ClusterLayout {
         partitions.values.count { $0.replicas.contains(broker) || $0.leaving.contains(broker) }
     }
 
-    /// Whether all brokers run and all replicas are in sync.
-    var isComplete: Bool {
-        brokers.allSatisfy { !$0.isFenced }
-            && partitions.values.allSatisfy { state in state.replicas.allSatisfy(state.inSync.contains) }
+    /// A sentence for each broker that is dead or has replicas that are not in sync.
+    var shortcomings: [String] {
+        let dead = Set(brokers.filter(\.isFenced).map(\.id))
+        return dead.union(loads.filter { $0.value.behind > 0 }.keys).sorted().map { id in
+            dead.contains(id) ? "broker \(id) is dead" : "broker \(id) has replicas that are not in sync"
+        }
     }
 }
 
@@ -116,7 +118,8 @@ extension ClusterLayout {
             session.ask(
                 { session.client.describeCluster(completion: $0) },
                 { cluster in
-                    session.ask(session.client.listReassignments) { moving in
+                    // The controller may be dead, and not fenced yet.
+                    session.ask({ session.client.listReassignments(at: .any, completion: $0) }) { moving in
                         let running = brokers.filter { !$0.isFenced && cluster.brokers[$0.id] != nil }
                         session.readSizes(of: running.map(\.id)[...], [:]) { sizes in
                             then(ClusterLayout(brokers, cluster, moving, sizes: sizes))
@@ -137,6 +140,20 @@ extension ClusterSession {
             case .failure(let error): self.fail(error)
             case .success(let answer): then(answer)
             }
+        }
+    }
+
+    /// Reads min.insync.replicas of topics. Those whose settings cannot be read are left out.
+    func readMinimums(of topics: [String], then: @escaping ([String: Int]) -> Void) {
+        guard !topics.isEmpty else { return then([:]) }
+        client.describeSettings(of: topics.map(SettingsOwner.topic), names: ["min.insync.replicas"]) { results in
+            var minimums: [String: Int] = [:]
+            for (topic, result) in zip(topics, results) {
+                if case .success(let settings) = result, let text = settings.first?.value {
+                    minimums[topic] = Int(text)
+                }
+            }
+            then(minimums)
         }
     }
 

@@ -35,16 +35,23 @@ struct ClusterMoveCommand: ParsableCommand {
         ) { plan, _ in
             for argument in topics {
                 let chosen = argument.chosen(from: plan.before.partitions.keys)
-                let missing = argument.partitions?.first { index in !chosen.contains { $0.partition == index } }
-                if chosen.isEmpty || missing != nil {
-                    let what = missing.map { "partition \($0) of topic" } ?? "topic"
-                    throw ReassignmentPlan.Impossible(
-                        reason: "there is no \(what) \(argument.topic)",
-                        advice: "'martlet topic list' shows the existing topics.")
-                }
+                if let absence = argument.absence(among: chosen.map(\.partition)) { throw absence }
                 try plan.move(chosen, to: to.ids, isExact: argument.partitions != nil)
             }
         }
+    }
+}
+
+extension PartitionsArgument {
+    /// Says what the argument names that does not exist; nil if all of it exists.
+    ///
+    /// - Parameter existing: partitions that the topic has.
+    func absence(among existing: [Int32]) -> ReassignmentPlan.Impossible? {
+        let missing = partitions?.first { !existing.contains($0) }
+        guard existing.isEmpty || missing != nil else { return nil }
+        let what = missing.map { "partition \($0) of topic" } ?? "topic"
+        return ReassignmentPlan.Impossible(
+            reason: "there is no \(what) \(topic)", advice: "'martlet topic list' shows the existing topics.")
     }
 }
 

@@ -94,8 +94,9 @@ extension ReassignmentPlan {
             place(id, on: best.replicas)
         }
         guard stuck > 0 else { return }
+        let verb = stuck == 1 ? "has" : "have"
         throw Impossible(
-            reason: "\(counted(stuck, "partition")) of broker \(broker) have a replica on every other broker",
+            reason: "\(counted(stuck, "partition")) of broker \(broker) \(verb) a replica on every other broker",
             advice: """
                 Add a broker first, or give their topics fewer replicas (martlet cluster move TOPIC --to …). A broker on a \
                 new machine can also take the place of this one, with the same node.id and an empty directory: \

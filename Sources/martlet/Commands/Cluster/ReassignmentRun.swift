@@ -13,6 +13,7 @@ final class ReassignmentRun {
     /// Printed when everything is done.
     private let conclusion: String
     private let progress: ProgressLine
+    private let notice: WaitNotice
     /// The partitions that were planned to move, or were moving already.
     private var followed: [TopicPartition: [Int32]] = [:]
     /// Further partitions that get their preferred leaders.
@@ -34,6 +35,7 @@ final class ReassignmentRun {
         misled = electsAll ? plan.after.partitionsWithOtherLeader : []
         self.conclusion = conclusion
         progress = ProgressLine(session: session, verb: "moved")
+        notice = WaitNotice(session.terminal)
     }
 
     /// Reads the cluster's layout, plans, and runs the plan.
@@ -57,8 +59,29 @@ final class ReassignmentRun {
                 } catch {
                     return session.refuse("\(error)", nil)
                 }
-                run(plan, session, options: options, conclusion: conclusion, electsAll: electsAll, follows: follows)
+                warnOfFewReplicas(plan, session) {
+                    run(plan, session, options: options, conclusion: conclusion, electsAll: electsAll, follows: follows)
+                }
             }
+        }
+    }
+
+    private static func warnOfFewReplicas(
+        _ plan: ReassignmentPlan, _ session: ClusterSession, then: @escaping () -> Void
+    ) {
+        let reduced = plan.moves.filter { $0.to.count < $0.from.count }.map { ($0.partition.topic, $0.to.count) }
+        let remaining = Dictionary(reduced) { min($0, $1) }
+        session.readMinimums(of: remaining.keys.sorted()) { minimums in
+            for (topic, minimum) in minimums.sorted(by: { $0.key < $1.key }) {
+                guard let count = remaining[topic], count < minimum else { continue }
+                session.terminal.writeError(
+                    """
+                    \(session.terminal.errorStyle.yellow("warning")): topic \(topic) keeps \(counted(count, "replica")), \
+                    fewer than its min.insync.replicas=\(minimum): its records will have fewer copies than that
+
+                    """)
+            }
+            then()
         }
     }
 
@@ -87,7 +110,7 @@ final class ReassignmentRun {
         if isDryRun {
             session.terminal.writeError(
                 moves.isEmpty && misled.isEmpty
-                    ? "\(counted(followed.count, "partition")) are moving already\n"
+                    ? "\(counted(followed.count, "partition")) \(followed.count == 1 ? "is" : "are") moving already\n"
                     : "nothing was changed; leave out --dry-run to do it\n")
             return session.finish()
         }
@@ -156,13 +179,31 @@ final class ReassignmentRun {
             case .failure(let error) where !error.isRetriable: self.session.fail(error)
             case .success(let moving) where self.followed.keys.allSatisfy({ moving[$0] == nil }):
                 self.unlimit { self.elect() }
-            case .success(let moving): self.show(moving)
+            case .success(let moving): self.explain(moving) { self.show(moving) }
             case .failure: self.pollAgain()
             }
         }
     }
 
     private func pollAgain() { session.shard.schedule(after: ReassignmentRun.pollInterval) { self.poll() } }
+
+    /// Says what keeps partitions from arriving.
+    private func explain(_ moving: [TopicPartition: OngoingReassignment], then: @escaping () -> Void) {
+        let waiting = followed.filter { moving[$0.key] != nil }
+        session.client.describeCluster(topics: Set(waiting.keys.map(\.topic)).sorted()) { result in
+            guard case .success(let cluster) = result else { return then() }
+            let dead = Set(waiting.values.joined()).filter { cluster.brokers[$0] == nil }
+            var reasons = dead.sorted().map { "broker \($0) is dead" }
+            let offline = waiting.keys.filter { cluster.partition($0)?.leader == nil }.sorted()
+            if let first = offline.first {
+                let command = self.session.hint("martlet topic describe \(first.topic)")
+                reasons.append(
+                    "there is no leader to copy \(named(offline.map(\.description))) from ('\(command)' says why)")
+            }
+            self.notice.tell(reasons, clearing: self.progress)
+            then()
+        }
+    }
 
     private func show(_ moving: [TopicPartition: OngoingReassignment]) {
         guard session.terminal.showsProgress, !copies.isEmpty else { return pollAgain() }

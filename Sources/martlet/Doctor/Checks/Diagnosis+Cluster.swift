@@ -24,6 +24,7 @@ extension Diagnosis {
             \(cluster.id ?? "without id"), \(counted(cluster.nodes.count, "broker")), \
             \(counted(cluster.partitions.count, "partition"))
             """)
+        examineEtcd(cluster.nodes)
         for node in cluster.nodes {
             examineAddress(of: node, in: cluster)
             examineDirectories(of: node)
@@ -147,13 +148,21 @@ extension Diagnosis {
             fix: "bring all brokers to the same version, then raise the features")
     }
 
-    private mutating func examine(_ partitions: ClusterFacts.Partitions) {
-        if !partitions.withoutLeader.isEmpty {
-            find(
-                .error, "partitions.offline", "partitions without a leader: \(named(partitions.withoutLeader))",
-                why: "Clients can neither write to them nor read them.",
-                fix: "start the brokers that have their replicas; martlet topic describe TOPIC shows them")
+    private mutating func examineOffline(_ partitions: ClusterFacts.Partitions) {
+        let states = partitions.awaited.sorted { $0.key < $1.key }.map {
+            OfflinePartitions.state($0.key, awaited: $0.value)
         }
+        find(
+            .error, "partitions.offline", "partitions without a leader: \(named(partitions.withoutLeader))",
+            why: "Clients can neither write to them nor read them\(states.isEmpty ? "" : ": \(named(states))").",
+            fix: """
+                start the brokers that they wait for. If no broker with all records comes back, another replica can lead, \
+                which may lose records: \(OfflinePartitions.wayOut(topic: "TOPIC").joined(separator: "; "))
+                """)
+    }
+
+    private mutating func examine(_ partitions: ClusterFacts.Partitions) {
+        if !partitions.withoutLeader.isEmpty { examineOffline(partitions) }
         if !partitions.belowMinimum.isEmpty {
             find(
                 .error, "partitions.minimum",
@@ -195,11 +204,6 @@ extension Diagnosis {
             fix: "synchronise both clocks: sudo apt install chrony, then chronyc tracking")
     }
 
-    /// The first few names, and how many more there are.
-    private func named(_ names: [String]) -> String {
-        let shown = names.prefix(5).joined(separator: ", ")
-        return names.count > 5 ? "\(shown) and \(grouped(names.count - 5)) more" : shown
-    }
 }
 
 extension DescribedLogDirectory {

@@ -1,4 +1,5 @@
 import BrokerLinks
+import Bytes
 import KafkaClientCore
 import KafkaProtocol
 
@@ -17,6 +18,7 @@ struct ClusterFacts: Sendable {
         var features: [ClusterFeature] = []
         var directories: [DescribedLogDirectory] = []
         var directoryFailure: ClientError?
+        var etcdProblems: [EtcdProblem] = []
         /// The number of partitions with a replica on this broker.
         var replicaCount = 0
 
@@ -40,6 +42,8 @@ struct ClusterFacts: Sendable {
     struct Partitions: Sendable, Equatable {
         var count = 0
         var withoutLeader: [String] = []
+        /// The brokers that partitions without a leader wait for, where that is known.
+        var awaited: [TopicPartition: [Int32]] = [:]
         /// Partitions with fewer replicas in sync than min.insync.replicas.
         var belowMinimum: [String] = []
         /// Partitions with replicas that are not in sync.
