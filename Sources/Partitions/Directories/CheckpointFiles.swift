@@ -10,6 +10,8 @@ struct CheckpointFiles {
     private var logStartOffsets: [TopicPartition: Int64]
     private var highWatermarks: [TopicPartition: Int64]
     private var cleanedOffsets: [TopicPartition: Int64]
+    /// What each file says durably, where that is known.
+    private var durable: [OffsetCheckpoint: [TopicPartition: Int64]] = [:]
     private let path: String
     private let fileSystem: any FileSystem
     /// Whether something was noted that the files do not say.
@@ -58,10 +60,10 @@ struct CheckpointFiles {
     mutating func write(sync: Bool) {
         guard isDirty || sync && !isSynced else { return }
         do throws(FileError) {
-            try OffsetCheckpoint.recoveryPoint.write(recoveryPoints, in: path, fileSystem, sync: sync)
-            try OffsetCheckpoint.logStartOffset.write(logStartOffsets, in: path, fileSystem, sync: sync)
-            try OffsetCheckpoint.highWatermark.write(highWatermarks, in: path, fileSystem, sync: sync)
-            try OffsetCheckpoint.cleaner.write(cleanedOffsets, in: path, fileSystem, sync: sync)
+            try write(.recoveryPoint, recoveryPoints, sync: sync)
+            try write(.logStartOffset, logStartOffsets, sync: sync)
+            try write(.highWatermark, highWatermarks, sync: sync)
+            try write(.cleaner, cleanedOffsets, sync: sync)
             (isDirty, failure) = (false, nil)
             if sync { isSynced = true }
         } catch {
@@ -72,5 +74,15 @@ struct CheckpointFiles {
             }
             failure = error
         }
+    }
+
+    /// Each new file costs the disk several writes, which the syncs of logs have to wait for.
+    private mutating func write(_ file: OffsetCheckpoint, _ offsets: [TopicPartition: Int64], sync: Bool)
+        throws(FileError)
+    {
+        guard durable[file] != offsets else { return }
+        durable[file] = nil
+        try file.write(offsets, in: path, fileSystem, sync: sync)
+        if sync { durable[file] = offsets }
     }
 }

@@ -7,7 +7,7 @@ import Runtime
 /// What a directory's keeper does, on its thread.
 final class KeeperWork {
     /// While something moves the checkpoint files are written so often, and made durable so often.
-    private static let writeInterval = Interval.milliseconds(200)
+    private static let writeInterval = Interval.seconds(1)
     private static let syncInterval = Interval.seconds(5)
     /// Checkpoint files that could not be written are tried again so often while a name waits for them.
     private static let retryInterval = Interval.seconds(1)
