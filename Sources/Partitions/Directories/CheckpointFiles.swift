@@ -16,8 +16,6 @@ struct CheckpointFiles {
     private let fileSystem: any FileSystem
     /// Whether something was noted that the files do not say.
     private(set) var isDirty = false
-    /// Whether files that say all that was noted would survive a power loss.
-    private(set) var isSynced = true
     /// Why the files could not be written the last time; nil if they were.
     private(set) var failure: FileError?
 
@@ -43,7 +41,7 @@ struct CheckpointFiles {
         // As in Kafka: a start that the first segment's name tells is not noted.
         let isTold = checkpoint.logStartOffset <= checkpoint.firstSegmentOffset
         logStartOffsets[id] = isTold ? nil : checkpoint.logStartOffset
-        (isDirty, isSynced) = (true, false)
+        isDirty = true
     }
 
     mutating func forget(_ id: TopicPartition) {
@@ -51,21 +49,20 @@ struct CheckpointFiles {
         highWatermarks[id] = nil
         cleanedOffsets[id] = nil
         logStartOffsets[id] = nil
-        (isDirty, isSynced) = (true, false)
+        isDirty = true
     }
 
     /// Writes the files if they do not say all that was noted; what cannot be written is still to be written afterwards.
     ///
-    /// - Parameter sync: whether they have to survive a power loss.
-    mutating func write(sync: Bool) {
-        guard isDirty || sync && !isSynced else { return }
+    /// They are always synced. Without its recovery point, a start would take old damage for a torn end, and cut the log there.
+    mutating func write() {
+        guard isDirty else { return }
         do throws(FileError) {
-            try write(.recoveryPoint, recoveryPoints, sync: sync)
-            try write(.logStartOffset, logStartOffsets, sync: sync)
-            try write(.highWatermark, highWatermarks, sync: sync)
-            try write(.cleaner, cleanedOffsets, sync: sync)
+            try write(.recoveryPoint, recoveryPoints)
+            try write(.logStartOffset, logStartOffsets)
+            try write(.highWatermark, highWatermarks)
+            try write(.cleaner, cleanedOffsets)
             (isDirty, failure) = (false, nil)
-            if sync { isSynced = true }
         } catch {
             if failure == nil {
                 Logger(label: "log").warning(
@@ -77,12 +74,12 @@ struct CheckpointFiles {
     }
 
     /// Each new file costs the disk several writes, which the syncs of logs have to wait for.
-    private mutating func write(_ file: OffsetCheckpoint, _ offsets: [TopicPartition: Int64], sync: Bool)
+    private mutating func write(_ file: OffsetCheckpoint, _ offsets: [TopicPartition: Int64])
         throws(FileError)
     {
         guard durable[file] != offsets else { return }
         durable[file] = nil
-        try file.write(offsets, in: path, fileSystem, sync: sync)
-        if sync { durable[file] = offsets }
+        try file.write(offsets, in: path, fileSystem, sync: true)
+        durable[file] = offsets
     }
 }

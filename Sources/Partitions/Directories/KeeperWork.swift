@@ -6,9 +6,8 @@ import Runtime
 
 /// What a directory's keeper does, on its thread.
 final class KeeperWork {
-    /// While something moves the checkpoint files are written so often, and made durable so often.
+    /// While something moves the checkpoint files are written so often.
     private static let writeInterval = Interval.seconds(1)
-    private static let syncInterval = Interval.seconds(5)
     /// Checkpoint files that could not be written are tried again so often while a name waits for them.
     private static let retryInterval = Interval.seconds(1)
 
@@ -19,7 +18,6 @@ final class KeeperWork {
     private var checkpoints: CheckpointFiles
     private var names = DirectoryNames(holders: [:])
     private var deleted = DeletedFiles()
-    private var lastSync: MonotonicTime
     private var isWriteScheduled = false
     private var isForgettingScheduled = false
     /// Deleted files that are to be removed, the oldest first.
@@ -34,7 +32,6 @@ final class KeeperWork {
         self.pool = pool
         path = directory.path
         checkpoints = CheckpointFiles(of: directory, fileSystem)
-        lastSync = loop.now
         // The shard holds this closure, as its mailbox holds the keeper.
         loop.onEndOfTick { [unowned self] in
             keepNoted()
@@ -72,7 +69,7 @@ final class KeeperWork {
         case .removeLater(let delay, let removal): removeLater(after: delay, removal)
         case .makeRoom: makeRoom()
         case .close(let reply):
-            checkpoints.write(sync: true)
+            checkpoints.write()
             reply()
         }
     }
@@ -81,10 +78,10 @@ final class KeeperWork {
 
     private func keepNoted() {
         guard !keeping.isEmpty else { return }
-        checkpoints.write(sync: true)
+        checkpoints.write()
         let replies = keeping
         keeping.removeAll(keepingCapacity: true)
-        for reply in replies { reply(checkpoints.isSynced) }
+        for reply in replies { reply(!checkpoints.isDirty) }
     }
 
     private func writeSoon() {
@@ -92,11 +89,9 @@ final class KeeperWork {
         isWriteScheduled = true
         loop.schedule(after: KeeperWork.writeInterval) { [unowned self] in
             isWriteScheduled = false
-            let isSyncDue = loop.now - lastSync >= KeeperWork.syncInterval
-            checkpoints.write(sync: isSyncDue)
-            if isSyncDue { lastSync = loop.now }
-            // What is written is made durable even if nothing moves any more; what could not be written is tried again.
-            if !checkpoints.isSynced { writeSoon() }
+            checkpoints.write()
+            // What could not be written is tried again.
+            if checkpoints.isDirty { writeSoon() }
         }
     }
 
@@ -116,8 +111,8 @@ final class KeeperWork {
     /// broken is tried again.
     private func forgetReleased() {
         guard names.isReleasing else { return }
-        checkpoints.write(sync: true)
-        if checkpoints.isSynced {
+        checkpoints.write()
+        if !checkpoints.isDirty {
             for claim in names.forgotten() { claim.claimant.post(.granted([claim.name])) }
             return
         }
