@@ -142,7 +142,8 @@ let package = Package(
             name: "Simulator",
             dependencies: [
                 "Broker", "Bytes", "Configuration", "DiskScheduler", "EmbeddedStore", "EtcdStore", "Files",
-                "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Metadata", "Records", "Replication", "Runtime",
+                "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Metadata", "Records", "Replication",
+                "Runtime",
             ],
             path: "Tests/Simulator", exclude: ["README.md"], swiftSettings: strict),
         .executableTarget(

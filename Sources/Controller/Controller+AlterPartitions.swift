@@ -84,9 +84,10 @@ extension Controller {
             }
             var partition = PartitionChange(state)
             partition.state.inSyncReplicas = change.inSyncReplicas.map(\.id)
-            let next = partition.conclude(electionRules(of: topic.name))
-            result.reply.append(.accepted(next ?? state))
-            guard let next else { continue }
+            // The epoch rises even if nothing else changes: so the leader knows that no earlier proposal can be stored any more.
+            var next = partition.conclude(electionRules(of: topic.name)) ?? state
+            next.partitionEpoch = state.partitionEpoch &+ 1
+            result.reply.append(.accepted(next))
             changed[id] = next
             result.records.append(
                 .partition(PartitionRecord(topicId: topic.id, partition: change.partition, state: next)))

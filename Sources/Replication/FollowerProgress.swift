@@ -27,6 +27,8 @@ public struct FollowerProgress: Sendable, Equatable {
         from offset: Int64, logStartOffset: Int64, _ epoch: BrokerEpoch, logEndOffset: Int64, now: Int64
     ) {
         precondition(offset <= logEndOffset, "a follower has nothing that the leader does not have")
+        // A request of the broker's last run may still have been waiting here, if its machine died without a word.
+        guard epoch >= brokerEpoch else { return }
         // The broker may have started again with less than it had.
         durableOffset = epoch == brokerEpoch ? max(durableOffset, offset) : offset
         brokerEpoch = epoch

@@ -18,6 +18,8 @@ public struct LeaderRole: Sendable {
     private var establishedCount: Int
     /// Replicas that the metadata may have as in sync already, because they were proposed and the outcome is not known.
     private var joining: [NodeID] = []
+    /// Whether a proposal over this partition epoch has ended with an unknown outcome. It may be stored even now.
+    private var isUncertain = false
     private var isProposing = false
     /// After a refusal no proposal is made before this time.
     private var pausedUntil: Int64 = .min
@@ -42,7 +44,7 @@ public struct LeaderRole: Sendable {
         partitionEpoch = assignment.partitionEpoch
         inSyncReplicas = assignment.inSyncReplicas
         establishedCount = assignment.replicas.count - assignment.addingReplicas.count
-        joining = []
+        (joining, isUncertain) = ([], false)
         followers = assignment.replicas.filter { $0 != node }.map { node in
             followers.first { $0.node == node } ?? FollowerProgress(node, now: now)
         }
@@ -148,7 +150,7 @@ public struct LeaderRole: Sendable {
         }
         guard hasChanged, !isProposing, now >= pausedUntil else { return nil }
         isProposing = true
-        joining = wanted.map(\.node).filter { !inSyncReplicas.contains($0) }
+        joining += wanted.map(\.node).filter { !holdsBackHighWatermark($0) }
         return wanted
     }
 
@@ -156,8 +158,11 @@ public struct LeaderRole: Sendable {
     ///   adds go on holding back the high watermark.
     mutating func proposalEnded(isRefused: Bool, now: Int64) {
         isProposing = false
-        guard isRefused else { return }
-        joining = []
+        guard isRefused else {
+            isUncertain = !joining.isEmpty
+            return
+        }
+        if !isUncertain { joining = [] }
         pausedUntil = now + LeaderRole.pause
     }
 

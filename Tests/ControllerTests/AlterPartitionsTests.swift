@@ -15,7 +15,7 @@ import Testing
 
     @Test func replicasLeaveAndJoin() throws {
         var cluster = try cluster()
-        for ids in [[1], [1, 3], [1, 2, 3]] as [[NodeID]] {
+        for ids in [[1], [1, 3], [1, 2, 3], [1, 2, 3]] as [[NodeID]] {
             let before = try #require(cluster.image.topics["t"]).partitions[0]
             let outcome = try cluster.alterInSync("t", to: ids)
             let state = try #require(cluster.image.topics["t"]).partitions[0]
@@ -23,9 +23,6 @@ import Testing
             #expect(state.inSyncReplicas == ids)
             #expect((state.leaderEpoch, state.partitionEpoch) == (before.leaderEpoch, before.partitionEpoch + 1))
         }
-        // The state that there is already needs no record.
-        let change = try #require(cluster.inSyncChange("t", to: [1, 2, 3]))
-        #expect(cluster.controller.alterPartitions([change]).records.isEmpty)
     }
 
     static let refused: [(String, ErrorCode, @Sendable (inout InSyncChange) -> Void)] = [

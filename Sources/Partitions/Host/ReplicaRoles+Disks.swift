@@ -19,7 +19,9 @@ extension ReplicaRoles {
             let isUnusable = isStuck || resources.health.isFull(directory) || resources.disk.isFailed(directory)
             if isUnusable != unusable.contains(directory) { setUnusable(directory, isUnusable) }
         }
-        let leaving = unusable.isEmpty ? [] : replicasInSync().filter { $0.hasOthers }
+        let leaving =
+            unusable.isEmpty && resources.environment.progress.logs.failed == 0
+            ? [] : replicasInSync().filter { $0.hasOthers }
         if !leaving.isEmpty { events?.leave(leaving.map(\.key)) }
     }
 
@@ -38,14 +40,17 @@ extension ReplicaRoles {
             metadata: ["directory": "\(path)", "partitions-without-others": .init(alone)])
     }
 
-    /// The partitions in unusable directories that have this broker in sync, and whether others are in sync as well.
+    /// The partitions that have this broker in sync, although their directories are unusable or their logs could not be opened, and
+    /// whether others are in sync as well.
     private func replicasInSync() -> [(key: PartitionKey, hasOthers: Bool)] {
-        topics.hosted.filter { unusable.contains($0.directory) }.compactMap { hosted in
-            let key = PartitionKey(hosted)
-            guard let state = topics[key.topicID]?.route(key.partition)?.state,
-                state.inSyncReplicas.contains(resources.environment.nodeID)
-            else { return nil }
-            return (key, state.inSyncReplicas.count > 1)
+        topics.entries.flatMap { entry in
+            entry.partitions.enumerated().compactMap { index, route -> (key: PartitionKey, hasOthers: Bool)? in
+                let inSync = route.state.inSyncReplicas
+                guard route.hosted.map({ unusable.contains($0.directory) }) ?? route.isOffline,
+                    inSync.contains(resources.environment.nodeID)
+                else { return nil }
+                return (PartitionKey(topicID: entry.id, partition: Int32(index)), inSync.count > 1)
+            }
         }
     }
 }

@@ -135,6 +135,8 @@ struct ConsumerMachine: ClientMachine {
         switch error {
         case .none: return true
         case .kafkaStorageError, .notLeaderOrFollower: return false
+        // A replica that was moved away and back follows with an empty log. Clients ask the leader then (KIP-392).
+        case .offsetOutOfRange where model.isReplicated && version >= 11: return false
         case .fencedLeaderEpoch where model.isReplicated, .unknownLeaderEpoch where model.isReplicated: return false
         case .leaderNotAvailable, .offsetNotAvailable,
             .unknownTopicOrPartition where model.isReplicated:

@@ -47,7 +47,7 @@ final class ClusterMember {
         do {
             broker = try SimulatedBroker(BrokerConfiguration(input), at: address, on: disk, in: simulation, etcd: etcd)
             broker?.observeReplicas(audit.observe)
-            diskTrouble = nil
+            (diskTrouble, hadDiskTrouble) = (nil, false)
         } catch {
             throw ModelFailure("start: broker \(id) does not start: \(error)")
         }
@@ -106,9 +106,13 @@ final class ClusterMember {
         case full, hanging, failing
     }
 
+    /// Whether this run of the broker had any. Its stop need not be a clean one then.
+    private(set) var hadDiskTrouble = false
+
     /// Ends with the broker's process at the latest.
     var diskTrouble: DiskTrouble? {
         didSet {
+            if diskTrouble != nil { hadDiskTrouble = true }
             broker?.setSyncsHanging(diskTrouble == .hanging)
             disk.withFaults { [diskTrouble] faults in
                 faults = SimulatedFaults()
@@ -129,8 +133,8 @@ final class ClusterMember {
     func setSlow(_ isSlow: Bool) { etcd.setSlow(isSlow, address) }
 
     /// The broker has stopped.
-    func close() {
-        broker?.close(isClean: true)
+    func close(isClean: Bool) {
+        broker?.close(isClean: isClean)
         broker = nil
         disk = disk.kill()
     }

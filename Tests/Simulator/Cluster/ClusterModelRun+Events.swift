@@ -74,12 +74,12 @@ extension ClusterModelRun {
     /// never hear of the damage.
     mutating func damageReplica() throws {
         let member = members[Int.random(in: members.indices, using: &generator)]
-        guard member.hasStarted else { return }
+        guard !member.hadDiskTrouble else { return }
         try stop(member)
         let damage = try ReplicaDamage(on: member.disk, using: &generator)
         note("damage on \(member.id): \(damage?.path ?? "none")")
         try member.start()
-        guard let damage else { return }
+        guard let damage else { return try heal() }
         let reader = try start(ConsumerMachine(-1, readsFollowers: true, seed: generator.next()), of: member)
         defer { simulation.kill(reader) }
         try passSome()
@@ -88,6 +88,8 @@ extension ClusterModelRun {
         guard try isMet(within: ClusterModelRun.patience, { !damage.isThere(on: member.disk) }) else {
             throw ModelFailure("repair: \(damage.path) of broker \(member.id) stays damaged")
         }
+        // The new file has its name a moment before that is durable.
+        try pass(.milliseconds(200))
         try heal()
     }
 
@@ -100,6 +102,9 @@ extension ClusterModelRun {
     /// A machine gets an empty disk or loses one partition, alone or while all lose power.
     mutating func loseDisk() throws {
         let member = members[Int.random(in: members.indices, using: &generator)]
+        // A replica whose directory was never made cannot be told from a second one that is lost.
+        try pass(.seconds(1))
+        try heal()
         note("loseDisk \(member.id)")
         if generator.chance(0.5) { for member in members { member.losePower(using: &generator) } }
         if generator.chance(0.5) {
@@ -136,8 +141,10 @@ extension ClusterModelRun {
         guard try isMet(within: ClusterModelRun.patience, { isClean() != nil }) else {
             throw ModelFailure("stop: broker \(member.id) does not stop")
         }
-        guard isClean() == true else { throw ModelFailure("stop: broker \(member.id) does not stop cleanly") }
-        member.close()
+        guard isClean() == true || member.hadDiskTrouble else {
+            throw ModelFailure("stop: broker \(member.id) does not stop cleanly")
+        }
+        member.close(isClean: isClean() == true)
     }
 
     /// Ends all disturbances.

@@ -1,6 +1,7 @@
 import Bytes
 import Configuration
 import Files
+import Logging
 import Metadata
 import Runtime
 
@@ -108,7 +109,7 @@ package struct ClusterModelRun: ModelRun {
         try mend()
         let problem = { [metadata, members] () -> String? in
             let image = metadata.image
-            for member in members where image.brokers[member.node]?.isFenced != false {
+            for member in members where !member.hasStarted || image.brokers[member.node]?.isFenced != false {
                 return "broker \(member.id) is fenced"
             }
             for topic in image.topics.all.sorted(by: { $0.name < $1.name }) {
@@ -180,6 +181,7 @@ package struct ClusterModelRun: ModelRun {
     func note(_ text: String) {
         let moment = simulation.now.nanoseconds / 1_000
         world.change { $0.note("\(moment): \(text)") }
+        Logger(label: "simulation").info("\(text)")
     }
 
     mutating func passSome() throws { try pass(.milliseconds(1 << Int64.random(in: 0...12, using: &generator))) }

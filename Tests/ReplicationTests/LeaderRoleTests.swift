@@ -1,0 +1,40 @@
+import Bytes
+import Testing
+
+@testable import Replication
+
+/// Broker 1 leads alone, and broker 2 has caught up with its ten records.
+@Suite struct LeaderRoleTests {
+    private func assignment(_ partitionEpoch: Int32) -> ReplicaAssignment {
+        ReplicaAssignment(
+            role: .leader, leaderEpoch: 1, partitionEpoch: partitionEpoch, replicas: [1, 2], inSyncReplicas: [1])
+    }
+
+    private func leader() -> LeaderRole {
+        var role = LeaderRole(assignment(0), node: 1, logEndOffset: 10, now: 0)
+        role.fetched(2, BrokerEpoch(7), from: 10, logStartOffset: 0, logEndOffset: 10, now: 0)
+        return role
+    }
+
+    private func proposal(_ role: inout LeaderRole, registered: Int64) -> [NodeID]? {
+        role.proposal(highWatermark: 10, logEndOffset: 10, now: 0, maximumLag: 100) { $1.rawValue == registered }?.map(
+            \.node)
+    }
+
+    @Test func aFetchOfTheLastRunDoesNotKeepAFollowerOut() {
+        var role = leader()
+        role.fetched(2, BrokerEpoch(6), from: 10, logStartOffset: 0, logEndOffset: 10, now: 0)
+        #expect(proposal(&role, registered: 7) == [1, 2])
+    }
+
+    @Test func aFollowerThatMayHaveJoinedCountsUntilTheMetadataTells() {
+        var role = leader()
+        #expect(proposal(&role, registered: 7) == [1, 2])
+        role.proposalEnded(isRefused: false, now: 0)
+        #expect(proposal(&role, registered: 8) == [1])
+        role.proposalEnded(isRefused: true, now: 0)
+        #expect(role.committedOffset(durable: 20, minimumInSyncReplicas: 1) == 10)
+        role.take(assignment(1), now: 0)
+        #expect(role.committedOffset(durable: 20, minimumInSyncReplicas: 1) == 20)
+    }
+}
