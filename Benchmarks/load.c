@@ -1,7 +1,8 @@
 /* The load: pre-built Produce v7 or Fetch v4 requests over a few connections with some in flight on each.
  *
- *     load PORT produce|fetch TOPIC BATCH_BYTES RECORDS CONNECTIONS IN_FLIGHT REQUESTS [RATE]
+ *     load PORT produce|replicate|fetch TOPIC BATCH_BYTES RECORDS CONNECTIONS IN_FLIGHT REQUESTS [RATE]
  *
+ * produce asks for acks=1, replicate for acks=all.
  * Prints the seconds it took and its own CPU seconds. For fetch the topic must hold batches of that size, RECORDS each.
  * With a RATE, requests of one connection begin so many a second, whatever becomes of those before (an open loop), and the
  * 50th, 99th and 99.9th percentile and the longest of their times follow, in microseconds from when each was to begin.
@@ -87,7 +88,7 @@ static size_t build_batch(char *batch, size_t size, int records) {
 static char *fetch_offset_at;
 
 static size_t build_request(char *frame, const char *kind, const char *topic, const char *batch, size_t size) {
-    int produce = strcmp(kind, "produce") == 0;
+    int produce = strcmp(kind, "fetch") != 0;
     char *p = frame + 4;
     p = put16(p, produce ? 0 : 1);
     p = put16(p, produce ? 7 : 4);
@@ -95,7 +96,7 @@ static size_t build_request(char *frame, const char *kind, const char *topic, co
     p = put_text(p, "load");
     if (produce) {
         p = put16(p, (uint16_t)-1);
-        p = put16(p, 1);
+        p = put16(p, strcmp(kind, "replicate") == 0 ? (uint16_t)-1 : 1);
         p = put32(p, 30000);
     } else {
         p = put32(p, (uint32_t)-1);
