@@ -3,6 +3,7 @@ extension BatchVerifier {
     static let badTimestamps = "records have timestamps that the topic does not take"
 
     /// Whether some record breaks a rule. `explain` then finds out which ones.
+    @inline(__always)
     func isRefused(_ header: RecordBatchHeader, _ summary: RecordSummary) -> Bool {
         if rules.requiresKeys, summary.recordsWithoutKey > 0 { return true }
         guard header.attributes.timestampType == .createTime else {

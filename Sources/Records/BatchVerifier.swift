@@ -72,6 +72,7 @@ public struct BatchVerifier {
     }
 
     /// The size of the batch, of whatever format, at the start of `bytes`; nil where it is not whole.
+    @inline(__always)
     private static func sizeOfBatch(
         _ bytes: UnsafeRawBufferPointer, isMessageForClient: Bool
     ) throws(BatchRejection) -> Int? {
@@ -150,6 +151,7 @@ public struct BatchVerifier {
         }
     }
 
+    @inline(__always)
     private func facts(
         of batch: RecordBatchView, records: UnsafeRawBufferPointer
     ) throws(BatchRejection) -> BatchFacts {

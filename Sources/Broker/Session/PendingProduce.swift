@@ -16,6 +16,11 @@ final class PendingProduce {
         var records: UnsafeMutableRawBufferPointer
         /// The outcome of the append, as far as it is known.
         var outcome: ProducedPartition
+
+        mutating func take(_ outcome: consuming ProducedPartition) {
+            records = PendingProduce.noRecords
+            self.outcome = outcome
+        }
     }
 
     private static let maximumKeptPartitions = 64
@@ -42,6 +47,7 @@ final class PendingProduce {
         deadline = times.served
     }
 
+    @inline(__always)
     func begin(_ request: Request, _ times: RequestTimes, timeout: Interval) {
         number = request.number
         reply = request.reply
@@ -105,6 +111,7 @@ final class PendingProduce {
     }
 
     /// Whether a batch is marked as part of a transaction. Nothing else in the batches has been checked yet.
+    @inline(__always)
     var hasTransactionalBatch: Bool {
         for slot in slots.indices {
             let attributes = BatchAttributes(ofBatch: UnsafeRawBufferPointer(slots[slot].records))
@@ -131,7 +138,7 @@ final class PendingProduce {
                 let outcome = body(
                     Int32(truncatingIfNeeded: slot), entry, slots[slot].outcome.index, slots[slot].records)
                 if outcome.isWaiting { unfinished += 1 }
-                slots[slot] = Slot(records: PendingProduce.noRecords, outcome: outcome)
+                slots[slot].take(outcome)
                 slot += 1
             }
         }
@@ -166,6 +173,7 @@ final class PendingProduce {
     /// The error of the first partition that failed.
     var firstError: ErrorCode? { slots.first { $0.outcome.error != .none }?.outcome.error }
 
+    @inline(__always)
     func countErrors(in requests: RequestMetrics) {
         for slot in slots.indices { requests.count(slots[slot].outcome.error, in: .produce) }
     }

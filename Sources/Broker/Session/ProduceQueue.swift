@@ -26,6 +26,7 @@ struct ProduceQueue {
     }
 
     /// Returns an object for a new request. The request is not in the queue before `append`.
+    @inline(__always)
     mutating func make(_ request: Request, _ times: RequestTimes, timeout: Interval) -> PendingProduce {
         if count == ring.count {
             ring.insert(PendingProduce(times: times), at: first)
@@ -45,6 +46,7 @@ struct ProduceQueue {
         request(token.request)?.change(Int(token.slot), body) ?? false
     }
 
+    @inline(__always)
     private func request(_ number: UInt64) -> PendingProduce? {
         guard !isEmpty, number >= self[0].number else { return nil }
         // Numbers rise, so the place is at most the distance between the two numbers. It is less if requests in between

@@ -67,6 +67,7 @@ extension Log {
 
     /// Begins a new segment if the batch needs one. Afterwards the last staged write belongs to the active segment and
     /// can take the batch.
+    @inline(__always)
     private func prepareStaging(for header: RecordBatchHeader, now: Int64) {
         let mustRoll = needsRoll(for: header, now: now)
         let isTaken = isWriteInFlight && staged.count == 1
@@ -79,6 +80,7 @@ extension Log {
         )
     }
 
+    @inline(__always)
     private func stage(_ batch: StorableBatch, marker: EndTransactionMarker?) {
         let header = batch.header
         let group = staged.count - 1
@@ -108,13 +110,15 @@ extension Log {
 // MARK: - Rolling
 
 extension Log {
+    @inline(__always)
     private func needsRoll(for header: RecordBatchHeader, now: Int64) -> Bool {
         if segments.active.isEmpty { return segments.active.relative(header.lastOffset) == nil }
         return segments.active.size + Int64(header.totalSize) > configuration.segmentLimit
             || segments.active.offsetIndex.count >= configuration.indexCapacity(entrySize: OffsetIndexEntry.size)
             || segments.active.timeIndex.count >= configuration.indexCapacity(entrySize: TimeIndexEntry.size)
             || segments.active.relative(header.lastOffset) == nil
-            || ageOfActive(at: header.maxTimestamp, now: now) > configuration.rollMs - jitter
+            || ageOfActive(at: header.maxTimestamp, now: now) > configuration.rollMs
+                - (configuration.segmentJitterMs > 0 ? jitter : 0)
     }
 
     /// Measured by the records' timestamps, or by the clock if they have none.

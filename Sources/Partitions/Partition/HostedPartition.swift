@@ -106,6 +106,7 @@ public final class HostedPartition {
     }
 
     /// The reason why the partition or its disk accepts no batches now.
+    @inline(__always)
     func refusal(_ resources: PartitionResources) -> ErrorCode? {
         guard replica.isLeader else { return .notLeaderOrFollower }
         if replica.failure != nil || resources.disk.isFailed(directory) { return .kafkaStorageError }

@@ -28,12 +28,15 @@ extension HostedPartition {
 }
 
 /// Checks the batches of producers and coordinators, and stages them in the leader's log.
+///
+/// The steps of an append are inlined, because a batch with its header is large to hand over.
 public struct PartitionAppender {
     let hosted: HostedPartition
     /// The partition's `resources`, because reading that property again and again would count references.
     let resources: PartitionResources
 
     /// Checks a client's batch and stages it.
+    @inline(__always)
     func append(_ records: UnsafeMutableRawBufferPointer, _ options: ProduceOptions, index: Int32) -> ProducedPartition
     {
         hosted.metrics.counts.produceRequests &+= 1
@@ -60,6 +63,7 @@ public struct PartitionAppender {
     }
 
     /// The batch in the form in which it is stored: in place where that is possible.
+    @inline(__always)
     private func prepare(_ records: UnsafeMutableRawBufferPointer, _ facts: BatchFacts) -> StorableBatch? {
         guard facts.needsRebuild(for: hosted.rules.compression) else { return StorableBatch(records, facts) }
         return rebuild(UnsafeRawBufferPointer(records), facts)
@@ -80,6 +84,7 @@ public struct PartitionAppender {
         return try? StorableBatch(memory)
     }
 
+    @inline(__always)
     private func stage(
         _ batch: StorableBatch, _ options: ProduceOptions, index: Int32, now: Int64
     ) -> ProducedPartition {
@@ -110,6 +115,7 @@ public struct PartitionAppender {
         return produced
     }
 
+    @inline(__always)
     private func staged(
         _ appended: AppendedBatch, bytes: Int, _ token: AcknowledgementToken?, _ level: CommitLevel
     ) {
