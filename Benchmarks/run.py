@@ -2,12 +2,14 @@
 """The broker's CPU beside that of the least C server (limit.c), interleaved in one run.
 
     Benchmarks/run.py [--rounds N] [--binary .build/release/martlet] [--cells produce-64k,produce-16k,produce-1k,fetch-64k]
+                      [--beside OTHER_BINARY]
 
 Each round runs every cell on the C server and on Martlet, in turn and then in reverse. What is compared is the server's CPU
 time per request; the ratio of a round is taken within the round, and the median of the ratios is printed with its range.
 The time in the program itself is printed beside it. That in the kernel varies between rounds for both servers where the
 machine is a virtual one: page cache that the host has to find memory for first costs about five times as much as other.
 Martlet runs in the page-cache class (flush.messages at Kafka's default), as the C server does.
+With --beside another build of Martlet takes the place of the C server.
 """
 import argparse
 import os
@@ -54,8 +56,6 @@ def cpu_seconds(pid):
 
 
 class Limit:
-    name = "C"
-
     def __init__(self, folder, binary, records):
         self.port = free_port()
         self.file = folder / "limit.log"
@@ -70,8 +70,6 @@ class Limit:
 
 
 class Martlet:
-    name = "Martlet"
-
     def __init__(self, folder, binary, records):
         self.data = tempfile.TemporaryDirectory(dir=folder)
         self.process = subprocess.Popen(
@@ -116,22 +114,23 @@ def main():
     parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--binary", default=str(HERE.parent / ".build/release/martlet"))
     parser.add_argument("--cells", default=",".join(CELLS))
+    parser.add_argument("--beside")
     options = parser.parse_args()
+    other = "other" if options.beside else "C"
+    servers = [(other, Martlet if options.beside else Limit, options.beside), ("Martlet", Martlet, options.binary)]
     with tempfile.TemporaryDirectory(dir=HERE.parent) as name:
         folder = pathlib.Path(name)
         build(folder)
-        results = {cell: {"C": [], "Martlet": []} for cell in options.cells.split(",")}
+        results = {cell: {other: [], "Martlet": []} for cell in options.cells.split(",")}
         for round_number in range(options.rounds):
             for cell in results:
-                order = [Limit, Martlet] if round_number % 2 == 0 else [Martlet, Limit]
-                for server_class in order:
-                    results[cell][server_class.name].append(
-                        measure(server_class, folder, options.binary, CELLS[cell]))
+                for name, server_class, binary in servers[::-1] if round_number % 2 else servers:
+                    results[cell][name].append(measure(server_class, folder, binary, CELLS[cell]))
             print(f"round {round_number + 1} of {options.rounds}", file=sys.stderr, flush=True)
-    print(f"{'cell':12} {'C us':>8} {'user':>6} {'Martlet us':>11} {'user':>6} {'ratio':>6} {'range':>12} {'Martlet/s':>10}")
+    print(f"{'cell':12} {other + ' us':>8} {'user':>6} {'Martlet us':>11} {'user':>6} {'ratio':>6} {'range':>12} {'Martlet/s':>10}")
     for cell, found in results.items():
-        ratios = [m[0] / c[0] for m, c in zip(found["Martlet"], found["C"])]
-        c, m = ([statistics.median(column) for column in zip(*found[name])] for name in ("C", "Martlet"))
+        ratios = [m[0] / c[0] for m, c in zip(found["Martlet"], found[other])]
+        c, m = ([statistics.median(column) for column in zip(*found[name])] for name in (other, "Martlet"))
         print(f"{cell:12} {c[0]:8.1f} {c[2]:6.1f} {m[0]:11.1f} {m[2]:6.1f} {statistics.median(ratios):6.2f} "
               f"{min(ratios):5.2f}-{max(ratios):5.2f} {m[1]:10.0f}")
 
