@@ -85,6 +85,8 @@ def test_brokers_with_new_disks_do_not_erase_the_last_copy(cluster):
     assert AdminClient({"bootstrap.servers": replaced[0].address}).list_topics("t").topics["t"].partitions[0].leader == -1
     assert [broker.stop() for broker in replaced] == [0, 0]
     cluster.ask("config", "set", "--topic", "t", "unclean.leader.election.enable=true")
+    cluster.start(replaced)
+    cluster.heal()
     expect(cluster, range(1_000))
 
 
