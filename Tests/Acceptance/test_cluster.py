@@ -15,6 +15,7 @@ import brokers
 import clusters
 from clusters import ask
 from programs import Program
+from test_readme import CLUSTER_TOUR, blocks, checkout
 
 pytestmark = [pytest.mark.martlet, pytest.mark.skipif(not shutil.which("make"), reason="there is no make")]
 
@@ -97,6 +98,13 @@ def test_the_hints_of_make_cluster_work_and_make_cluster_stop_ends_it(tmp_path, 
     assert "has stopped" in stop_cluster(tmp_path)
     assert cluster.process.wait(30) == 0
     assert processes_with(str(tmp_path / "data")) == []
+
+
+def test_the_tour_of_the_readme_goes_on_with_three_brokers(tmp_path, cluster):
+    (tmp_path / "cluster-data").symlink_to(tmp_path / "data")
+    (_, script), (_, printed) = blocks("README.md", CLUSTER_TOUR)
+    assert run(script, checkout(tmp_path, cluster)) == printed
+    cluster.wait_for("Broker 2 has ended")
 
 
 def replicas(cluster, topic):

@@ -8,12 +8,13 @@ import brokers
 
 pytestmark = pytest.mark.martlet
 TOUR = {"README.md": "## A five-minute tour", "README.ko.md": "## 5분 둘러보기"}
+CLUSTER_TOUR = {"README.md": "## Three brokers", "README.ko.md": "## 브로커 세 대"}
 
 
-def blocks(readme):
+def blocks(readme, headings=TOUR):
     """(language, text) of the code blocks of the tour."""
     text = (brokers.ROOT / readme).read_text()
-    tour = text.split(TOUR[readme], 1)[1].split("\n## ", 1)[0]
+    tour = text.split(headings[readme], 1)[1].split("\n## ", 1)[0]
     return re.findall(r"^```(\w+)\n(.*?)^```$", tour, re.MULTILINE | re.DOTALL)
 
 
@@ -63,9 +64,10 @@ def test_swift_example_is_tested():
         assert set(imports.splitlines()) <= set(tested.splitlines())
 
 
-def test_korean_tour_has_the_same_commands():
+@pytest.mark.parametrize("headings", [TOUR, CLUSTER_TOUR])
+def test_korean_tour_has_the_same_commands(headings):
     without_comments = [
-        [(language, re.sub(r"^# .*\n", "", text, flags=re.MULTILINE)) for language, text in blocks(readme)]
+        [(language, re.sub(r"^# .*\n", "", text, flags=re.MULTILINE)) for language, text in blocks(readme, headings)]
         for readme in TOUR
     ]
     assert without_comments[0] == without_comments[1]
