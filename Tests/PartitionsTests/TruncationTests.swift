@@ -41,20 +41,20 @@ import Testing
 
     @Test func theLogGoesOnBehindTheCut() throws {
         try append(30)
-        let isCut: Bool = try wait { hosted, reply in hosted.truncate(to: 12, then: reply) }
+        let isCut: Bool = try wait { hosted, reply in hosted.follower.truncate(to: 12, then: reply) }
         #expect(isCut)
         #expect(try offsets() == 0..<12)
         #expect(try checkpoint(.recoveryPoint) == 12)
         try append(3)
         #expect(try offsets() == 0..<15)
-        let hasNothingToCut: Bool = try wait { hosted, reply in hosted.truncate(to: 100, then: reply) }
+        let hasNothingToCut: Bool = try wait { hosted, reply in hosted.follower.truncate(to: 100, then: reply) }
         #expect(hasNothingToCut)
         #expect(try offsets() == 0..<15)
     }
 
     @Test func theLogBeginsAnew() throws {
         try append(30)
-        let isEmpty: Bool = try wait { hosted, reply in hosted.restart(at: 500, then: reply) }
+        let isEmpty: Bool = try wait { hosted, reply in hosted.follower.restart(at: 500, then: reply) }
         #expect(isEmpty)
         #expect(try offsets() == 500..<500)
         #expect(try checkpoint(.recoveryPoint) == 500)
@@ -64,7 +64,7 @@ import Testing
 
     /// The leader has deleted the first records of the batch that it sends.
     @Test func aFollowerBeginsWithAWholeBatch() throws {
-        let isEmpty: Bool = try wait { hosted, reply in hosted.restart(at: 15, then: reply) }
+        let isEmpty: Bool = try wait { hosted, reply in hosted.follower.restart(at: 15, then: reply) }
         #expect(isEmpty)
         let isStored: Bool = try wait { hosted, reply in
             _ = hosted.take(ReplicaAssignment(role: .follower(of: 2), leaderEpoch: 0))
@@ -72,7 +72,7 @@ import Testing
             memory.copyBytes(from: HostThread.batch(of: 10))
             do {
                 try MutableRecordBatchView(memory).assign(baseOffset: 10, partitionLeaderEpoch: 0)
-                try hosted.follow(records: memory, then: reply)
+                try hosted.follower.follow(records: memory, then: reply)
             } catch {
                 reply(false)
             }
@@ -85,7 +85,7 @@ import Testing
     @Test func questionsWait() throws {
         try append(30)
         let found: Int64 = try wait { hosted, reply in
-            hosted.restart(at: 7) { _ in }
+            hosted.follower.restart(at: 7) { _ in }
             #expect(hosted.log.isTruncating)
             let question = hosted.log.offset(forTimestamp: 0)
             hosted.consult(question) { _ in reply(hosted.log.isTruncating ? -1 : hosted.log.logEndOffset) }
@@ -99,7 +99,7 @@ import Testing
         let isDone: Bool = try wait { hosted, reply in
             _ = hosted.take(ReplicaAssignment(role: .follower(of: 2), leaderEpoch: 7))
             let isWritten = HostThread.fill(hosted.log, batches: 1) {
-                hosted.truncate(to: 12, then: reply)
+                hosted.follower.truncate(to: 12, then: reply)
                 #expect(!hosted.log.isTruncating)
                 _ = hosted.take(ReplicaAssignment(role: .leader, leaderEpoch: 8))
             }
@@ -112,7 +112,7 @@ import Testing
     @Test func aClosedPartitionIsLeftAlone() throws {
         try append(30)
         let isCut: Bool = try wait { hosted, reply in
-            hosted.truncate(to: 12, then: reply)
+            hosted.follower.truncate(to: 12, then: reply)
             hosted.close()
         }
         #expect(!isCut)
