@@ -8,7 +8,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 import brokers
 import records
 from clients import Confluent, Progress, wait_until
-from clusters import Cluster
+from clusters import Cluster, ask
 
 pytestmark = pytest.mark.martlet
 SEGMENT = "t-0/00000000000000000000.log"
@@ -130,3 +130,12 @@ def test_others_lead_while_the_leaders_disk_is_full(tmp_path, small_disk):
         (disk / "filler").unlink()
         cluster.heal()
         assert (disk / "data" / SEGMENT).read_bytes() == (cluster.brokers[1].data / SEGMENT).read_bytes()
+
+
+def test_a_partition_comes_back_that_was_moved_away_while_its_broker_was_down(cluster):
+    first, _, last = cluster.brokers
+    assert last.stop() == 0
+    ask(first, "cluster", "move", "t", "--to", "1,2")
+    last.start()
+    ask(first, "cluster", "move", "t", "--to", "3")
+    expect(cluster, range(1_000))

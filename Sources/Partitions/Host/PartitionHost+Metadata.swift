@@ -42,14 +42,13 @@ extension PartitionHost {
                 topics.append(PartitionRoute(shard: owner, state: state), to: entry)
             }
             guard owner == peers.index else { continue }
-            let present = roster[PartitionKey(topicID: topic.id, partition: partition)]
+            let id = TopicPartition(topic: topic.name, partition: partition)
+            let key = PartitionKey(topicID: topic.id, partition: partition)
+            let present = roster[key]
             if !state.replicas.contains(environment.nodeID) {
-                if let present {
-                    roster.movedAway.insert(present.key)
-                    remove(present, of: entry, rest)
-                }
+                if environment.directory(of: id, topicID: topic.id) != nil { roster.movedAway.insert(key) }
+                if let present { remove(present, of: entry, rest) }
             } else if present?.isDeleted ?? true {
-                let id = TopicPartition(topic: topic.name, partition: partition)
                 assigned.append(NameClaim(id: id, topicID: topic.id))
             } else if let hosted = entry.partitions[index].hosted {
                 roles.assign(to: hosted)

@@ -3,7 +3,7 @@ import Bytes
 /// The partitions that one shard has, in whatever state, and how they are spread over the log directories.
 final class PartitionRoster {
     private(set) var all: [PartitionKey: PartitionLifecycle] = [:]
-    /// Partitions of present topics that this shard had since the start of the broker, and that were moved to other brokers. They
+    /// Partitions of present topics that had a directory at the start of the broker, and were moved away before or after it. They
     /// may come back, without the files that they had at the start.
     var movedAway: Set<PartitionKey> = []
     /// Partitions in each log directory.
