@@ -1,4 +1,5 @@
 """The disk of one broker of a cluster changes bytes, loses files, fills up, or comes back from a backup."""
+import re
 import shutil
 
 import pytest
@@ -62,6 +63,17 @@ def test_corrupt_records_of_a_leader_are_copied_from_a_follower(cluster):
     assert segment.read_bytes() == right
     write(cluster, range(1_000, 1_100))
     cluster.heal()
+
+
+def test_a_new_coordinator_does_not_believe_an_offset_that_has_changed_on_its_disk(cluster):
+    cluster.ask("consume", "t", "--group", "g", "--from", "beginning", "--until-end", "--format", "{offset}")
+    cluster.ask("cluster", "move", "__consumer_offsets:3", "--to", "1,2,3")
+    with open(cluster.brokers[1].data / "__consumer_offsets-3/00000000000000000000.log", "r+b") as segment:
+        segment.seek(segment.read().rindex((1_000).to_bytes(8)))
+        segment.write((488).to_bytes(8))
+    cluster.ask("cluster", "move", "__consumer_offsets:3", "--to", "2,1,3")
+    assert re.search(r"t +0 +1000 +1000 +0 ", ask(cluster.brokers[1], "group", "describe", "g"))
+    wait_until(lambda: "corrupt records were replaced" in cluster.brokers[1].log_text())
 
 
 @pytest.mark.parametrize("remove", [lambda data: shutil.rmtree(data / "t-0"), lambda data: (data / SEGMENT).unlink()],

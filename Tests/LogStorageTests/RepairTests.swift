@@ -27,10 +27,10 @@ import Testing
 
     /// Overwrites the end of a segment with zeros, and has the log find that.
     private func damage(lastBytes count: Int) throws -> SegmentRepair {
-        try damaged.reopen()
         let file = try disk.open(damaged.path(RepairTests.firstSegment), .readWrite)
         try file.writeAll([UInt8](repeating: 0, count: count), at: try file.size() - Int64(count))
         try file.sync()
+        damaged.log.forgetVerification()
         _ = damaged.read(from: 0)
         return try #require(SegmentRepair(damaged.log))
     }

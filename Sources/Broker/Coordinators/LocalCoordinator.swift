@@ -155,7 +155,10 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
     // MARK: Loading
 
     /// Reads the partition from its start. The coordinator runs when all of it is committed.
-    func load() { load(from: hosted.log.logStartOffset) }
+    func load() {
+        hosted.log.forgetVerification()
+        load(from: hosted.log.logStartOffset)
+    }
 
     private func load(from offset: Int64) {
         guard phase == .loading else { return }

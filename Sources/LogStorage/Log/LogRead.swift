@@ -125,6 +125,13 @@ extension Log {
         }
     }
 
+    /// Has the checksums of all batches compared again before these are read: the disk may have changed them since.
+    public func forgetVerification() {
+        for index in segments.segments.indices {
+            segments.segments[index].verified = VerifiedBlocks(end: segments.segments[index].writtenSize)
+        }
+    }
+
     /// Whether the read covers only batches written so recently that they are surely in the page cache.
     public func isRecent(_ read: LogRead) -> Bool {
         read.segment.baseOffset == segments.active.baseOffset

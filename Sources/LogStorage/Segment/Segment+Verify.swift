@@ -2,7 +2,7 @@ import Bytes
 import Files
 import Records
 
-/// Compares the checksums of what is read from the disk, once for each block while the process runs.
+/// Compares the checksums of what is read from the disk, once for each block until `Log.forgetVerification`.
 extension Segment {
     /// The most blocks whose checksums a shard compares on its own thread; more are left to the pool.
     private static let inlineBlocks = 4

@@ -1,11 +1,13 @@
-/// The parts of a segment whose checksums were compared since it was opened: all batches that begin in a block of 1
-/// MiB. Behind `end` everything was written by this process and needs no comparison.
+/// The parts of a segment whose checksums were compared lately: all batches that begin in a block of 1
+/// MiB. Behind `end` everything was written lately and needs no comparison.
 struct VerifiedBlocks: Sendable {
     static let blockSize: Int64 = 1 << 20
 
     /// Behind this position everything counts as compared.
-    var end: Int64 = 0
+    var end: Int64
     private var bits: [UInt64] = []
+
+    init(end: Int64 = 0) { self.end = end }
 
     /// The blocks that must be compared before batches that begin in this range can be served.
     func missing(in positions: Range<Int64>) -> [Int64] {

@@ -26,6 +26,10 @@ extension PartitionHost {
             resources.descriptors.trim()
             resources.reportCheckpoints()
         }
+        // A broker runs for months: what it has written, or compared before, comes from the disk again some day.
+        resources.loop.repeat(every: .seconds(60)) { [unowned self] in
+            for hosted in topics.hosted { hosted.log.forgetVerification() }
+        }
         roles.start()
         compactor.start()
     }
