@@ -90,6 +90,18 @@ struct ReassignmentPlanTests {
         #expect(Set(replicas(plan).compactMap(\.first)).count == 4)
     }
 
+    @Test func aNewBrokerGetsItsShareOfEachTopic() {
+        var layout = layout(racks: [nil, nil], Array(repeating: [1], count: 4))
+        for index in 0..<50 as Range<Int32> {
+            layout.partitions[TopicPartition(topic: "idle-\(index % 10)", partition: index / 10)] =
+                ClusterLayout.Partition(leader: 1, replicas: [1], inSync: [1], size: 0)
+        }
+        var plan = ReassignmentPlan(layout)
+        plan.balance()
+        #expect(plan.moves.count == 27)
+        #expect(plan.moves.filter { $0.partition.topic == "orders" }.map(\.partition.partition) == [0, 1])
+    }
+
     @Test func leadersAreBalancedWithoutCopies() {
         var plan = ReassignmentPlan(layout(racks: [nil, nil, nil], Array(repeating: [1, 2, 3], count: 6)))
         plan.balance()

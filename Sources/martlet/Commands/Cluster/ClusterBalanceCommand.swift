@@ -6,8 +6,8 @@ struct ClusterBalanceCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "balance", abstract: "Give all running brokers as many partitions, and let them lead as many",
             discussion: """
-                Use it when a broker has joined the cluster, because existing partitions stay where they are. It moves no \
-                more partitions than necessary, small ones first, and leaves no partition on fewer racks than before.
+                Use it when a broker has joined the cluster, because existing partitions stay where they are. Each broker \
+                gets its share of every topic. Small partitions move first, and none is left on fewer racks than before.
                 """,
             examples: [
                 Example("show what would be copied", "martlet cluster balance --dry-run"),

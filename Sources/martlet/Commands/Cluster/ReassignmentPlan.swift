@@ -108,14 +108,51 @@ extension ReassignmentPlan {
 // MARK: - Using all brokers alike
 
 extension ReassignmentPlan {
-    /// Gives the running brokers as many partitions each, and lets each be the preferred leader of as many. It moves no more
-    /// partitions than necessary, small ones first, and leaves no partition on fewer racks than before.
+    /// Gives the running brokers as many partitions each, and lets each be the preferred leader of as many: of every topic, since
+    /// topics differ in their traffic, and of all together. It moves small partitions first, and leaves none on fewer racks than before.
     mutating func balance() {
-        let partitions = before.partitions.sorted { ($0.value.size, $0.key) < ($1.value.size, $1.key) }.map(\.key)
-        var counts = after.loads.mapValues(\.partitions)
-        while moveOne(of: partitions, &counts) {}
-        counts = after.preferredLeaders
-        while swapOneLeader(of: partitions, &counts) {}
+        let all = before.partitions.sorted { ($0.value.size, $0.key) < ($1.value.size, $1.key) }.map(\.key)
+        let topics = Dictionary(grouping: all, by: \.topic).sorted { $0.key < $1.key }.map(\.value)
+        for share in [Share.replicas, .leaders] {
+            repeat {
+                for topic in topics { _ = even(share, of: topic) }
+            } while even(share, of: all)
+        }
+    }
+
+    private enum Share {
+        case replicas, leaders
+    }
+
+    /// Hands partitions from brokers that have many to those that have few, and makes no topic less even. False if none can be.
+    private mutating func even(_ share: Share, of partitions: [TopicPartition]) -> Bool {
+        var (total, byTopic) = ([Int32: Int](), [String: [Int32: Int]]())
+        func count(_ partition: TopicPartition, on broker: Int32, _ change: Int) {
+            total[broker, default: 0] += change
+            byTopic[partition.topic, default: [:]][broker, default: 0] += change
+        }
+        for partition in partitions {
+            for broker in after.partitions[partition]?.replicas.prefix(share == .leaders ? 1 : .max) ?? [] {
+                count(partition, on: broker, 1)
+            }
+        }
+        var hasChanged = false
+        search: while true {
+            for (more, fewer) in unequal(total) {
+                for partition in partitions {
+                    let counts = byTopic[partition.topic] ?? [:]
+                    guard counts[more, default: 0] > counts[fewer, default: 0],
+                        let replicas = handOver(share, of: partition, from: more, to: fewer)
+                    else { continue }
+                    place(partition, on: replicas)
+                    count(partition, on: more, -1)
+                    count(partition, on: fewer, 1)
+                    hasChanged = true
+                    continue search
+                }
+            }
+            return hasChanged
+        }
     }
 
     /// Pairs of running brokers whose counts differ by two or more, the largest difference first.
@@ -131,38 +168,15 @@ extension ReassignmentPlan {
         }.map { ($0.more.id, $0.fewer.id) }
     }
 
-    /// Moves the first partition that can go from a broker with many partitions to one with few.
-    private mutating func moveOne(of partitions: [TopicPartition], _ counts: inout [Int32: Int]) -> Bool {
-        for (more, fewer) in unequal(counts) {
-            for partition in partitions {
-                guard let replicas = after.partitions[partition]?.replicas, replicas.contains(more),
-                    !replicas.contains(fewer)
-                else { continue }
-                let moved = replicas.map { $0 == more ? fewer : $0 }
-                guard after.rackCount(moved) >= after.rackCount(replicas) else { continue }
-                place(partition, on: moved)
-                counts[more, default: 0] -= 1
-                counts[fewer, default: 0] += 1
-                return true
-            }
+    /// The replicas of a partition after one broker has taken its replica or its lead from another; nil if that cannot be.
+    private func handOver(_ share: Share, of partition: TopicPartition, from: Int32, to: Int32) -> [Int32]? {
+        guard let replicas = after.partitions[partition]?.replicas else { return nil }
+        if share == .leaders {
+            return replicas.first == from && replicas.contains(to) ? [to] + replicas.filter { $0 != to } : nil
         }
-        return false
-    }
-
-    /// Makes another replica the preferred leader of a partition. This copies nothing.
-    private mutating func swapOneLeader(of partitions: [TopicPartition], _ counts: inout [Int32: Int]) -> Bool {
-        for (more, fewer) in unequal(counts) {
-            for partition in partitions {
-                guard let replicas = after.partitions[partition]?.replicas, replicas.first == more,
-                    replicas.contains(fewer)
-                else { continue }
-                place(partition, on: [fewer] + replicas.filter { $0 != fewer })
-                counts[more, default: 0] -= 1
-                counts[fewer, default: 0] += 1
-                return true
-            }
-        }
-        return false
+        guard replicas.contains(from), !replicas.contains(to) else { return nil }
+        let moved = replicas.map { $0 == from ? to : $0 }
+        return after.rackCount(moved) >= after.rackCount(replicas) ? moved : nil
     }
 }
 
