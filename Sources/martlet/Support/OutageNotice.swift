@@ -31,15 +31,18 @@ final class OutageNotice {
     func connectionChanged(_ change: ConnectionChange) {
         switch change {
         case .ready(let endpoint):
-            if case .lost = state { terminal.writeError("connected again (\(endpoint))\n") }
+            if case .lost = state { say("connected again (\(endpoint))\n") }
             state = .connected
         case .failed(let endpoint, let reason):
             lastFailure = "\(endpoint): \(reason)"
             guard case .connected = state else { return }
             state = .lost
-            terminal.writeError("connection lost, trying again (\(endpoint): \(reason))\n")
+            say("connection lost, trying again (\(endpoint): \(reason))\n")
         }
     }
+
+    /// A line of progress may be on the terminal.
+    private func say(_ line: String) { terminal.writeError((terminal.showsProgress ? ProgressLine.eraser : "") + line) }
 
     private func sayWhatIsTried() {
         guard case .starting = state else { return }

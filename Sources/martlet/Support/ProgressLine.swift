@@ -5,6 +5,9 @@ import Runtime
 ///
 /// Not to be used if the output goes to a terminal, too: the line would appear in the middle of it.
 final class ProgressLine {
+    /// Empties the line in which the cursor stands.
+    static let eraser = "\r\u{1B}[K"
+
     private let session: ClusterSession
     private let verb: String
     private let startedAt: MonotonicTime
@@ -36,12 +39,12 @@ final class ProgressLine {
     func show(_ text: String) {
         guard isEnabled else { return }
         isShown = true
-        session.terminal.writeError("\r\u{1B}[K\(session.terminal.errorStyle.dim(text))")
+        session.terminal.writeError(ProgressLine.eraser + session.terminal.errorStyle.dim(text))
     }
 
     /// Removes the line. To be called before anything else is printed.
     func clear() {
-        if isShown { session.terminal.writeError("\r\u{1B}[K") }
+        if isShown { session.terminal.writeError(ProgressLine.eraser) }
         isShown = false
     }
 }

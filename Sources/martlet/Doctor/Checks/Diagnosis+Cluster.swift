@@ -25,7 +25,8 @@ extension Diagnosis {
             \(counted(cluster.partitions.count, "partition"))
             """)
         examineEtcd(cluster.nodes)
-        for node in cluster.nodes {
+        // A broker that was fenced a moment ago is still listed for clients.
+        for node in cluster.nodes where !cluster.fenced.contains(where: { $0.id == node.id }) {
             examineAddress(of: node, in: cluster)
             examineDirectories(of: node)
             examineLogs(of: node)
@@ -46,7 +47,7 @@ extension Diagnosis {
         if let failure = node.failure {
             find(
                 .error, "broker.unreachable", "\(name) advertises \(node.endpoint), where no broker answers",
-                why: "Clients cannot use its partitions: \(failure).", fix: fix)
+                why: "Clients cannot use its partitions: \(failure).", fix: "if it runs, the address is wrong: \(fix)")
         } else if let other = node.clusterId, other != cluster.id {
             find(
                 .error, "broker.other", "\(name) advertises \(node.endpoint), where another cluster answers",

@@ -38,7 +38,7 @@ extension Diagnosis {
             find(
                 .error, "etcd.unfollowed", "the metadata in etcd is not followed any more by \(brokers)",
                 why: "etcd was restored or replaced, or holds what a later version has written. \(standstill)",
-                fix: "read the reason in the broker's log, and \"Bad days\" in docs/CLUSTER.md before you stop a broker"
+                fix: "stop no broker; if its log says that etcd has another metadata log: martlet cluster recover"
             )
         }
     }
