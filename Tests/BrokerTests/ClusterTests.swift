@@ -86,15 +86,17 @@ import Testing
         #expect(!cluster.isFenced(1))
     }
 
-    /// A copy of its machine has started with the same log directories.
+    /// A copy of its machine has started with the same log directories, while the broker was paused.
     @Test func aReplacedBrokerEnds() throws {
         let cluster = try SimulatedCluster(seed: 6, brokers: 2)
         let first = try #require(cluster.brokers[1])
         cluster.copyDisk(1)
         let second = try cluster.begin(1, address: "10.0.0.9")
+        first.setPaused(true)
+        cluster.wait { second.started != nil }
+        first.setPaused(false)
         cluster.wait { first.failure != nil }
         #expect(first.failure?.kind == .identity)
-        cluster.wait { second.started != nil }
         #expect(try second.started?.get().count == 1)
         #expect(second.failure == nil)
     }
