@@ -67,11 +67,11 @@ def test_corrupt_records_of_a_leader_are_copied_from_a_follower(cluster):
 
 def test_a_new_coordinator_does_not_believe_an_offset_that_has_changed_on_its_disk(cluster):
     cluster.ask("consume", "t", "--group", "g", "--from", "beginning", "--until-end", "--format", "{offset}")
-    cluster.ask("cluster", "move", "__consumer_offsets:3", "--to", "1,2,3")
+    ask(cluster.brokers[0], "cluster", "move", "__consumer_offsets:3", "--to", "1,2,3")
     with open(cluster.brokers[1].data / "__consumer_offsets-3/00000000000000000000.log", "r+b") as segment:
         segment.seek(segment.read().rindex((1_000).to_bytes(8)))
         segment.write((488).to_bytes(8))
-    cluster.ask("cluster", "move", "__consumer_offsets:3", "--to", "2,1,3")
+    ask(cluster.brokers[0], "cluster", "move", "__consumer_offsets:3", "--to", "2,1,3")
     assert re.search(r"t +0 +1000 +1000 +0 ", ask(cluster.brokers[1], "group", "describe", "g"))
     wait_until(lambda: "corrupt records were replaced" in cluster.brokers[1].log_text())
 
@@ -108,8 +108,8 @@ def test_a_copy_of_a_running_brokers_directory_destroys_nothing(cluster, tmp_pat
     for place in (copy.data, tmp_path / "backup"):
         shutil.copytree(first.data, place, ignore=shutil.ignore_patterns("*.tmp"))
     write(cluster, range(1_000, 1_100))
-    with pytest.raises(brokers.StartFailed, match="it is running"):
-        copy.start()
+    with pytest.raises(brokers.StartFailed, match="it is running"), copy:
+        pass
     stop_all(cluster)
     everything = (first.data / SEGMENT).read_bytes()
     shutil.rmtree(first.data)

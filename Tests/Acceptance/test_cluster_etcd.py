@@ -129,7 +129,7 @@ def test_a_broker_that_alone_has_lost_etcd_sends_its_clients_away(tmp_path):
     first, second, third = cluster.brokers
     with Relay(cluster.etcd, first) as relay, cluster:
         cluster.ask("topic", "create", "orders")
-        cluster.ask("cluster", "move", "orders", "--to", "1,2,3")
+        ask(first, "cluster", "move", "orders", "--to", "1,2,3")
         writer = Writer(Confluent(), first, "orders", 0)
         writer.goes_on()
         client = Raw(first)

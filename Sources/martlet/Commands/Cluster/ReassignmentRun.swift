@@ -244,17 +244,23 @@ final class ReassignmentRun {
             for (_, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
                 if case .failure(let error) = outcome { self.fail(error) }
             }
-            self.check()
+            self.check(until: self.session.shard.now + .seconds(3))
         }
     }
 
     /// A partition does not arrive if somebody has cancelled its move, or has moved it elsewhere.
-    private func check() {
+    ///
+    /// - Parameter deadline: until then the broker that answers may just not know of the move yet.
+    private func check(until deadline: MonotonicTime) {
         session.ask({ session.client.describeCluster(topics: Set(followed.keys.map(\.topic)).sorted(), completion: $0) }
         ) {
             cluster in
             let elsewhere = self.followed.filter { partition, replicas in
                 cluster.partition(partition).map { $0.replicas != replicas } ?? false
+            }
+            if !elsewhere.isEmpty, self.session.shard.now < deadline {
+                self.session.shard.schedule(after: ReassignmentRun.pollInterval) { self.check(until: deadline) }
+                return
             }
             self.progress.clear()
             if !elsewhere.isEmpty {
