@@ -7,6 +7,7 @@ import pytest
 import brokers
 import clients
 import records
+from clusters import Cluster, ask
 from conftest import need
 from test_dumplog import BAD, files, run
 from tools import Tools
@@ -96,3 +97,17 @@ def test_a_deleted_and_created_topic_starts_anew(make_broker):
     broker.restart_after_kill()
     found = clients.Confluent().consume(broker, "compacted", 0)
     assert [records.number(record) for record in found] == list(range(100))
+
+
+@pytest.mark.martlet
+def test_compacted_records_do_not_stay_in_the_memory_of_a_leader(tmp_path):
+    """Followers wait at the end of the log, so the leader keeps the newest batches in memory."""
+    with Cluster(tmp_path, SETTINGS) as cluster:
+        leader = cluster.brokers[0]
+        clients.create_topic(leader, "compacted", 1, **TOPIC)
+        ask(leader, "cluster", "move", "compacted:0", "--to", "1,2,3")
+        # The last record is so much later that it begins a segment.
+        for number in (0, KEYS, 2 * KEYS, 10 * KEYS):
+            clients.Confluent().produce(leader, "compacted", 0, "none", [number], clients.Progress())
+        clients.wait_until(lambda: "log: compacted" in leader.log_text())
+        assert [record.offset for record in clients.Confluent().consume(leader, "compacted", 0)] == [2, 3]

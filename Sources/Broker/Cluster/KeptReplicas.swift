@@ -54,6 +54,7 @@ struct KeptReplicas: Sendable {
     static func missing(
         in directories: [BrokerDirectory], of node: NodeID, _ image: ClusterImage, _ fileSystem: any FileSystem
     ) throws -> Set<TopicPartition> {
+        if PlantedBug.emptiedDirectoryKept.isOn { return [] }
         var missing: Set<TopicPartition> = []
         for topic in image.topics.all {
             for (index, state) in topic.partitions.enumerated()
