@@ -19,9 +19,9 @@ BLOCK = 20
 
 
 def run(simulate, first):
-    """The simulated seconds of a block of seeds; None if one of them fails."""
+    """The simulated seconds of a block of seeds; None if one of them fails or does not end."""
     done = subprocess.run(
-        [simulate, "cluster", str(first), str(BLOCK)], text=True, capture_output=True,
+        ["timeout", "600", simulate, "cluster", str(first), str(BLOCK)], text=True, capture_output=True,
         env=os.environ | {"SWIFT_DETERMINISTIC_HASHING": "1"})
     print(done.stdout + done.stderr, end="", flush=True)
     if done.returncode != 0:

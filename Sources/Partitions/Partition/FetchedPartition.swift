@@ -12,7 +12,7 @@ public struct FetchedPartition: Sendable {
     public private(set) var byteCount = 0
     /// Whether there was something to read, but no room for it in the answer.
     public private(set) var wasLeftOut = false
-    /// Up to where the reader could read; -1 with an error.
+    /// Where the reader's feed ended; -1 with an error.
     public private(set) var readableEnd: Int64 = -1
 
     init(

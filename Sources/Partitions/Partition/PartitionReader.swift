@@ -71,7 +71,7 @@ public struct PartitionReader {
         var marks = marks
         marks.abortedTransactions = nil
         marks.preferredReadReplica = replica.rawValue
-        return FetchedPartition(marks, upTo: bound(marks))
+        return FetchedPartition(marks, upTo: feedEnd)
     }
 
     /// What can be told without the disk; nil where `readFromDisk` has to follow.
@@ -90,7 +90,7 @@ public struct PartitionReader {
             guard let end = hosted.end(ofLeaderEpoch: lastFetchedEpoch) else { return refused(.offsetOutOfRange) }
             if end.epoch < lastFetchedEpoch || end.endOffset < wanted.fetchOffset {
                 marks.divergingEpoch = .init(epoch: end.epoch.rawValue, endOffset: end.endOffset)
-                return FetchedPartition(marks, upTo: bound(marks))
+                return FetchedPartition(marks, upTo: feedEnd)
             }
         }
         guard wanted.fetchOffset >= log.logStartOffset, wanted.fetchOffset <= log.logEndOffset else {
@@ -100,10 +100,10 @@ public struct PartitionReader {
         let bound = bound(marks)
         guard wanted.fetchOffset < bound else {
             hosted.tail.visited()
-            return FetchedPartition(marks, upTo: bound)
+            return FetchedPartition(marks, upTo: feedEnd)
         }
         if let follower, ReplicationThrottle(hosted: hosted).mustWait(follower) {
-            return FetchedPartition(marks, upTo: bound, wasLeftOut: true)
+            return FetchedPartition(marks, upTo: feedEnd, wasLeftOut: true)
         }
         if let read = hosted.tail.read(
             from: wanted.fetchOffset, maximumBytes: room, upTo: bound, atLeastOneBatch: atLeastOneBatch),
@@ -173,6 +173,10 @@ public struct PartitionReader {
         options.replicaID < 0 ? replica.consumers : replica.followers
     }
 
+    /// A fetch that waits compares this with its feed to learn whether it has missed something. It would read again without end if it
+    /// were given any other offset.
+    private var feedEnd: Int64 { PartitionReader.feed(of: hosted.replica, options).end }
+
     /// Where the partition stands.
     private var marks: FetchResponsePartition {
         FetchResponsePartition(
@@ -202,7 +206,7 @@ public struct PartitionReader {
             // The reader has caught up, and comes back for what is written next.
             if read.nextOffset >= bound(marks) { hosted.tail.visited() }
             return fetched(.file(read), marks)
-        case .empty: return FetchedPartition(marks, upTo: bound(marks), wasLeftOut: true)
+        case .empty: return FetchedPartition(marks, upTo: feedEnd, wasLeftOut: true)
         case .offsetOutOfRange: return refused(.offsetOutOfRange)
         case .corrupt(let offsets):
             return refused(hosted.repair.report(offsets) ? .kafkaStorageError : .corruptMessage)
@@ -210,7 +214,7 @@ public struct PartitionReader {
     }
 
     private func fetched(_ records: FetchedRecords, _ marks: FetchResponsePartition) -> FetchedPartition {
-        let end = bound(marks)
+        let end = feedEnd
         if follower != nil { ReplicationThrottle(hosted: hosted).sent(records.byteCount) }
         guard options.readsCommitted else { return FetchedPartition(marks, records, upTo: end) }
         var marks = marks

@@ -107,6 +107,8 @@ final class PartitionTruncation {
     // MARK: The disk
 
     private func prepare(_ truncation: LogTruncation) {
+        // The broker may become the leader before the files are cut.
+        if dropsRecords { hosted.replica.logWasCut() }
         hosted.tail.clear()
         hosted.interruptions.truncations += 1
         resources.disk.hold(hosted)
