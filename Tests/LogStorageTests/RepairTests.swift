@@ -76,6 +76,7 @@ import Testing
 
     @Test func whatTheOtherReplicaHasCompactedAwayIsNotMissed() throws {
         damaged.configuration.cleanupPolicy = .compact
+        damaged.log.configure(damaged.configuration)
         var repair = try damage(lastBytes: 500)
         let gone = repair.offsets
         _ = try take(try batch(at: gone.upperBound), into: &repair)
