@@ -287,7 +287,7 @@ class KafkaPythonMember(Member):
             self.member.journal.assigned(self.member.name, generation, places(assigned))
 
         def on_partitions_revoked(self, revoked):
-            self.member.commit(self.consumer)
+            # kafka-python cannot commit here: see findings/kafka-python-cannot-commit-when-partitions-are-revoked.sh.
             self.member.gave_up(places(revoked))
 
         def on_partitions_lost(self, lost):
