@@ -40,7 +40,6 @@ final class PendingProduce {
     var throttleMs: Int32 = 0
 
     var version: Int16 { reply.version }
-    var partitionCount: Int { slots.count }
 
     init(times: RequestTimes) {
         self.times = times

@@ -42,7 +42,7 @@ final class OutageNotice {
     }
 
     /// A line of progress may be on the terminal.
-    private func say(_ line: String) { terminal.writeError((terminal.showsProgress ? ProgressLine.eraser : "") + line) }
+    private func say(_ line: String) { terminal.writeError((terminal.showsProgress ? Terminal.lineEraser : "") + line) }
 
     private func sayWhatIsTried() {
         guard case .starting = state else { return }

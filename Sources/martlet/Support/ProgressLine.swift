@@ -5,9 +5,6 @@ import Runtime
 ///
 /// Not to be used if the output goes to a terminal, too: the line would appear in the middle of it.
 final class ProgressLine {
-    /// Empties the line in which the cursor stands.
-    static let eraser = "\r\u{1B}[K"
-
     private let session: ClusterSession
     private let verb: String
     private let startedAt: MonotonicTime
@@ -39,12 +36,12 @@ final class ProgressLine {
     func show(_ text: String) {
         guard isEnabled else { return }
         isShown = true
-        session.terminal.writeError(ProgressLine.eraser + session.terminal.errorStyle.dim(text))
+        session.terminal.writeError(Terminal.lineEraser + session.terminal.errorStyle.dim(text))
     }
 
     /// Removes the line. To be called before anything else is printed.
     func clear() {
-        if isShown { session.terminal.writeError(ProgressLine.eraser) }
+        if isShown { session.terminal.writeError(Terminal.lineEraser) }
         isShown = false
     }
 }
