@@ -132,7 +132,7 @@ public final class EtcdGateway: EtcdClient {
         guard let user = settings.user, token == nil else { return then(nil) }
         waitingForToken.append(then)
         guard waitingForToken.count == 1 else { return }
-        attempt(.authentication(user), { $0["token"]?.text }) { [self] result in
+        attempt(.authentication(user), { $0["token"]?.stringValue }) { [self] result in
             var problem: GatewayError?
             switch result {
             case .success(let found): token = found

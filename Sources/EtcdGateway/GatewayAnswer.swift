@@ -45,7 +45,7 @@ enum GatewayAnswer {
     /// etcd 3.4 does not tell its quota; it is 2 GiB unless it is set.
     static func usage(_ json: JSON) throws(GatewayError) -> EtcdUsage {
         guard let size = json["dbSize"]?.integer else { throw unreadable("it has no size") }
-        let alarms = (json["errors"]?.elements ?? []).compactMap(\.text).flatMap { $0.split(separator: " ") }
+        let alarms = (json["errors"]?.elements ?? []).compactMap(\.stringValue).flatMap { $0.split(separator: " ") }
         return EtcdUsage(
             size: size, quota: json["dbSizeQuota"]?.integer ?? 2 << 30, isFull: alarms.contains("alarm:NOSPACE"))
     }
@@ -70,7 +70,7 @@ enum GatewayAnswer {
             guard let result = json["result"] else { return .ended("a line without a result") }
             if result["canceled"] == .bool(true) {
                 if let revision = result["compact_revision"]?.integer { return .ended("compacted up to \(revision)") }
-                return .ended(result["cancel_reason"]?.text ?? "cancelled by etcd")
+                return .ended(result["cancel_reason"]?.stringValue ?? "cancelled by etcd")
             }
             let values = try (result["events"]?.elements ?? []).compactMap { try $0["kv"].map(value) }
             return values.isEmpty ? nil : .puts(values)
@@ -80,7 +80,8 @@ enum GatewayAnswer {
     }
 
     private static func value(_ json: JSON) throws(GatewayError) -> EtcdValue {
-        guard let key = json["key"]?.text.flatMap(Base64.decode), let value = Base64.decode(json["value"]?.text ?? "")
+        guard let key = json["key"]?.stringValue.flatMap(Base64.decode),
+            let value = Base64.decode(json["value"]?.stringValue ?? "")
         else { throw unreadable("a value is not in base64") }
         return EtcdValue(key: String(decoding: key, as: UTF8.self), value: value)
     }
@@ -91,7 +92,7 @@ enum GatewayAnswer {
     static func error(_ json: JSON, status: Int) -> GatewayError {
         // In a stream the error is an object, and etcd 3.4 calls the code `grpc_code`.
         let details = json["error"]?["message"] == nil ? json : json["error"] ?? json
-        let reason = details["message"]?.text ?? json["error"]?.text ?? "HTTP status \(status)"
+        let reason = details["message"]?.stringValue ?? json["error"]?.stringValue ?? "HTTP status \(status)"
         switch (details["code"] ?? details["grpc_code"])?.integer {
         case 16: return .token(reason)
         case 3 where reason.contains("user name is empty") || reason.contains("auth store is old"):
@@ -117,8 +118,4 @@ extension JSON {
         default: nil
         }
     }
-
-    var text: String? { if case .string(let text) = self { text } else { nil } }
-
-    var elements: [JSON] { if case .array(let elements, _) = self { elements } else { [] } }
 }

@@ -1,7 +1,40 @@
+extension JSON: CustomStringConvertible {
+    /// The value's text in UTF-8, without spaces or line ends between its parts.
+    public var serialized: [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.appendJSON(value: self)
+        return bytes
+    }
+
+    /// The same text as `serialized`.
+    public var description: String { String(decoding: serialized, as: UTF8.self) }
+}
+
 extension [UInt8] {
-    /// Appends a JSON string.
+    /// Appends the text of a value.
+    public mutating func appendJSON(value: JSON) {
+        switch value {
+        case .null: append(contentsOf: "null".utf8)
+        case .bool(let flag): append(contentsOf: (flag ? "true" : "false").utf8)
+        case .number(let text): append(contentsOf: text.utf8)
+        case .string(let text): appendJSON(text.utf8)
+        case .array(let elements):
+            append(UInt8(ascii: "["))
+            appendList(elements) { $0.appendJSON(value: $1) }
+            append(UInt8(ascii: "]"))
+        case .object(let members):
+            append(UInt8(ascii: "{"))
+            appendList(members) { text, member in
+                text.appendJSON(member.name.utf8)
+                text.append(UInt8(ascii: ":"))
+                text.appendJSON(value: member.value)
+            }
+            append(UInt8(ascii: "}"))
+        }
+    }
+
+    /// Appends a JSON string. The escapes are those of Java's Jackson, which wrote the keys in a copied `_schemas`.
     public mutating func appendJSON(_ text: some Sequence<UInt8>) {
-        let hexadecimal = Array<UInt8>("0123456789abcdef".utf8)
         append(UInt8(ascii: "\""))
         for byte in text {
             switch byte {
@@ -9,9 +42,9 @@ extension [UInt8] {
             case 10: append(contentsOf: "\\n".utf8)
             case 13: append(contentsOf: "\\r".utf8)
             case 9: append(contentsOf: "\\t".utf8)
-            case 0..<32:
-                append(contentsOf: "\\u00".utf8)
-                append(contentsOf: [hexadecimal[Int(byte >> 4)], hexadecimal[Int(byte & 15)]])
+            case 8: append(contentsOf: "\\b".utf8)
+            case 12: append(contentsOf: "\\f".utf8)
+            case 0..<32: append(contentsOf: "\\u00\(byte >> 4)\(String(byte & 15, radix: 16, uppercase: true))".utf8)
             default: append(byte)
             }
         }

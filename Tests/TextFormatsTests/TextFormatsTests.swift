@@ -20,11 +20,9 @@ private func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
     }
 
     @Test func jsonValuesKeepTheirText() throws {
-        guard case .object(let members, _) = try JSON(bytes(#"{"n":1.50,"o":{ "x" : [1, 2] },"s":"\u0041"}"#)) else {
-            Issue.record("an object is none")
-            return
-        }
-        #expect(members.map(\.value.storedBytes) == [bytes("1.50"), bytes(#"{ "x" : [1, 2] }"#), bytes("A")])
+        let text = bytes(#"{"n":1.50,"o":{ "x" : [1, 2] },"s":"\u0041\u001f\u0008"}"#)
+        #expect(try JSON(text).description == #"{"n":1.50,"o":{"x":[1,2]},"s":"A\u001F\b"}"#)
+        #expect(try JSON(text, verbatimMembers: ["o"])["o"] == .string(#"{ "x" : [1, 2] }"#))
         let deep = String(repeating: "[", count: 10_000)
         #expect(throws: JSONError.self) { try JSON(bytes(deep)) }
         #expect(try JSON([34, 240, 159, 152, 128, 34]) == .string("😀"))

@@ -51,11 +51,11 @@ struct RecordParser {
     private func fill(_ record: inout ProducerRecord, from line: [UInt8]) throws(LineError) {
         let json: JSON
         do throws(JSONError) {
-            json = try JSON(line)
+            json = try JSON(line, verbatimMembers: ["key", "value"])
         } catch {
             throw LineError(description: "\(error)")
         }
-        guard case .object(let members, _) = json else { throw LineError(description: "it is not a JSON object") }
+        guard case .object(let members) = json else { throw LineError(description: "it is not a JSON object") }
         var hasValue = false
         for member in members {
             switch (member.name, member.value) {
@@ -67,7 +67,7 @@ struct RecordParser {
             case ("valueBase64", let value):
                 record.value = try base64(value, member.name)
                 hasValue = true
-            case ("headers", .array(let headers, _)):
+            case ("headers", .array(let headers)):
                 for header in headers { record.headers.append(try self.header(header)) }
             case ("headers", .null): break
             case ("partition", .number(let text)):
@@ -90,7 +90,7 @@ struct RecordParser {
     }
 
     private func header(_ json: JSON) throws(LineError) -> RecordHeader {
-        guard case .object(let members, _) = json else { throw invalid("headers") }
+        guard case .object(let members) = json else { throw invalid("headers") }
         var key: String?
         var value: [UInt8]?
         for member in members {
@@ -119,6 +119,11 @@ struct RecordParser {
         default: LineError(description: "\"\(name)\" is not a whole number of 0 or more")
         }
     }
+}
+
+extension JSON {
+    /// The bytes to store for this value: the content of a string, nil for null, and the text of any other value.
+    fileprivate var storedBytes: [UInt8]? { self == .null ? nil : stringValue.map { Array($0.utf8) } ?? serialized }
 }
 
 extension [UInt8] {
