@@ -64,6 +64,9 @@ let package = Package(
                 .linkedLibrary(":libz.a"), .linkedLibrary("stdc++"),
             ]),
 
+        // Schemas
+        room("Schemas", ["TextFormats"]),
+
         // Cores and their shells
         room("Configuration"),
         room("Runtime", ["Bytes", "CSystem", "Collections", "Logging", "Metrics"]),

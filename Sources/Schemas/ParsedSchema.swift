@@ -1,0 +1,82 @@
+public import TextFormats
+
+/// A valid schema with everything that it refers to. It never changes, and any number of threads may use it at a time.
+///
+/// A *payload* is a record's key or value without the schema id. `messageIndexes` says which message of a Protobuf
+/// file a payload is: its position among the file's messages, then among the nested ones. Other kinds ignore it.
+public protocol ParsedSchema: Sendable {
+    /// The text that the registry stores and serves. Texts that differ only in layout have the same one.
+    var canonicalText: String { get }
+
+    /// The text for `normalize=true`, which is also the same where only an order without meaning differs.
+    var normalizedText: String { get }
+
+    /// The reasons why a reader with this schema cannot read all that a writer with the other one may write.
+    func incompatibilities(withWriter writer: Self) -> [Incompatibility]
+
+    /// The name that the record name strategies use: the full name of an Avro type or a Protobuf message, or the title
+    /// of a JSON schema.
+    func recordName(messageIndexes: [Int]) -> String?
+
+    /// Checks that `payload` is exactly one value of this schema. Time and memory are bounded by the payload's size.
+    func validate(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError)
+
+    /// The payload as JSON for people, which `encode` takes back.
+    func decode(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) -> JSON
+
+    /// The payload for a value that a person wrote.
+    func encode(_ value: JSON, messageIndexes: [Int]) throws(PayloadError) -> [UInt8]
+}
+
+/// A schema that another one refers to.
+public struct SchemaDependency: Sendable, Equatable {
+    /// What the referring schema calls it: an Avro type's full name, the path of an `import`, or the URI of a `$ref`.
+    public let name: String
+    public let text: String
+
+    public init(name: String, text: String) {
+        self.name = name
+        self.text = text
+    }
+}
+
+/// One reason why a reader cannot read what a writer writes.
+public struct Incompatibility: Sendable, Equatable {
+    /// The name by which other registries know the rule, such as `READER_FIELD_MISSING_DEFAULT_VALUE`.
+    public let rule: String
+    /// The place in the data, such as `PageView.visitor.country`.
+    public let path: String
+    /// What breaks, in terms of "the reader" and "the writer"; without capital or full stop.
+    public let problem: String
+    /// What to change if the reader's schema is the new one; an imperative without capital or full stop.
+    public let adviceForReader: String
+    /// What to change if the writer's schema is the new one.
+    public let adviceForWriter: String
+
+    public init(rule: String, path: String, problem: String, adviceForReader: String, adviceForWriter: String) {
+        self.rule = rule
+        self.path = path
+        self.problem = problem
+        self.adviceForReader = adviceForReader
+        self.adviceForWriter = adviceForWriter
+    }
+}
+
+/// Why a text was not taken as a schema.
+public struct SchemaError: Error, Equatable, CustomStringConvertible {
+    public let description: String
+    /// Whether the machine is at fault instead of the text, so that another attempt may succeed.
+    public let isTemporary: Bool
+
+    public init(_ description: String, isTemporary: Bool = false) {
+        self.description = description
+        self.isTemporary = isTemporary
+    }
+}
+
+/// Why a payload or a value does not fit a schema, and where.
+public struct PayloadError: Error, Equatable, CustomStringConvertible {
+    public let description: String
+
+    public init(_ description: String) { self.description = description }
+}
