@@ -66,6 +66,7 @@ let package = Package(
 
         // Schemas
         room("Schemas", ["TextFormats"]),
+        room("AvroSchemas", ["Schemas", "TextFormats"]),
 
         // Cores and their shells
         room("Configuration"),
@@ -163,6 +164,7 @@ let package = Package(
         tests("EtcdGateway", ["EtcdStore", "HTTPClient", "Metadata", "Runtime", "TextFormats"]),
         tests("HTTPClient", ["HTTPServer", "Runtime"]),
         tests("TextFormats", []),
+        tests("AvroSchemas", ["Bytes", "Schemas", "TextFormats"], exclude: ["Tables"]),
         tests("Collections", []),
         tests("Configuration", []),
         tests("Runtime", ["Bytes", "CAllocations", "CThreadSanitizer"]),

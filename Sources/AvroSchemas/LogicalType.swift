@@ -1,0 +1,71 @@
+import TextFormats
+
+/// One of the specification's "Logical Types".
+enum LogicalType {
+    case decimal(DecimalFormat)
+    case temporal(TemporalFormat)
+    case uuid
+    /// One whose values are shown as those of the underlying type.
+    case opaque
+
+    /// Nil if the type has none, or one that is unknown or invalid, which the specification says to ignore.
+    init?(of type: AvroType) {
+        guard let name = JSON.object(type.properties)["logicalType"]?.stringValue else { return nil }
+        switch (name, type.kind, type.size) {
+        case ("decimal", .bytes, _), ("decimal", .fixed, _):
+            guard let format = DecimalFormat(of: type) else { return nil }
+            self = .decimal(format)
+        case ("uuid", .string, _), ("uuid", .fixed, 16): self = .uuid
+        case ("big-decimal", .bytes, _), ("duration", .fixed, 12): self = .opaque
+        case ("date", .int, _): self = .temporal(.date)
+        case ("time-millis", .int, _): self = .temporal(.time(.milliseconds))
+        case ("time-micros", .long, _): self = .temporal(.time(.microseconds))
+        case ("timestamp-millis", .long, _): self = .temporal(.timestamp(.milliseconds, isLocal: false))
+        case ("timestamp-micros", .long, _): self = .temporal(.timestamp(.microseconds, isLocal: false))
+        case ("timestamp-nanos", .long, _): self = .temporal(.timestamp(.nanoseconds, isLocal: false))
+        case ("local-timestamp-millis", .long, _): self = .temporal(.timestamp(.milliseconds, isLocal: true))
+        case ("local-timestamp-micros", .long, _): self = .temporal(.timestamp(.microseconds, isLocal: true))
+        case ("local-timestamp-nanos", .long, _): self = .temporal(.timestamp(.nanoseconds, isLocal: true))
+        default: return nil
+        }
+    }
+
+    /// The properties that the normalized text has before all others.
+    var attributes: [String] {
+        guard case .decimal(let format) = self else { return ["logicalType"] }
+        return ["logicalType", "precision"] + (format.scale == 0 ? [] : ["scale"])
+    }
+
+    /// What a person has to write, if that is not a value of the underlying type.
+    var expectation: String? {
+        switch self {
+        case .decimal(let format) where format.isReadable:
+            "a decimal with up to \(format.precision - format.scale) digits before the point and \(format.scale) after"
+        case .temporal(let format): format.text(of: 0).map { "a whole number or a string like \"\($0)\"" }
+        case .uuid: "a UUID like \"123e4567-e89b-12d3-a456-426614174000\""
+        case .decimal, .opaque: nil
+        }
+    }
+}
+
+/// The text of a UUID (RFC 9562).
+enum UUIDFormat {
+    static func text(of bytes: some Sequence<UInt8>) -> String {
+        bytes.enumerated().map { position, byte in
+            ([4, 6, 8, 10].contains(position) ? "-" : "") + String(byte, radix: 16).padded(to: 2)
+        }.joined()
+    }
+
+    static func bytes(from text: String) -> [UInt8]? {
+        guard text.utf8.count == 36 else { return nil }
+        let digits = text.compactMap(\.hexDigitValue)
+        guard digits.count == 32 else { return nil }
+        let bytes = (0..<16).map { UInt8(digits[2 * $0] << 4 | digits[2 * $0 + 1]) }
+        return Self.text(of: bytes) == text.lowercased() ? bytes : nil
+    }
+}
+
+extension String {
+    /// These digits with zeros in front.
+    func padded(to width: Int) -> String { String(repeating: "0", count: Swift.max(0, width - utf8.count)) + self }
+}

@@ -1,0 +1,97 @@
+import TextFormats
+
+/// Turns a payload into readable JSON.
+struct PayloadDecoder {
+    private let graph: TypeGraph
+    private var reader: BinaryReader
+    private var budget: Budget
+
+    init(_ graph: TypeGraph, payload: UnsafeRawBufferPointer) {
+        self.graph = graph
+        reader = BinaryReader(payload)
+        budget = Budget(extra: 8 * payload.count)
+    }
+
+    mutating func decode() throws(ValueError) -> JSON {
+        if graph.isBareBytes { return try graph[graph.root].readable(reader.take(reader.remaining)) }
+        let value = try value(graph.root, depth: 0)
+        try reader.finish()
+        return value
+    }
+
+    private mutating func value(_ id: TypeID, depth: Int) throws(ValueError) -> JSON {
+        guard depth < Limits.jsonDepth else { throw .deeper(than: Limits.jsonDepth) }
+        guard budget.spend() else { throw .tooLarge }
+        let type = graph[id]
+        switch type.shape {
+        case .primitive(.boolean): return .bool(try reader.boolean())
+        case .primitive(.int): return type.readable(try reader.int())
+        case .primitive(.long): return type.readable(try reader.long())
+        case .primitive(.float): return Self.number(Float(bitPattern: try reader.littleEndian()))
+        case .primitive(.double): return Self.number(Double(bitPattern: try reader.littleEndian()))
+        case .primitive(.bytes): return try type.readable(reader.bytes())
+        case .primitive(.string): return .string(String(decoding: try reader.string(), as: UTF8.self))
+        case .primitive: return .null
+        case .fixed(let size): return try type.readable(reader.take(size))
+        case .enumeration(let enumeration):
+            let index = try reader.index(below: enumeration.symbols.count, of: "symbols")
+            return .string(enumeration.symbols[index].description)
+        case .array(let item): return try array(of: item, depth: depth + 1)
+        case .map(let item): return try map(of: item, depth: depth + 1)
+        case .record(let record): return try fields(of: record, depth: depth + 1)
+        case .union(let union): return try branch(of: union, depth: depth + 1)
+        }
+    }
+
+    private static func number(_ value: some BinaryFloatingPoint & CustomStringConvertible) -> JSON {
+        value.isFinite ? .number(value.description) : JSON(nonFinite: Double(value))
+    }
+
+    private mutating func array(of item: TypeID, depth: Int) throws(ValueError) -> JSON {
+        var elements: [JSON] = []
+        while let block = try reader.block() {
+            for _ in 0..<block.count {
+                let start = reader.position
+                do { elements.append(try value(item, depth: depth)) } catch {
+                    throw error.inside("[\(elements.count)]")
+                }
+                if reader.position == start { try reader.countEmptyItems(1) }
+            }
+            try reader.finish(block)
+        }
+        return .array(elements)
+    }
+
+    private mutating func map(of item: TypeID, depth: Int) throws(ValueError) -> JSON {
+        var members: [JSON.Member] = []
+        while let block = try reader.block() {
+            for _ in 0..<block.count {
+                let key = String(decoding: try reader.string(), as: UTF8.self)
+                do { members.append(JSON.Member(key, try value(item, depth: depth))) } catch {
+                    throw error.inside("[\(JSON.string(key).excerpt)]")
+                }
+            }
+            try reader.finish(block)
+        }
+        return .object(members)
+    }
+
+    private mutating func fields(of record: Record, depth: Int) throws(ValueError) -> JSON {
+        var members: [JSON.Member] = []
+        for field in record.fields {
+            guard budget.spend(on: field.name) else { throw .tooLarge }
+            do { members.append(JSON.Member(field.name.description, try value(field.type, depth: depth))) } catch {
+                throw error.inside(".\(field.name)")
+            }
+        }
+        return .object(members)
+    }
+
+    private mutating func branch(of union: Union, depth: Int) throws(ValueError) -> JSON {
+        let index = try reader.index(below: union.branches.count, of: "branches")
+        let value = try value(union.branches[index], depth: depth)
+        let choice = try BranchChooser(graph: graph, union: union, notation: .readable).choose(for: value, &budget)
+        if let choice, choice.index == index, choice.unwrapped == nil { return value }
+        return .object([JSON.Member(graph[union.branches[index]].name.description, value)])
+    }
+}
