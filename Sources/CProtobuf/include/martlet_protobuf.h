@@ -1,0 +1,65 @@
+/* libprotobuf for callers that do not speak C++. */
+#pragma once
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Bytes that the caller must give to `martlet_protobuf_output_free`, whatever the outcome of the call that set them. */
+typedef struct martlet_protobuf_output {
+    uint8_t *bytes;
+    size_t count;
+} martlet_protobuf_output;
+
+void martlet_protobuf_output_free(martlet_protobuf_output output);
+
+/* What the process that compiles one schema may use. All are positive. */
+typedef struct martlet_protobuf_limits {
+    uint32_t cpu_milliseconds;
+    uint32_t wall_milliseconds;
+    /* Address space in addition to what the program needs to start. */
+    uint32_t memory_bytes;
+    uint32_t answer_bytes;
+} martlet_protobuf_limits;
+
+typedef enum martlet_protobuf_outcome {
+    MARTLET_PROTOBUF_COMPILED,
+    /* The schema is invalid or too expensive. */
+    MARTLET_PROTOBUF_REFUSED,
+    /* The machine is at fault, and another attempt may succeed. */
+    MARTLET_PROTOBUF_UNAVAILABLE,
+} martlet_protobuf_outcome;
+
+/* Parses and links a schema in a new process, and waits for that. Any number of threads may call this at a time.
+
+   The request and the answer are sequences of strings, each with its length as a varint in front.
+   Request: the schema's text, then the name and the text of each dependency.
+   Answer: the canonical text, the normalized text, and a FileDescriptorSet in which each file follows its imports.
+   If the schema was not compiled, the output is the reason instead. */
+martlet_protobuf_outcome martlet_protobuf_compile(
+    const void *request, size_t count, martlet_protobuf_limits limits, martlet_protobuf_output *output);
+
+/* Converts messages to and from JSON in the caller's process. Any number of threads may use it at a time. */
+typedef struct martlet_protobuf_converter martlet_protobuf_converter;
+
+/* Copies the FileDescriptorSet of an answer. The library does not see it before the first conversion. */
+martlet_protobuf_converter *martlet_protobuf_converter_new(const void *files, size_t count);
+
+void martlet_protobuf_converter_free(martlet_protobuf_converter *converter);
+
+typedef enum martlet_protobuf_direction {
+    MARTLET_PROTOBUF_TO_JSON,
+    MARTLET_PROTOBUF_FROM_JSON,
+} martlet_protobuf_direction;
+
+/* Converts a message of the type with this full name. If that fails, returns false, and the output is the reason. */
+bool martlet_protobuf_convert(
+    martlet_protobuf_converter *converter, martlet_protobuf_direction direction, const char *type, const void *input,
+    size_t count, martlet_protobuf_output *output);
+
+#ifdef __cplusplus
+}
+#endif
