@@ -42,6 +42,9 @@ let package = Package(
         .target(
             name: "CRe2", exclude: ["README.md"],
             linkerSettings: [.linkedLibrary(":libre2.a"), .linkedLibrary("stdc++")]),
+        .target(
+            name: "CProtobuf", exclude: ["README.md", "built_in_files.py"],
+            linkerSettings: [.linkedLibrary(":libprotobuf.a"), .linkedLibrary("stdc++")]),
 
         // Libraries without knowledge of Kafka
         room("Collections"),
@@ -67,6 +70,7 @@ let package = Package(
         // Schemas
         room("Schemas", ["TextFormats"]),
         room("AvroSchemas", ["Schemas", "TextFormats"]),
+        room("ProtobufSchemas", ["CProtobuf", "Schemas", "TextFormats"]),
 
         // Cores and their shells
         room("Configuration"),
@@ -165,6 +169,7 @@ let package = Package(
         tests("HTTPClient", ["HTTPServer", "Runtime"]),
         tests("TextFormats", []),
         tests("AvroSchemas", ["Bytes", "Schemas", "TextFormats"], exclude: ["Tables"]),
+        tests("ProtobufSchemas", ["Schemas", "TextFormats"], exclude: ["Tables"]),
         tests("Collections", []),
         tests("Configuration", []),
         tests("Runtime", ["Bytes", "CAllocations", "CThreadSanitizer"]),
