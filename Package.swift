@@ -51,6 +51,7 @@ let package = Package(
         room("CommandLine"),
         room("Metrics"),
         room("TextFormats"),
+        room("RegularExpressions", ["CRe2"]),
         room("Bytes", ["CSystem"]),
         room("Logging", ["CSystem"]),
         room("Files", ["Bytes", "CSystem"]),
@@ -96,7 +97,7 @@ let package = Package(
                 "Bytes", "Collections", "Configuration", "DiskScheduler", "Files", "KafkaProtocol", "LogStorage",
                 "Logging", "Metadata", "Records", "Replication", "Runtime",
             ]),
-        room("Re2Patterns", ["CRe2", "GroupCoordinator"]),
+        room("Re2Patterns", ["GroupCoordinator", "RegularExpressions"]),
         room("BrokerLinks", ["Bytes", "Collections", "KafkaProtocol", "Runtime"]),
         room(
             "KafkaClientCore",

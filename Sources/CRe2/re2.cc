@@ -49,4 +49,8 @@ bool martlet_re2_matches(const martlet_re2 *expression, const char *text, size_t
     return expression->expression.Match(whole, 0, length, RE2::ANCHOR_BOTH, nullptr, 0);
 }
 
+bool martlet_re2_occurs(const martlet_re2 *expression, const char *text, size_t length) {
+    return expression->expression.Match(re2::StringPiece(text, length), 0, length, RE2::UNANCHORED, nullptr, 0);
+}
+
 void martlet_re2_free(martlet_re2 *expression) { delete expression; }

@@ -6,6 +6,7 @@ enum Exceptions {
         ("Sources/Bytes/Buffer.swift", "memory that is written by one owner, then frozen; the proof stands there"),
         ("Sources/Re2Patterns/", "an expression of a C++ library that never changes and allows for threads"),
         ("Sources/ProtobufSchemas/Library.swift", "types of a C++ library that are built once and allow for threads"),
+        ("Sources/RegularExpressions/", "an expression of a C++ library that never changes and allows for threads"),
     ]
 
     static let locks: [Place] = [

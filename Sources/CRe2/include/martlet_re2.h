@@ -39,6 +39,9 @@ martlet_re2 *martlet_re2_compile(
 /* Whether it matches the whole text. */
 bool martlet_re2_matches(const martlet_re2 *expression, const char *text, size_t length);
 
+/* Whether it matches any part of the text. */
+bool martlet_re2_occurs(const martlet_re2 *expression, const char *text, size_t length);
+
 void martlet_re2_free(martlet_re2 *expression);
 
 #ifdef __cplusplus

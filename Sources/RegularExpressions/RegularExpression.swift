@@ -1,0 +1,25 @@
+import CRe2
+
+/// A compiled expression in RE2's syntax. It never changes, and RE2 lets any number of threads use it at a time.
+public final class RegularExpression: @unchecked Sendable {
+    private let compiled: OpaquePointer
+
+    /// - Parameter memoryLimit: the bytes that the compiled expression and its caches for matching may use.
+    public init(_ expression: String, memoryLimit: Int) throws(RegularExpressionError) {
+        var problem = MARTLET_RE2_NONE
+        guard let compiled = martlet_re2_compile(expression, expression.utf8.count, Int64(memoryLimit), &problem) else {
+            throw RegularExpressionError(problem)
+        }
+        self.compiled = compiled
+    }
+
+    deinit { martlet_re2_free(compiled) }
+
+    /// Whether the expression matches the whole text.
+    public func matches(_ text: String) -> Bool { martlet_re2_matches(compiled, text, text.utf8.count) }
+
+    /// Whether the expression matches any part of a text in UTF-8.
+    public func occurs(in text: UnsafeBufferPointer<UInt8>) -> Bool {
+        text.withMemoryRebound(to: CChar.self) { martlet_re2_occurs(compiled, $0.baseAddress, $0.count) }
+    }
+}
