@@ -72,6 +72,7 @@ let package = Package(
         room("Schemas", ["TextFormats"]),
         room("AvroSchemas", ["Schemas", "TextFormats"]),
         room("ProtobufSchemas", ["CProtobuf", "Schemas", "TextFormats"]),
+        room("JSONSchemas", ["RegularExpressions", "Schemas", "TextFormats"]),
 
         // Cores and their shells
         room("Configuration"),
@@ -171,6 +172,7 @@ let package = Package(
         tests("TextFormats", []),
         tests("AvroSchemas", ["Bytes", "Schemas", "TextFormats"], exclude: ["Tables"]),
         tests("ProtobufSchemas", ["Schemas", "TextFormats"], exclude: ["Tables"]),
+        tests("JSONSchemas", ["Schemas", "TextFormats"], exclude: ["Tables"]),
         tests("Collections", []),
         tests("Configuration", []),
         tests("Runtime", ["Bytes", "CAllocations", "CThreadSanitizer"]),
