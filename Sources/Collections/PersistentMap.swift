@@ -1,6 +1,6 @@
 /// A dictionary of which a copy costs nothing and a change copies only the path to it: versions share all the rest.
 ///
-/// A hash trie of 32-way nodes that never change once made, so that versions may be read on several threads.
+/// A hash trie of 32-way nodes. A node that versions share is copied before it changes, so they may be read on several threads.
 /// Look-up and change take time proportional to log32 of the count. The order of iteration is unspecified.
 public struct PersistentMap<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     @usableFromInline var root: TrieNode<Key, Value>
@@ -27,9 +27,7 @@ public struct PersistentMap<Key: Hashable & Sendable, Value: Sendable>: Sendable
     @inlinable
     public mutating func updateValue(_ value: Value, forKey key: Key) {
         let entry = TrieEntry(hash: UInt(bitPattern: key.hashValue), key: key, value: value)
-        let (node, isNew) = root.setting(entry, shift: 0)
-        root = node
-        if isNew { size += 1 }
+        if root.set(entry, shift: 0) { size += 1 }
     }
 
     /// Removes the key; nothing happens when it is not there.
@@ -84,7 +82,8 @@ extension PersistentMap: ExpressibleByDictionaryLiteral {
 extension PersistentMap: Equatable where Value: Equatable {
     @inlinable
     public static func == (left: PersistentMap, right: PersistentMap) -> Bool {
-        left.root === right.root || left.count == right.count && left.allSatisfy { right[$0.key] == $0.value }
+        left.root.isShared(with: right.root)
+            || left.count == right.count && left.allSatisfy { right[$0.key] == $0.value }
     }
 }
 
@@ -105,7 +104,7 @@ struct TrieEntry<Key: Hashable & Sendable, Value: Sendable>: Sendable {
 /// A node of the trie. Above the last level, `bitmap` says which of the 32 places are taken, and `slots` holds them in
 /// order. On the last level, where the hash is used up, `bitmap` is 0 and `slots` holds entries of equal hash.
 @usableFromInline
-final class TrieNode<Key: Hashable & Sendable, Value: Sendable>: Sendable {
+struct TrieNode<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     @usableFromInline
     enum Slot: Sendable {
         case entry(TrieEntry<Key, Value>)
@@ -116,8 +115,8 @@ final class TrieNode<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     @inlinable static var bits: UInt { 5 }
     @inlinable static var exhausted: UInt { 65 }
 
-    @usableFromInline let bitmap: UInt32
-    @usableFromInline let slots: [Slot]
+    @usableFromInline var bitmap: UInt32
+    @usableFromInline var slots: [Slot]
 
     @inlinable
     init(bitmap: UInt32, slots: [Slot]) {
@@ -149,46 +148,44 @@ final class TrieNode<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         return entry.value
     }
 
+    /// Returns true if the key is new.
     @inlinable
-    func setting(_ entry: TrieEntry<Key, Value>, shift: UInt) -> (node: TrieNode, isNew: Bool) {
-        guard shift < TrieNode.exhausted else { return settingCollision(entry) }
+    mutating func set(_ entry: TrieEntry<Key, Value>, shift: UInt) -> Bool {
+        guard shift < TrieNode.exhausted else {
+            let index = collision(with: entry.key)
+            if let index { slots[index] = .entry(entry) } else { slots.append(.entry(entry)) }
+            return index == nil
+        }
         let (bit, index) = place(entry.hash, shift)
-        var slots = slots
         guard bitmap & bit != 0 else {
+            bitmap |= bit
             slots.insert(.entry(entry), at: index)
-            return (TrieNode(bitmap: bitmap | bit, slots: slots), true)
+            return true
         }
-        switch slots[index] {
-        case .entry(let old) where old.key == entry.key:
-            slots[index] = .entry(entry)
-            return (TrieNode(bitmap: bitmap, slots: slots), false)
+        var child = takeChild(at: index, for: entry, shift: shift + TrieNode.bits)
+        let isNew = child?.set(entry, shift: shift + TrieNode.bits) ?? false
+        if let child { slots[index] = .node(child) }
+        return isNew
+    }
+
+    /// Puts the entry into a slot, and returns what was there as a node; nil if that was an entry with the same key. A child
+    /// that no other version shares has one owner then, and changes in place.
+    @inlinable
+    mutating func takeChild(at index: Int, for entry: TrieEntry<Key, Value>, shift: UInt) -> TrieNode? {
+        switch exchange(&slots[index], with: .entry(entry)) {
+        case .node(let child): return child
         case .entry(let old):
-            slots[index] = .node(TrieNode.pair(old, entry, shift: shift + TrieNode.bits))
-            return (TrieNode(bitmap: bitmap, slots: slots), true)
-        case .node(let child):
-            let (node, isNew) = child.setting(entry, shift: shift + TrieNode.bits)
-            slots[index] = .node(node)
-            return (TrieNode(bitmap: bitmap, slots: slots), isNew)
+            guard old.hash != entry.hash || old.key != entry.key else { return nil }
+            var child = TrieNode(bitmap: 0, slots: [])
+            _ = child.set(old, shift: shift)
+            return child
         }
     }
 
-    /// A node of two entries with different keys.
     @inlinable
-    static func pair(
-        _ first: TrieEntry<Key, Value>, _ second: TrieEntry<Key, Value>, shift: UInt
-    ) -> TrieNode {
-        TrieNode(bitmap: 0, slots: []).setting(first, shift: shift).node.setting(second, shift: shift).node
-    }
-
-    @inlinable
-    func settingCollision(_ entry: TrieEntry<Key, Value>) -> (node: TrieNode, isNew: Bool) {
-        var slots = slots
-        if let index = collision(with: entry.key) {
-            slots[index] = .entry(entry)
-            return (TrieNode(bitmap: 0, slots: slots), false)
+    func isShared(with other: TrieNode) -> Bool {
+        slots.withUnsafeBufferPointer { own in other.slots.withUnsafeBufferPointer { own.baseAddress == $0.baseAddress }
         }
-        slots.append(.entry(entry))
-        return (TrieNode(bitmap: 0, slots: slots), true)
     }
 
     @inlinable
