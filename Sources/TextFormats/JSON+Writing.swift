@@ -2,12 +2,30 @@ extension JSON: CustomStringConvertible {
     /// The value's text in UTF-8, without spaces or line ends between its parts.
     public var serialized: [UInt8] {
         var bytes: [UInt8] = []
+        bytes.reserveCapacity(96)
         bytes.appendJSON(value: self)
         return bytes
     }
 
     /// The same text as `serialized`.
     public var description: String { String(decoding: serialized, as: UTF8.self) }
+
+    /// The text for people. An array or object that does not fit into a line of `width` has a line for each of its parts.
+    public func indented(width: Int) -> String { indented("", width: width, isOutermost: true) }
+
+    private func indented(_ margin: String, width: Int, isOutermost: Bool = false) -> String {
+        let inner = margin + "  "
+        let parts =
+            members?.map { "\(JSON.string($0.name)): \($0.value.indented(inner, width: width))" }
+            ?? elements?.map { $0.indented(inner, width: width) }
+        guard let parts, !parts.isEmpty else { return description }
+        let (open, close) = members == nil ? ("[", "]") : ("{", "}")
+        let line = open + parts.joined(separator: ", ") + close
+        // A list of fields always has a line for each, so that a new field is one line of a diff.
+        let isList = (elements ?? members?.map(\.value) ?? []).allSatisfy { $0.members != nil }
+        if !isOutermost, !isList, margin.count + line.utf8.count <= width, !line.contains("\n") { return line }
+        return "\(open)\n\(parts.map { inner + $0 }.joined(separator: ",\n"))\n\(margin)\(close)"
+    }
 }
 
 extension [UInt8] {

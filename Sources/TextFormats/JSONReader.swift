@@ -70,40 +70,52 @@ struct JSONReader {
 
     private mutating func string() throws(JSONError) -> String {
         position += 1
-        let start = position
-        bytes.withUnsafeBufferPointer { bytes in
-            while position < bytes.count, bytes[position] >= 32, bytes[position] != UInt8(ascii: "\""),
-                bytes[position] != UInt8(ascii: "\\")
-            { position += 1 }
-        }
-        var text = Array(bytes[start..<position])
-        while let byte = peek {
-            position += 1
-            switch byte {
-            case UInt8(ascii: "\""):
-                guard let valid = String(validating: text, as: UTF8.self) else { throw error("a string is not UTF-8") }
-                return valid
-            case UInt8(ascii: "\\"): try escape(into: &text)
-            case 0..<32: throw error("a string has a control character")
-            default: text.append(byte)
+        let end = endOfString
+        // No escape is shorter than what it stands for.
+        let text = try withUnsafeTemporaryAllocation(of: UInt8.self, capacity: end - position) {
+            text throws(JSONError) in
+            var count = 0
+            while position < end {
+                let byte = bytes[position]
+                position += 1
+                guard byte >= 32 else { throw error("a string has a control character") }
+                if byte == UInt8(ascii: "\\") {
+                    UTF8.encode(try escape()) {
+                        text[count] = $0
+                        count += 1
+                    }
+                } else {
+                    text[count] = byte
+                    count += 1
+                }
             }
+            return String(validating: UnsafeBufferPointer(rebasing: text[..<count]), as: UTF8.self)
         }
-        throw error("a string does not end")
+        guard take("\"") else { throw error("a string does not end") }
+        guard let text else { throw error("a string is not UTF-8") }
+        return text
     }
 
-    private mutating func escape(into text: inout [UInt8]) throws(JSONError) {
-        guard let byte = peek else { throw error("a string does not end") }
+    /// The position of the next quote that is not escaped, or the end of the text.
+    private var endOfString: Int {
+        var end = position
+        while end < bytes.count, bytes[end] != UInt8(ascii: "\"") { end += bytes[end] == UInt8(ascii: "\\") ? 2 : 1 }
+        return min(end, bytes.count)
+    }
+
+    private mutating func escape() throws(JSONError) -> Unicode.Scalar {
+        guard let letter = peek.map(Unicode.Scalar.init) else { throw error("a string does not end") }
         position += 1
-        switch byte {
-        case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): text.append(byte)
-        case UInt8(ascii: "b"): text.append(8)
-        case UInt8(ascii: "f"): text.append(12)
-        case UInt8(ascii: "n"): text.append(10)
-        case UInt8(ascii: "r"): text.append(13)
-        case UInt8(ascii: "t"): text.append(9)
-        case UInt8(ascii: "u"):
+        switch letter {
+        case "\"", "\\", "/": return letter
+        case "b": return "\u{8}"
+        case "f": return "\u{C}"
+        case "n": return "\n"
+        case "r": return "\r"
+        case "t": return "\t"
+        case "u":
             guard let scalar = Unicode.Scalar(try codePoint()) else { throw error("half of a surrogate pair") }
-            text.append(contentsOf: UTF8.encode(scalar).map { Array($0) } ?? [])
+            return scalar
         default: throw error("an invalid escape sequence")
         }
     }
