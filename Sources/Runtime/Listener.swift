@@ -41,7 +41,7 @@ public final class Listener {
         shard.poll.remove(descriptor)
         shard.slots.remove(key)
         shard.listeners.removeAll { $0 === self }
-        Socket.close(descriptor)
+        Socket.closeListening(descriptor)
     }
 
     func ready() {

@@ -85,6 +85,12 @@ enum Socket {
         shutdown(descriptor, Int32(SHUT_WR))
     }
 
+    /// Frees the port at once, even while a child process that is just being started still has a copy of the descriptor.
+    static func closeListening(_ descriptor: Int32) {
+        if Simulation.onThisThread == nil { shutdown(descriptor, Int32(SHUT_RD)) }
+        close(descriptor)
+    }
+
     static func close(_ descriptor: Int32) {
         if let simulation = Simulation.onThisThread { return simulation.network.close(descriptor) }
         Glibc.close(descriptor)
