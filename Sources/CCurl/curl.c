@@ -128,6 +128,7 @@ static bool prepare(martlet_curl_request *request, const martlet_curl_settings *
         SET(CURLOPT_WRITEFUNCTION, on_body) && SET(CURLOPT_WRITEDATA, request) &&
         (!settings->body || (SET(CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)settings->body_size) &&
                              SET(CURLOPT_POSTFIELDS, settings->body))) &&
+        (!settings->method || SET(CURLOPT_CUSTOMREQUEST, settings->method)) &&
         (!settings->authorities || SET(CURLOPT_CAINFO, settings->authorities)) &&
         (!settings->certificate || SET(CURLOPT_SSLCERT, settings->certificate)) &&
         (!settings->key || SET(CURLOPT_SSLKEY, settings->key));

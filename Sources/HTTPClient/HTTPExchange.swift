@@ -3,7 +3,8 @@ public import Runtime
 
 public struct HTTPClientRequest: Sendable {
     public var url: String
-    /// The body of a POST; nil for a GET.
+    /// nil for POST with a body, and GET without.
+    public var method: String?
     public var body: [UInt8]?
     public var headers: [(name: String, value: String)] = []
     public var connectTimeout = Interval.seconds(1)
@@ -93,13 +94,15 @@ public final class HTTPExchange {
         settings.body_size = body.count
         settings.connect_timeout = Int(request.connectTimeout.milliseconds)
         settings.timeout = request.timeout.map { Int($0.milliseconds) } ?? 0
-        let texts = [request.url, request.tls.authorities, request.tls.certificate, request.tls.key] + lines
+        let texts =
+            [request.url, request.tls.authorities, request.tls.certificate, request.tls.key, request.method] + lines
         handle = HTTPExchange.withCStrings(texts) { texts in
             settings.url = texts[0]
             settings.authorities = texts[1]
             settings.certificate = texts[2]
             settings.key = texts[3]
-            return (Array(texts[4...]) + [nil]).withUnsafeBufferPointer { headers in
+            settings.method = texts[4]
+            return (Array(texts[5...]) + [nil]).withUnsafeBufferPointer { headers in
                 settings.headers = headers.baseAddress
                 return martlet_curl_begin(library, number, &settings)
             }

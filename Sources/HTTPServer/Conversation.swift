@@ -23,6 +23,7 @@ final class Conversation {
     private var body: [UInt8] = []
     private var isTooLarge = false
     private var overflow = 0
+    private var reservedBytes = 0
     private var connection: LibraryConnection?
 
     init(core: ServerCore, target: String) {
@@ -61,7 +62,9 @@ final class Conversation {
         case .route(let route, let parameters):
             let headers = connection.headers
             if let length = headers["Content-Length"].flatMap({ UInt64($0) }), length > UInt64(route.maximumBodyBytes) {
-                return refuse(.contentTooLarge, connection)
+                // Many clients read no answer before they have sent everything, so the routes' own answer waits for that.
+                isTooLarge = core.routes.bodyTooLarge != nil && length <= Conversation.maximumOverflow
+                if !isTooLarge { return refuse(.contentTooLarge, connection) }
             }
             state = .receiving(route, method, target, headers, parameters: parameters)
             return true
@@ -91,7 +94,14 @@ final class Conversation {
     }
 
     private func sendAnswer(of exchange: Exchange, _ connection: LibraryConnection) -> Bool {
-        guard let response = exchange.takeAnswer(orSuspend: connection) else { return true }
+        guard var response = exchange.takeAnswer(orSuspend: connection) else { return true }
+        if case .bytes(let body) = response.body, body.count > 64 << 10 {
+            if core.reserve(body.count) {
+                reservedBytes = body.count
+            } else {
+                response = .text("Too many large answers are being sent.\n", status: .serviceUnavailable)
+            }
+        }
         return connection.send(response, closing: core.isStopping)
     }
 
@@ -100,6 +110,7 @@ final class Conversation {
     ) -> Bool {
         state = .refused
         var response = HTTPResponse.text(status.reason + "\n", status: status)
+        if status == .contentTooLarge, let own = core.routes.bodyTooLarge { response = own }
         for line in headers { response.headers.add(line.name, line.value) }
         return connection.send(response, closing: core.isStopping)
     }
@@ -107,6 +118,7 @@ final class Conversation {
     func ended() {
         if let connection { core.isAtWork(connection, false) }
         guard case .dispatched(let exchange) = state else { return }
+        if reservedBytes > 0 { core.release(reservedBytes) }
         exchange.end()
         core.ended(exchange)
     }

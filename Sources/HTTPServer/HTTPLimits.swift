@@ -7,6 +7,8 @@ public struct HTTPLimits: Sendable {
     public var connections = 512
     /// The approximate size of a request line and its headers, in bytes.
     public var headerBytes = 16 << 10
+    /// While answers that clients have not read yet hold more bytes than this, further ones above 64 KiB become status 503.
+    public var unsentBytes = 64 << 20
     /// How long a connection may make no progress, also between requests. Only whole seconds count.
     public var idleTimeout = Interval.seconds(30)
     /// How long a request's body may take to arrive.

@@ -50,7 +50,8 @@ final class Exchange: Sendable {
         state.withLock { state in
             switch state {
             case .answered(let response):
-                state = .sent(response.body)
+                // Only a stream is needed again; the library has a copy of bytes.
+                if case .stream = response.body { state = .sent(response.body) } else { state = .sent(.bytes([])) }
                 return response
             case .awaited:
                 connection.suspend()

@@ -15,6 +15,7 @@ final class ServerCore: Sendable {
         /// The requests that handlers have, or whose answers are being sent.
         var exchanges: [ObjectIdentifier: Exchange] = [:]
         var statistics = HTTPStatistics()
+        var unsentBytes = 0
         /// Signalled when the last exchange has ended.
         var idle: Rendezvous<Void>?
     }
@@ -36,6 +37,17 @@ final class ServerCore: Sendable {
             return statistics
         }
     }
+
+    /// Counts the body of a large answer, until `release`. Returns false if there are too many already.
+    func reserve(_ bytes: Int) -> Bool {
+        state.withLock { state in
+            guard state.unsentBytes <= limits.unsentBytes else { return false }
+            state.unsentBytes += bytes
+            return true
+        }
+    }
+
+    func release(_ bytes: Int) { state.withLock { $0.unsentBytes -= bytes } }
 
     // MARK: Connections
 

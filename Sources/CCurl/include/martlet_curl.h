@@ -35,7 +35,8 @@ void martlet_curl_close(martlet_curl *curl);
 /* What a request needs. Strings are copied, the body is not: it has to stay until the request is closed. */
 typedef struct martlet_curl_settings {
     const char *url;
-    /* NULL for GET. */
+    /* NULL for POST with a body, and GET without. */
+    const char *method;
     const void *body;
     size_t body_size;
     /* Lines such as "Name: value", up to a NULL. */
