@@ -2,9 +2,11 @@
 import socket
 import struct
 
+from kafka.record.memory_records import MemoryRecordsBuilder
+
 
 class Raw:
-    API_VERSIONS, FETCH, PRODUCE, METADATA = 18, 1, 0, 3
+    API_VERSIONS, FETCH, PRODUCE, LIST_OFFSETS, METADATA = 18, 1, 0, 2, 3
 
     def __init__(self, broker, timeout=30):
         host = broker.host.strip("[]")
@@ -44,6 +46,35 @@ class Raw:
         assert correlation == wanted
         error, count = struct.unpack_from(">hi", answer)
         return error, {struct.unpack_from(">h", answer, 6 + 6 * row)[0] for row in range(count)}
+
+    def send_produce(self, topic, records):
+        """Produce version 8, with one batch of these keys and values for partition 0."""
+        builder = MemoryRecordsBuilder(magic=2, compression_type=0, batch_size=1 << 20)
+        for key, value in records:
+            builder.append(None, key, value)
+        builder.close()
+        batch = bytes(builder.buffer())
+        self.send(
+            self.PRODUCE, 8,
+            struct.pack(">hhii", -1, -1, 30_000, 1) + string(topic) + struct.pack(">iii", 1, 0, len(batch)) + batch)
+
+    def receive_produce(self):
+        """The error code, the base offset, and the messages of the record errors by their indexes."""
+        answer = self.receive()[1]
+        at = 4 + 2 + struct.unpack_from(">h", answer, 4)[0] + 4 + 4
+        error, offset, _, _, count = struct.unpack_from(">hqqqi", answer, at)
+        at, messages = at + 30, {}
+        for _ in range(count):
+            index, length = struct.unpack_from(">ih", answer, at)
+            messages[index] = answer[at + 6:at + 6 + length].decode()
+            at += 6 + length
+        return error, offset, messages
+
+    def end_offset(self, topic):
+        """The error code and the offset of ListOffsets version 5 for the end of partition 0."""
+        self.send(self.LIST_OFFSETS, 5, struct.pack(">ibi", -1, 0, 1) + string(topic) + struct.pack(">iiiq", 1, 0, -1, -1))
+        error, _, offset, _ = struct.unpack(">hqqi", self.receive()[1][-22:])
+        return error, offset
 
     def send_fetch(self, topic, partition, offset, maximum_bytes=1 << 20):
         return self.send(self.FETCH, 4, fetch_request(topic, partition, offset, maximum_bytes))

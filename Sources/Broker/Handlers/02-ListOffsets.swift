@@ -38,9 +38,9 @@ enum ListOffsetsHandler {
         let body = try context.decode(
             ListOffsetsRequest.self, maximumElements: context.limits.partitions)
         let version = context.version
-        let reader = Reader(isConsumer: body.replicaId < 0, readsCommitted: body.isolationLevel == 1)
+        let reader = Reader(version: version, isConsumer: body.replicaId < 0, readsCommitted: body.isolationLevel == 1)
         context.gather(body.topics) { topic, gathering in
-            look(topic, version, reader, gathering)
+            look(topic, reader, gathering)
         } response: { topics in
             var response = ListOffsetsResponse()
             response.topics = topics.map { topic, rows in
@@ -55,6 +55,7 @@ enum ListOffsetsHandler {
 
     /// The kind of client, which determines up to where the log is searched.
     private struct Reader {
+        let version: Int16
         let isConsumer: Bool
         let readsCommitted: Bool
 
@@ -65,7 +66,7 @@ enum ListOffsetsHandler {
     }
 
     private static func look(
-        _ topic: ListOffsetsRequest.ListOffsetsTopic, _ version: Int16, _ reader: Reader, _ gathering: Gathering<Row>
+        _ topic: ListOffsetsRequest.ListOffsetsTopic, _ reader: Reader, _ gathering: Gathering<Row>
     ) {
         let repeated = repeatedPartitions(topic)
         var answered: Set<Int32> = []
@@ -75,7 +76,7 @@ enum ListOffsetsHandler {
                 if isFirst { gathering.add(failed(partition, .invalidRequest)) }
                 continue
             }
-            guard let first = Special.firstVersion(partition.timestamp), first <= version else {
+            guard let first = Special.firstVersion(partition.timestamp), first <= reader.version else {
                 gathering.add(failed(partition, .unsupportedVersion))
                 continue
             }
@@ -115,6 +116,9 @@ enum ListOffsetsHandler {
         row.partitionIndex = wanted.partitionIndex
         let bound = reader.end(of: local)
         switch wanted.timestamp {
+        case Special.latest where reader.isConsumer && !local.replica.isHighWatermarkCurrent:
+            // KIP-207: a new leader's high watermark may still be below one that consumers have seen.
+            reply(failed(wanted, reader.version >= 5 ? .offsetNotAvailable : .leaderNotAvailable))
         case Special.latest:
             row.offset = bound
             row.leaderEpoch = local.replica.leaderEpoch.rawValue
