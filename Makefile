@@ -10,6 +10,7 @@ LISTEN ?= localhost:9092
 DATA ?= data
 CLUSTER_DATA ?= cluster-data
 HTTP ?= localhost:9644
+REGISTRY ?= localhost:8081
 PYTEST_FLAGS ?=
 # For trying things out: the first member of a group gets its partitions at once, instead of after 3 s.
 TRIAL := --set group.initial.rebalance.delay.ms=0
@@ -37,8 +38,8 @@ COMMIT_SOURCE := Sources/CProgram/commit.c
 
 # The first line is needed by the Swift toolchain, the second by Martlet.
 BUILD_PACKAGES := git binutils libc6-dev libstdc++-12-dev libncurses6 libsqlite3-0 libcurl4 libxml2 tzdata \
-	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev
-TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl zsh fish groff-base systemd etcd-server iproute2 nftables $(if $(KAFKA_HOME),openjdk-17-jdk-headless)
+	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libmd-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev
+TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl zsh fish groff-base systemd etcd-server iproute2 nftables protobuf-compiler $(if $(KAFKA_HOME),openjdk-17-jdk-headless)
 
 # Installs the named Debian packages that are missing. Prints nothing if none is.
 define install
@@ -62,7 +63,8 @@ while IFS= read -r line; do \
 	case $$line in "martlet ready on "*) \
 		address=$${line#martlet ready on }; option=; \
 		if [ "$$address" != localhost:9092 ]; then option=" --bootstrap $$address"; fi; \
-		sed -e "s/localhost:9092/$$address/" -e "s/localhost:9644/$(HTTP)/" -e "/release\/martlet/s/\$$/$$option/" docs/try-next.txt;; \
+		sed -e "s/localhost:9092/$$address/" -e "s/localhost:9644/$(HTTP)/" -e "s/localhost:8081/$(REGISTRY)/" \
+			-e "/release\/martlet/s/\$$/$$option/" docs/try-next.txt;; \
 	esac; \
 done
 endef
@@ -74,14 +76,16 @@ help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
 	@echo
 	@echo 'LISTEN=$(LISTEN), DATA=$(DATA) and HTTP=$(HTTP) are where "run" listens, keeps its data and serves its'
-	@echo "metrics (HTTP= for none). PYTEST_FLAGS go to the acceptance tests: make test-acceptance PYTEST_FLAGS='-k kill9'"
+	@echo 'metrics (HTTP= for none); REGISTRY=$(REGISTRY) is where it serves schemas (REGISTRY= for nowhere).'
+	@echo "PYTEST_FLAGS go to the acceptance tests: make test-acceptance PYTEST_FLAGS='-k kill9'"
 
 run: build ## Build a release and start a broker on localhost:9092 with its data in ./data
-	@echo 'Starting on $(LISTEN) with its data in $(DATA). For another one: make run LISTEN=localhost:9093 DATA=data2 HTTP=localhost:9645'
-	@exec $(BINARY) server --listen $(LISTEN) --data $(DATA) --set martlet.http.listeners=$(HTTP) $(TRIAL) > >($(then_hints))
+	@echo 'Starting on $(LISTEN) with its data in $(DATA). For another one: make run LISTEN=localhost:9093 DATA=data2 HTTP=localhost:9645 REGISTRY=localhost:8082'
+	@exec $(BINARY) server --listen $(LISTEN) --data $(DATA) --set martlet.http.listeners=$(HTTP) $(TRIAL) \
+		--set martlet.registry.listeners=$(REGISTRY) > >($(then_hints))
 
 cluster: build ## Build a release and start etcd and three brokers, from localhost:9092 on, with their data in ./cluster-data
-	@exec packaging/local-cluster start $(CLUSTER_DATA) $(BINARY) $(LISTEN) $(HTTP)
+	@exec packaging/local-cluster start $(CLUSTER_DATA) $(BINARY) $(LISTEN) '$(HTTP)' '$(REGISTRY)'
 
 cluster-stop: ## Stop what "cluster" started
 	@packaging/local-cluster stop $(CLUSTER_DATA)

@@ -33,6 +33,7 @@ let package = Package(
         .systemLibrary(name: "CZstd"),
         .systemLibrary(name: "CLz4"),
         .systemLibrary(name: "CSnappy"),
+        .systemLibrary(name: "CMd"),
         .target(name: "CProgram", exclude: ["README.md"]),
         .target(
             name: "CMicrohttpd", dependencies: ["CSystem"], exclude: ["README.md"],
@@ -82,6 +83,13 @@ let package = Package(
         room("LogStorage", ["Bytes", "Records", "Files"]),
         room("DiskScheduler", ["Bytes", "Files", "LogStorage", "Metrics", "Runtime"]),
         room("Metadata", ["Bytes", "Collections", "KafkaProtocol", "Configuration"]),
+        .target(
+            name: "SchemaRegistry",
+            dependencies: [
+                "AvroSchemas", "Bytes", "CMd", "Collections", "Configuration", "JSONSchemas", "ProtobufSchemas",
+                "Records",
+                "Schemas", "TextFormats",
+            ], exclude: ["README.md"], swiftSettings: strict, linkerSettings: [.linkedLibrary(":libmd.a")]),
         room("Quotas", ["Metadata"]),
         room("Controller", ["Bytes", "Metadata", "KafkaProtocol", "KafkaProtocolMore", "Configuration"]),
         room("EmbeddedStore", ["Bytes", "CSystem", "Files", "Metadata"]),
@@ -109,14 +117,15 @@ let package = Package(
                 "BrokerLinks", "Bytes", "Collections", "Configuration", "Controller", "Coordination", "DiskScheduler",
                 "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer",
                 "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Metadata", "Metrics", "Partitions",
-                "Quotas", "Re2Patterns", "Records", "Replication", "Runtime",
+                "Quotas", "Re2Patterns", "Records", "Replication", "Runtime", "SchemaRegistry", "Schemas",
             ]),
         room("MartletTesting", ["Broker", "Configuration"]),
         .executableTarget(
             name: "martlet",
             dependencies: [
                 "Broker", "BrokerLinks", "Bytes", "CProgram", "CSystem", "CommandLine", "Configuration", "Files",
-                "KafkaClientCore", "KafkaProtocol", "LogStorage", "Logging", "Records", "Runtime", "TextFormats",
+                "HTTPClient", "KafkaClientCore", "KafkaProtocol", "LogStorage", "Logging", "ProtobufSchemas", "Records",
+                "Runtime", "SchemaRegistry", "Schemas", "TextFormats",
             ],
             exclude: ["README.md"], swiftSettings: strict),
 

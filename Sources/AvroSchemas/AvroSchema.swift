@@ -35,6 +35,14 @@ public struct AvroSchema: ParsedSchema {
         return writer.text()
     }
 
+    /// The text with the types of its references defined in it, as the classes that Java's Avro generates have it; nil if
+    /// there is no such text, because it would be too deep or ambiguous.
+    public func resolvedText(normalized: Bool) -> String? {
+        var writer = SchemaWriter(graph, normalizes: normalized, resolves: true)
+        let text = writer.text()
+        return writer.problem == nil ? text : nil
+    }
+
     /// At most 100 reasons, with the rules and in the order of Java's `SchemaCompatibility`.
     public func incompatibilities(withWriter writer: AvroSchema) -> [Incompatibility] {
         var resolver = Resolver(reader: graph, writer: writer.graph)

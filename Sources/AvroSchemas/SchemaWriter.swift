@@ -15,11 +15,11 @@ struct SchemaWriter {
     /// Why the text cannot be read back as the same schema. Normalizing has no effect on this.
     private(set) var problem: SchemaError?
 
-    init(_ graph: TypeGraph, normalizes: Bool) {
+    init(_ graph: TypeGraph, normalizes: Bool, resolves: Bool = false) {
         self.graph = graph
         self.normalizes = normalizes
-        known = graph.referenced
-        defined = graph.imported
+        known = resolves ? [] : graph.referenced
+        defined = resolves ? [] : graph.imported
     }
 
     mutating func text() -> String {

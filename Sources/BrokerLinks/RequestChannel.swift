@@ -47,7 +47,8 @@ struct RequestChannel {
 
     /// The versions of a request that both sides speak; nil when there is none, or nothing is agreed yet.
     func commonVersions(_ apiKey: ApiKey, _ own: ClosedRange<Int16>) -> ClosedRange<Int16>? {
-        guard let theirs = supported[apiKey.rawValue] else { return nil }
+        // Brokers use Envelope among themselves, and do not advertise it to clients.
+        guard let theirs = apiKey == .envelope ? 0...0 : supported[apiKey.rawValue] else { return nil }
         let lower = max(own.lowerBound, theirs.lowerBound)
         let upper = min(own.upperBound, theirs.upperBound)
         return lower <= upper ? lower...upper : nil

@@ -28,6 +28,16 @@ public struct UUID: Hashable, Sendable {
         return groups.map { String(decoding: $0, as: UTF8.self) }.joined(separator: "-")
     }
 
+    /// Reads what `hyphenated` writes, in either case; nil for any other text.
+    public init?(hyphenated text: String) {
+        let digits = text.filter { $0 != "-" }
+        guard let high = UInt64(digits.prefix(16), radix: 16), let low = UInt64(digits.dropFirst(16), radix: 16) else {
+            return nil
+        }
+        self.init(high: high, low: low)
+        guard hyphenated == text.lowercased() else { return nil }
+    }
+
     /// A random version-4 id that is not reserved and whose text has no `-`, so that command lines can take it.
     public static func random(using generator: inout some RandomNumberGenerator) -> UUID {
         while true {

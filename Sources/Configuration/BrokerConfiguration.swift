@@ -30,6 +30,8 @@ public struct BrokerConfiguration: Sendable {
     public private(set) var quotas: Quotas
     public let replication: Replication
     public let observability: Observability
+    /// Where the schema registry is served; empty for nowhere.
+    public let registryListeners: [HTTPListener]
 
     /// The settings for new topics, and the defaults of all topics.
     public struct Topics: Sendable {
@@ -110,6 +112,7 @@ public struct BrokerConfiguration: Sendable {
         problems += BrokerConfiguration.checkTopicDefaults(settings)
         let overrides = BrokerConfiguration.connectionOverrides(settings, &problems)
         let observability = Observability(settings, &problems)
+        registryListeners = settings.httpListeners("martlet.registry.listeners", &problems)
         let metadataStore = MetadataStore(settings, &problems)
         let interBrokerListener = BrokerConfiguration.interBrokerListener(settings, listeners, &problems)
         guard problems.isEmpty else { throw ConfigurationProblems(problems: problems) }
@@ -210,7 +213,9 @@ extension BrokerConfiguration.Topics {
         autoCreates = settings.flag("auto.create.topics.enable")
         deletes = settings.flag("delete.topic.enable")
         defaults = TopicSettings(settings: settings).defaults()
-        internalTopics = ["__consumer_offsets": InternalTopic(offsets: settings)]
+        internalTopics = [
+            "__consumer_offsets": InternalTopic(offsets: settings), "_schemas": InternalTopic(schemas: settings),
+        ]
     }
 }
 

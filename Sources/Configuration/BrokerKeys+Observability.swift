@@ -27,32 +27,11 @@ extension BrokerConfiguration {
         public let maximumPartitionSeries: Int
         public let maximumGroupSeries: Int
     }
-
-    /// An address to serve HTTP on.
-    public struct HTTPListener: Sendable, Equatable {
-        /// The host without brackets; empty for all addresses of this machine.
-        public let host: String
-        /// 0 for any free port.
-        public let port: UInt16
-    }
 }
 
 extension BrokerConfiguration.Observability {
     init(_ settings: BrokerSettings, _ problems: inout [ConfigurationProblem]) {
-        let key = "martlet.http.listeners"
-        var listeners: [BrokerConfiguration.HTTPListener] = []
-        for element in settings.value(of: key)?.list ?? [] where !element.isEmpty {
-            // The address has the same form as that of a Kafka listener, but no name.
-            if let address = ListenerAddress("HTTP://\(element)") {
-                listeners.append(BrokerConfiguration.HTTPListener(host: address.host, port: address.port))
-            } else {
-                problems.append(
-                    ConfigurationProblem(
-                        key: key, origin: settings.origin(of: key),
-                        message: "\(element) is not host:port (an IPv6 host in brackets, ports to 65535)"))
-            }
-        }
-        httpListeners = listeners
+        httpListeners = settings.httpListeners("martlet.http.listeners", &problems)
         maximumTopicSeries = Int(settings.number("martlet.metrics.topics"))
         maximumPartitionSeries = Int(settings.number("martlet.metrics.partitions"))
         maximumGroupSeries = Int(settings.number("martlet.metrics.groups"))

@@ -16,4 +16,17 @@ public struct InternalTopic: Sendable {
             "segment.bytes": String(settings.number("offsets.topic.segment.bytes")),
         ]
     }
+
+    /// The settings of `_schemas`.
+    init(schemas settings: BrokerSettings) {
+        partitionCount = 1
+        replicationFactor = settings.written["martlet.registry.replication.factor"].map {
+            Int16(clamping: $0.value.integer)
+        }
+        // An id that was given out must not be lost, whatever the defaults of other topics are.
+        self.settings = [
+            "cleanup.policy": "compact", "flush.messages": "1", "unclean.leader.election.enable": "false",
+            "max.message.bytes": String(8 << 20), "retention.ms": "-1", "retention.bytes": "-1",
+        ]
+    }
 }

@@ -63,6 +63,7 @@ public struct TopicConfiguration: Sendable, Equatable {
     public private(set) var localRetentionBytes: Int64 = 0
     public private(set) var remoteLogCopyDisabled = false
     public private(set) var remoteLogDeleteOnDisable = false
+    public private(set) var schemaValidation = SchemaValidation()
 
     /// The configuration with the default of each key.
     public static let standard: TopicConfiguration = {
@@ -113,6 +114,14 @@ public struct TopicConfiguration: Sendable, Equatable {
         case .localRetentionBytes: localRetentionBytes = value.integer
         case .remoteLogCopyDisable: remoteLogCopyDisabled = value.boolean
         case .remoteLogDeleteOnDisable: remoteLogDeleteOnDisable = value.boolean
+        case .keySchemaValidation, .confluentKeySchemaValidation:
+            schemaValidation.key.level = .init(spelling: value.text)
+        case .valueSchemaValidation, .confluentValueSchemaValidation:
+            schemaValidation.value.level = .init(spelling: value.text)
+        case .keySubjectNameStrategy, .confluentKeySubjectNameStrategy:
+            schemaValidation.key.strategy = .init(spelling: value.text)
+        case .valueSubjectNameStrategy, .confluentValueSubjectNameStrategy:
+            schemaValidation.value.strategy = .init(spelling: value.text)
         }
     }
 
@@ -120,7 +129,8 @@ public struct TopicConfiguration: Sendable, Equatable {
     /// checked when they were stored, but perhaps by a later version.
     public func overridden(by overrides: [String: String]) -> TopicConfiguration {
         var configuration = self
-        for (name, text) in overrides {
+        // In this order `martlet.` comes after its alias `confluent.`.
+        for (name, text) in overrides.sorted(by: { $0.key < $1.key }) {
             guard let key = TopicKey(rawValue: name), let value = try? key.definition.parse(text) else { continue }
             configuration.set(key, to: value)
         }

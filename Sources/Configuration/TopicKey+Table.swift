@@ -4,7 +4,10 @@ extension TopicKey {
 
     static let definitions: [TopicKey: ConfigurationKey] = {
         var definitions: [TopicKey: ConfigurationKey] = [:]
-        for key in timeAndSize + content + replication + compaction + elections + throttles + remote.withoutEffect {
+        let tables = [
+            timeAndSize, content, replication, compaction, elections, throttles, schemas, remote.withoutEffect,
+        ]
+        for key in tables.joined() {
             guard let name = TopicKey(rawValue: key.name) else { preconditionFailure("\(key.name) is no topic key") }
             definitions[name] = key
         }
@@ -120,6 +123,28 @@ extension TopicKey {
             "follower.replication.throttled.replicas", "", .throttledReplicas, update: .clusterWide,
             about: "Followers limited by follower.replication.throttled.rate: partition:broker pairs; *: all."),
     ]
+
+    private static let schemas: [ConfigurationKey] = ["key", "value"].flatMap { part in
+        withConfluentAlias(
+            "\(part).schema.validation", "false", .oneOfIgnoringCase(SchemaValidation.Level.allCases.map(\.rawValue)),
+            about: "true: a \(part) has to name a schema that is registered for the topic; full: it also has to fit it."
+        )
+            + withConfluentAlias(
+                "\(part).subject.name.strategy", SubjectNameStrategy.topicName.rawValue,
+                .oneOf(SubjectNameStrategy.spellings),
+                about: "How validation names the subject of a \(part): by the topic, by the record's type, or by both.")
+    }
+
+    private static func withConfluentAlias(
+        _ name: String, _ standard: String, _ allowed: AllowedValues, about: String
+    ) -> [ConfigurationKey] {
+        [
+            string("martlet.\(name)", standard, allowed, update: .clusterWide, about: about),
+            string(
+                "confluent.\(name)", standard, allowed, update: .clusterWide,
+                about: "Another name of martlet.\(name), which counts if both are set."),
+        ]
+    }
 
     private static let remote: [ConfigurationKey] = [
         boolean(

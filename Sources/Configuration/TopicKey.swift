@@ -33,10 +33,28 @@ public enum TopicKey: String, CaseIterable, Sendable {
     case segmentJitterMs = "segment.jitter.ms"
     case segmentMs = "segment.ms"
     case uncleanLeaderElectionEnable = "unclean.leader.election.enable"
+
+    // Apache Kafka does not have these.
+    case keySchemaValidation = "martlet.key.schema.validation"
+    case keySubjectNameStrategy = "martlet.key.subject.name.strategy"
+    case valueSchemaValidation = "martlet.value.schema.validation"
+    case valueSubjectNameStrategy = "martlet.value.subject.name.strategy"
+    case confluentKeySchemaValidation = "confluent.key.schema.validation"
+    case confluentKeySubjectNameStrategy = "confluent.key.subject.name.strategy"
+    case confluentValueSchemaValidation = "confluent.value.schema.validation"
+    case confluentValueSubjectNameStrategy = "confluent.value.subject.name.strategy"
 }
 
 extension TopicKey {
     public var name: String { rawValue }
+
+    /// The keys that a topic with these settings is described with. One that Apache Kafka lacks is left out unless it is
+    /// set, because tools copy what is described to other clusters.
+    public static func described(for overrides: [String: String]) -> [TopicKey] {
+        allCases.filter {
+            overrides[$0.name] != nil || !$0.name.hasPrefix("martlet.") && !$0.name.hasPrefix("confluent.")
+        }
+    }
 
     /// The type, default, range and documentation of the key.
     public var definition: ConfigurationKey { TopicKey.definitions[self].unsafelyUnwrapped }
@@ -77,7 +95,9 @@ extension TopicKey {
         case .segmentJitterMs: [.same("log.roll.jitter.ms"), .hours("log.roll.jitter.hours")]
         case .segmentMs: [.same("log.roll.ms"), .hours("log.roll.hours")]
         case .followerReplicationThrottledReplicas, .leaderReplicationThrottledReplicas, .remoteLogCopyDisable,
-            .remoteLogDeleteOnDisable, .remoteStorageEnable:
+            .remoteLogDeleteOnDisable, .remoteStorageEnable, .keySchemaValidation, .keySubjectNameStrategy,
+            .valueSchemaValidation, .valueSubjectNameStrategy, .confluentKeySchemaValidation,
+            .confluentKeySubjectNameStrategy, .confluentValueSchemaValidation, .confluentValueSubjectNameStrategy:
             []
         }
     }

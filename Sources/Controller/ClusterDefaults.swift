@@ -13,7 +13,9 @@ enum ClusterDefaults {
     /// The settings that the first broker of a cluster stores. Factors of internal topics are stored only if they are set.
     private static let always = [partitionCount, replicationFactor, uncleanElection]
 
-    static let internalFactors = ["__consumer_offsets": "offsets.topic.replication.factor"]
+    static let internalFactors = [
+        "__consumer_offsets": "offsets.topic.replication.factor", "_schemas": "martlet.registry.replication.factor",
+    ]
 
     static let names = Set(always).union(internalFactors.values)
 

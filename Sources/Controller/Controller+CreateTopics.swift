@@ -237,7 +237,7 @@ private struct TopicCreation {
     }
 
     private func describe(_ overrides: [String: String]) -> [CreateTopicsResponse.CreatableTopicConfigs] {
-        TopicKey.allCases.map { key in
+        TopicKey.described(for: overrides).map { key in
             let effective = settings.effective(key, topic: overrides)
             var config = CreateTopicsResponse.CreatableTopicConfigs()
             config.name = key.name

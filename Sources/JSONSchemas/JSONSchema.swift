@@ -7,6 +7,7 @@ public struct JSONSchema: ParsedSchema {
     public let canonicalText: String
     /// The canonical text with the members of every object sorted by name.
     public let normalizedText: String
+    public let estimatedMemoryBytes: Int
     private let title: String?
     private let graph: SchemaGraph
 
@@ -19,7 +20,9 @@ public struct JSONSchema: ParsedSchema {
         canonicalText = document.description
         normalizedText = document.sortedByName.description
         title = document["title"]?.stringValue
-        graph = try Compiler(document, dependencies: dependencies).compile()
+        let compiler = try Compiler(document, dependencies: dependencies)
+        graph = try compiler.compile()
+        estimatedMemoryBytes = 4 * text.utf8.count + 256 * graph.nodes.count + compiler.patterns.usedMemory
     }
 
     public func incompatibilities(withWriter writer: JSONSchema) -> [Incompatibility] {

@@ -13,6 +13,8 @@ public final class TestBroker {
     /// `127.0.0.1:PORT`, for a client's `bootstrap.servers`. The port stays the same after a restart.
     public var bootstrap: String { "127.0.0.1:\(port)" }
     public private(set) var port: UInt16
+    /// For a serializer's `schema.registry.url`, while a broker with `martlet.registry.listeners` runs: `127.0.0.1:0` will do.
+    public var registryURL: String? { server?.registryEndpoints.first.map { "http://\($0)" } }
     /// The directory with the broker's data. `stop` removes it unless it was given to `init`.
     public let directory: String
     private let settings: [String: String]

@@ -116,3 +116,16 @@ extension RecordBatchHeader {
         self.recordCount = recordCount
     }
 }
+
+extension BatchBuilder {
+    /// One uncompressed batch with all these records; nil if it would exceed `maximumSize`.
+    public static func batch(of records: [(key: [UInt8], value: [UInt8]?)], timestamp: Int64) -> Buffer? {
+        var options = Options()
+        options.sizeLimit = maximumSize
+        var builder = BatchBuilder(options)
+        for (key, value) in records {
+            guard builder.append(timestamp: timestamp, key: key, value: value) else { return nil }
+        }
+        return builder.finish()
+    }
+}

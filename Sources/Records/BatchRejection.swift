@@ -13,6 +13,11 @@ public struct BatchRejection: Error, Equatable, Sendable {
         /// The record's position in the batch.
         public var batchIndex: Int32
         public var message: String
+
+        public init(batchIndex: Int32, message: String) {
+            self.batchIndex = batchIndex
+            self.message = message
+        }
     }
 
     /// The most record errors that an answer lists; further ones are only counted.

@@ -11,6 +11,12 @@ public protocol ParsedSchema: Sendable {
     /// The text for `normalize=true`, which is also the same where only an order without meaning differs.
     var normalizedText: String { get }
 
+    /// The memory that the schema may hold, roughly, for the limits of caches.
+    var estimatedMemoryBytes: Int { get }
+
+    /// Refuses what is tolerated in stored and imported schemas, because older registries took it, but not in a new one.
+    func validateAsNew() throws(SchemaError)
+
     /// The reasons why a reader with this schema cannot read all that a writer with the other one may write.
     func incompatibilities(withWriter writer: Self) -> [Incompatibility]
 
@@ -28,8 +34,14 @@ public protocol ParsedSchema: Sendable {
     func encode(_ value: JSON, messageIndexes: [Int]) throws(PayloadError) -> [UInt8]
 }
 
+extension ParsedSchema {
+    public var estimatedMemoryBytes: Int { 4_096 + 8 * canonicalText.utf8.count }
+
+    public func validateAsNew() throws(SchemaError) {}
+}
+
 /// A schema that another one refers to.
-public struct SchemaDependency: Sendable, Equatable {
+public struct SchemaDependency: Sendable, Hashable {
     /// What the referring schema calls it: an Avro type's full name, the path of an `import`, or the URI of a `$ref`.
     public let name: String
     public let text: String

@@ -4,6 +4,7 @@ import subprocess
 import pytest
 
 import brokers
+import registries
 from tools import Tools
 
 # `make test` runs these tests; the makes that they start themselves shall behave as a user's do.
@@ -50,6 +51,12 @@ def make_broker(request, tmp_path):
 def broker(make_broker):
     """A running broker with a data directory of its own."""
     return make_broker().start()
+
+
+@pytest.fixture
+def registry(make_broker):
+    """The schema registry of a running broker with several shards."""
+    return registries.Registry(make_broker(settings=registries.SETTINGS | {"martlet.shards": 3}).start())
 
 
 @pytest.fixture

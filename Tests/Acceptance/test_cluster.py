@@ -64,7 +64,7 @@ def processes_with(text):
 def cluster(tmp_path):
     """The output of `make cluster`, which has printed its hints. The brokers have `port` and `http`, and those that follow."""
     port = free_port_range(8)
-    variables = f"LISTEN=localhost:{port}", f"HTTP=localhost:{port + 5}"
+    variables = f"LISTEN=localhost:{port}", f"HTTP=localhost:{port + 5}", "REGISTRY="
     with Program(*make("cluster", tmp_path / "data", *variables), cwd=brokers.ROOT,
                  env={**brokers.broker_environment(), "PATH": clusters.etcd_path()}) as program:
         try:

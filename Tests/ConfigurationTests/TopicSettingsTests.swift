@@ -34,7 +34,12 @@ import Testing
             "preallocate": "true", "remote.log.copy.disable": "true", "remote.log.delete.on.disable": "true",
             "remote.storage.enable": "true", "retention.bytes": "16", "retention.ms": "17",
             "segment.bytes": "1048577", "segment.index.bytes": "18", "segment.jitter.ms": "19", "segment.ms": "20",
-            "unclean.leader.election.enable": "true",
+            "unclean.leader.election.enable": "true", "martlet.key.schema.validation": "true",
+            "martlet.value.schema.validation": "FULL", "confluent.key.schema.validation": "full",
+            "confluent.value.schema.validation": "true", "martlet.key.subject.name.strategy": "RecordNameStrategy",
+            "martlet.value.subject.name.strategy": "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy",
+            "confluent.key.subject.name.strategy": "TopicRecordNameStrategy",
+            "confluent.value.subject.name.strategy": "RecordNameStrategy",
         ]
         #expect(Set(overrides.keys) == Set(TopicKey.allCases.map(\.name)))
         for (name, text) in overrides {
@@ -43,6 +48,11 @@ import Testing
         let topic = TopicConfiguration.standard.overridden(by: overrides)
         #expect(topic.cleanupPolicy == [.compact, .delete])
         #expect(topic.compressionType == .zstd)
+        let (key, value) = (topic.schemaValidation.key, topic.schemaValidation.value)
+        #expect(
+            (key.level, key.strategy, value.level, value.strategy) == (
+                .registered, .recordName, .full, .topicRecordName
+            ))
         #expect(topic.messageTimestampType == .logAppendTime)
         #expect(topic.minCleanableDirtyRatio == 0.25)
         #expect(topic.retentionBytes == 16)

@@ -51,7 +51,7 @@ import Testing
         var cluster = try TestCluster(settings: [("log.segment.bytes", "2000000")])
         let answer = try cluster.create([topic("a", configs: [("cleanup.policy", "compact")])])[0]
         let configs = try #require(answer.configs)
-        #expect(configs.map(\.name) == TopicKey.allCases.map(\.name))
+        #expect(configs.map(\.name) == TopicKey.described(for: [:]).map(\.name))
         func config(_ name: String) -> [String?] {
             configs.filter { $0.name == name }.flatMap { [$0.value, String($0.configSource)] }
         }

@@ -4,7 +4,6 @@ enum Exceptions {
 
     static let unchecked: [Place] = [
         ("Sources/Bytes/Buffer.swift", "memory that is written by one owner, then frozen; the proof stands there"),
-        ("Sources/Re2Patterns/", "an expression of a C++ library that never changes and allows for threads"),
         ("Sources/ProtobufSchemas/Library.swift", "types of a C++ library that are built once and allow for threads"),
         ("Sources/RegularExpressions/", "an expression of a C++ library that never changes and allows for threads"),
     ]
@@ -15,6 +14,11 @@ enum Exceptions {
         ("Sources/Broker/Context/BrokerStatus.swift", "health is told while every other thread is busy"),
         ("Sources/Broker/Startup/StartInterruption.swift", "a signal ends a start, on a thread of its own"),
         ("Sources/Broker/Context/ClusterIdentity.swift", "an id that the control plane finds out at the start"),
+        ("Sources/Broker/Registry/RegistryHTTP.swift", "the HTTP thread takes the newest image that shard 0 has left"),
+        (
+            "Sources/SchemaRegistry/Store/SchemaParser.swift",
+            "parsed schemas that the registry's pools share; no shard does"
+        ),
         ("Sources/Logging/", "levels that can be changed while the program runs"),
         ("Sources/Files/", "the simulated disk, which tests share between threads"),
         ("Sources/Bytes/Buffer.swift", "one bit by which memory for another thread is handed over once"),

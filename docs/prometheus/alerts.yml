@@ -82,6 +82,11 @@ groups:
         for: 0s
         labels: {severity: page}
         annotations: {summary: 'records are damaged on the disk and cannot be read: martlet doctor names them'}
+      - alert: RegistryBehind
+        expr: 'martlet_registry_behind > 0'
+        for: 2m
+        labels: {severity: page}
+        annotations: {summary: 'a broker cannot read _schemas: new schemas can be neither registered nor used there'}
       - alert: LogsUncleanable
         expr: 'kafka_log_logcleanermanager_uncleanable_partitions_count > 0'
         for: 0s

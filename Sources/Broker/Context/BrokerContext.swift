@@ -20,11 +20,12 @@ final class BrokerContext: Sendable {
     let partitions: PartitionEnvironment
     /// Threads that find the addresses of other brokers. A name server that does not answer keeps no thread of the disks busy.
     let resolvers: BlockingPool
+    let registryWorkers: RegistryWorkers
 
     init(
         configuration: BrokerConfiguration, build: BuildInfo, cluster: ClusterSettings?,
         makeEtcdClient: EtcdClientMaker?, status: BrokerStatus, connectionLimit: Int, partitions: PartitionEnvironment,
-        resolvers: BlockingPool
+        resolvers: BlockingPool, registryWorkers: RegistryWorkers
     ) {
         self.makeEtcdClient = makeEtcdClient
         self.configuration = configuration
@@ -34,6 +35,7 @@ final class BrokerContext: Sendable {
         self.connectionLimit = connectionLimit
         self.partitions = partitions
         self.resolvers = resolvers
+        self.registryWorkers = registryWorkers
     }
 
     var nodeID: NodeID { NodeID(configuration.nodeId) }

@@ -2,6 +2,7 @@ import Bytes
 import Coordination
 import Files
 import LogStorage
+import Partitions
 import Records
 
 /// The records of a coordinator in one part of its log. Read and decoded on the blocking pool.
@@ -14,16 +15,8 @@ struct LoadedRecords<Record: CoordinatorRecord>: Sendable {
     private(set) var problem: String?
 
     init(_ read: LogRead) {
-        let buffer = MutableBuffer(uninitializedCount: read.count)
         do throws(FileError) {
-            var done = 0
-            while done < read.count {
-                let part = UnsafeMutableRawBufferPointer(rebasing: buffer.bytes[done...])
-                let count = try read.segment.file.read(into: part, at: read.position + Int64(done))
-                guard count > 0 else { break }
-                done += count
-            }
-            decode(UnsafeRawBufferPointer(rebasing: UnsafeRawBufferPointer(buffer.bytes)[..<done]))
+            try FetchedRecords.file(read).bytes().withUnsafeBytes { decode($0) }
         } catch {
             problem = "\(error)"
         }

@@ -222,24 +222,14 @@ extension LocalCoordinator: DecidingCoordinator {
         let size = hosted.appender.maximumBatchSize - RecordBatchHeader.size
         while phase == .running, coordinator.hasRecords {
             let (version, records) = coordinator.takeRecords(upTo: size)
-            guard let batch = batch(of: records), hosted.appender.append(ownBatch: batch, token) else {
+            guard let batch = BatchBuilder.batch(of: records, timestamp: writer.loop.wallClockMs),
+                hosted.appender.append(ownBatch: batch, token)
+            else {
                 return fail(version)
             }
             appended.append(version)
             if PlantedBug.decisionAnsweredBeforeSync.isOn { acknowledged(.committed) }
         }
-    }
-
-    /// nil if the batch would exceed `BatchBuilder.maximumSize`.
-    private func batch(of records: [(key: [UInt8], value: [UInt8]?)]) -> Buffer? {
-        let timestamp = writer.loop.wallClockMs
-        var options = BatchBuilder.Options()
-        options.sizeLimit = BatchBuilder.maximumSize
-        var builder = BatchBuilder(options)
-        for (key, value) in records {
-            guard builder.append(timestamp: timestamp, key: key, value: value) else { return nil }
-        }
-        return builder.finish()
     }
 
     func acknowledged(_ outcome: Acknowledgement.Outcome) {

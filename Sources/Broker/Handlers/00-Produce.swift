@@ -17,11 +17,14 @@ enum ProduceHandler {
             maximumElements: RequestLimits(desks.topics).partitions)
         let pending = session.beginProduce(request, timeout: patience(reader.timeoutMs))
         try pending.read(&reader, of: request, desks.topics, &session.recentTopics)
+        var validation = Validation.judged
         if reader.transactionalId == nil, pending.hasTransactionalBatch {
             pending.fail(.transactionalIdAuthorizationFailed)
         } else if !(-1...1).contains(reader.acks) {
             pending.fail(.invalidRequiredAcks)
         } else {
+            if pending.needsValidation { validation = validate(pending, context) }
+            if validation == .undecided { return desks.schemas.validator.whenInformed(session.postpone()) }
             append(pending, acks: reader.acks, to: desks.partitions, session: session.identity.number)
         }
         if session.usage.meter != nil {
@@ -33,11 +36,47 @@ enum ProduceHandler {
         } else {
             session.enqueue(pending)
         }
+        // A log takes any sequence number from a producer that it does not know. So a later batch must not overtake the
+        // one that is sent again: the client would take that for a duplicate.
+        if validation == .gaveUp { session.close("a batch could not be validated in time") }
     }
 
     /// How long a produce request may wait for its batches to be committed. The client's timeout is meant for
     /// replication. Kafka does not count the local disk in it, so here the disk has at least 5 seconds.
     private static func patience(_ timeoutMs: Int32) -> Interval { .milliseconds(max(Int64(timeoutMs), 5_000)) }
+
+    private enum Validation {
+        case judged
+        /// A verdict has to wait, and nothing was changed.
+        case undecided
+        /// A batch was refused for now.
+        case gaveUp
+    }
+
+    /// Refuses the batches that fail schema validation.
+    @inline(never)
+    private static func validate(_ pending: PendingProduce, _ context: RequestContext) -> Validation {
+        let validator = context.desks.schemas.validator
+        var refusals: [(batch: PendingProduce.Batch, ErrorCode, ProduceErrorDetails)] = []
+        var effort = ProduceValidator.Effort()
+        var validation = Validation.judged
+        for batch in pending.batches where batch.topic.validatesSchemas {
+            switch validator.judge(batch.records, for: batch.topic, arrival: pending.times.arrived, &effort) {
+            case .accepted: break
+            case .refused(let error, let details): refusals.append((batch, error, details))
+            case .undecided:
+                if validator.mayWait(since: context.session.order.postponedSince) { return .undecided }
+                // Every client sends again after this error, and knows that nothing was stored.
+                refusals.append((batch, .notEnoughReplicas, .init(message: "The schema registry cannot be read now.")))
+                validation = .gaveUp
+            }
+        }
+        for (batch, error, details) in refusals {
+            pending.refuse(batch, error, details)
+            validator.noteRefusal(details, topic: batch.topic, client: context.request.clientID)
+        }
+        return validation
+    }
 
     private static func append(
         _ pending: PendingProduce, acks: Int16, to host: PartitionHost, session: UInt64

@@ -21,6 +21,9 @@ enum FetchHandler {
         if parameters.replicaId >= 0, context.view.image.brokers[NodeID(parameters.replicaId)] != nil {
             desk.followers[NodeID(parameters.replicaId)] = desk.loop.nowMs
         }
+        if context.session.usage.meter != nil, isOfRegistry(targets, parameters, context) {
+            context.session.usage.exempt()
+        }
         var session: FetchContext?
         var isFull = true
         switch desk.sessions.resolve(
@@ -51,6 +54,13 @@ enum FetchHandler {
             limits: limits(parameters, context), sessionID: hasEnded ? 0 : fetchContext.id, isFull: isFull,
             rack: view.rackId.isEmpty ? nil : rack(view, context))
         FetchOperation(desk, context.session, request, fetchContext).start()
+    }
+
+    /// Whether this is how other brokers read the schemas, which a quota for all clients must not hold up.
+    private static func isOfRegistry(_ targets: [FetchTarget], _ parameters: FetchParameters, _ context: RequestContext)
+        -> Bool
+    {
+        parameters.sessionEpoch < 0 && targets.map(\.key.topicID) == [context.topics[SchemasTerm.topic]?.id]
     }
 
     /// The rack of a consumer that may be sent to another replica; nil if this broker is in the same rack.

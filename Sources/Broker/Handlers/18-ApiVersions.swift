@@ -32,7 +32,7 @@ enum ApiVersionsHandler {
     }
 
     private static func table(_ dispatch: DispatchTable) -> [ApiVersionsResponse.ApiVersion] {
-        dispatch.apis.map { api in
+        dispatch.apis.filter { $0.key != .envelope }.map { api in
             var row = ApiVersionsResponse.ApiVersion()
             row.apiKey = api.key.rawValue
             row.minVersion = api.advertised.lowerBound

@@ -64,7 +64,7 @@ enum DescribeConfigsHandler {
             if let problem = TopicName.problem(with: name) { throw ControllerError(.invalidTopicException, problem) }
             if image.topics.id(of: name) == nil { throw ControllerError(.unknownTopicOrPartition, nil) }
             let places = image.topicSettings(context.view.context.configuration.settings, brokerId: node)
-            return TopicKey.allCases.map { places.describe($0, topic: own) }
+            return TopicKey.described(for: own).map { places.describe($0, topic: own) }
         case .broker:
             if name.isEmpty { return live.describeClusterDefaults() }
             try checkNode(name, node, mayBeEmpty: true)

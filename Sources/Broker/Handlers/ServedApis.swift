@@ -41,6 +41,7 @@ enum ServedApis {
             ServedApi(.describeUserScramCredentials, DescribeUserScramCredentialsHandler.handle),
             ServedApi(.describeQuorum, DescribeQuorumHandler.handle),
             ServedApi(.updateFeatures, UpdateFeaturesHandler.handle),
+            ServedApi(.envelope, EnvelopeHandler.handle),
             ServedApi(.describeCluster, DescribeClusterHandler.handle),
             ServedApi(.describeProducers, DescribeProducersHandler.handle),
             ServedApi(.unregisterBroker, UnregisterBrokerHandler.handle),

@@ -116,6 +116,13 @@ final class RequestMetrics {
         RequestMetrics.add(key, version, times, to: &beganRuns)
     }
 
+    /// Takes back the last call of `began`, for a request that will begin again.
+    func forgetLastBegun() {
+        guard var run = beganRuns.popLast(), run.count > 1 else { return }
+        run.count -= 1
+        beganRuns.append(run)
+    }
+
     /// Counts a request whose answer was written.
     func answered(_ key: ApiKey, _ times: RequestTimes) { RequestMetrics.add(key, 0, times, to: &answeredRuns) }
 

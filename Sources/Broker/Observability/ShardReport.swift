@@ -18,6 +18,7 @@ struct ShardReport: Sendable {
     /// The logs of partitions without series of their own. Empty unless groups have series.
     var otherLogs: [TopicPartition: LogBounds] = [:]
     var groups = GroupsReport()
+    var registry = RegistryReport()
 
     var disk: DiskStatistics
     var loop: ShardStatistics

@@ -110,31 +110,15 @@ final class RepairDesk {
     }
 
     private func copy(_ repair: SegmentRepair, of partition: HostedPartition, then: @escaping (Bool) -> Void) {
-        fetch(partition.follower.key, from: repair.nextOffset) { [self] records in
+        let wanted = FetchPartition(
+            index: partition.id.partition, fetchOffset: repair.nextOffset, partitionMaxBytes: RepairDesk.fetchBytes)
+        connection?.fetch(partition.follower.key, wanted, deadline: loop.now + RepairDesk.timeout) {
+            [self] _, records in
             guard !hasEnded else { return }
             partition.repair.take(records, into: repair) { [self] next in
                 guard let next, !next.isComplete else { return then(next != nil) }
                 copy(next, of: partition, then: then)
             }
         }
-    }
-
-    /// - Parameter then: gets nothing after any error.
-    private func fetch(_ key: PartitionKey, from offset: Int64, then: @escaping ([UInt8]) -> Void) {
-        var query = FetchQuery()
-        query.partitions = [
-            (key, FetchPartition(index: key.partition, fetchOffset: offset, partitionMaxBytes: RepairDesk.fetchBytes))
-        ]
-        connection?.send(
-            query.request(deadline: loop.now + RepairDesk.timeout) { result in
-                guard case .success(let received) = result,
-                    let response = try? FetchResponseView(received.body, version: received.version)
-                else { return then([]) }
-                var records: [UInt8] = []
-                for topic in response.topics {
-                    for partition in topic.partitions { if let bytes = partition.records { records += bytes } }
-                }
-                then(records)
-            })
     }
 }

@@ -5,11 +5,6 @@ import Runtime
 
 /// A follower that was away for long may have nothing in common with its leader's log. It asks where that starts and ends.
 extension ReplicaFetcher {
-    private enum Place: Int64 {
-        case end = -1
-        case start = -2
-    }
-
     func compareOffsets(_ replica: FollowedReplica) {
         let epoch = replica.partition.followPosition.leaderEpoch
         find(.start, replica, epoch) { [weak self] start in
@@ -24,9 +19,10 @@ extension ReplicaFetcher {
     }
 
     /// `then` is not called if there is no answer, or if the partition has another leader epoch by then.
-    private func find(_ place: Place, _ replica: FollowedReplica, _ epoch: LeaderEpoch, then: @escaping (Int64) -> Void)
-    {
-        ask(request(place, replica, epoch)) { [weak self] response in
+    private func find(
+        _ place: LogPlace, _ replica: FollowedReplica, _ epoch: LeaderEpoch, then: @escaping (Int64) -> Void
+    ) {
+        ask(place.request(for: replica.partition.id, in: epoch, asReplica: environment.node)) { [weak self] response in
             guard let self, replica.fetcher === self, replica.partition.followPosition.leaderEpoch == epoch else {
                 return
             }
@@ -36,20 +32,5 @@ extension ReplicaFetcher {
             carryOut(plan.failed(replica.key, at: now), replica, because: error)
             scheduleStep()
         }
-    }
-
-    private func request(_ place: Place, _ replica: FollowedReplica, _ epoch: LeaderEpoch) -> ListOffsetsRequest {
-        var partition = ListOffsetsRequest.ListOffsetsPartition()
-        partition.partitionIndex = replica.key.partition
-        partition.currentLeaderEpoch = epoch.rawValue
-        partition.timestamp = place.rawValue
-        var topic = ListOffsetsRequest.ListOffsetsTopic()
-        topic.name = replica.partition.id.topic
-        topic.partitions = [partition]
-        var request = ListOffsetsRequest()
-        request.replicaId = environment.node.rawValue
-        request.topics = [topic]
-        request.timeoutMs = Int32(clamping: environment.requestTimeout.milliseconds)
-        return request
     }
 }

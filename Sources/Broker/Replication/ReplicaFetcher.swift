@@ -166,16 +166,7 @@ final class ReplicaFetcher {
     /// Asks the leader something else than for records; nil if there is no answer.
     func ask<Request: KafkaRequest>(_ request: Request, then: @escaping (Request.Response?) -> Void) {
         guard let connection else { return then(nil) }
-        connection.send(
-            OutgoingRequest(
-                apiKey: Request.apiKey, versions: Request.versions, deadline: now + environment.requestTimeout,
-                encode: { (writer, version) throws(EncodeError) in try request.encode(into: &writer, version: version)
-                },
-                complete: { result in
-                    guard case .success(let response) = result else { return then(nil) }
-                    var cursor = ByteCursor(response.body)
-                    then(try? Request.Response(from: &cursor, version: response.version))
-                }))
+        connection.ask(request, deadline: now + environment.requestTimeout) { then(try? $0.get()) }
     }
 
     // MARK: Answers

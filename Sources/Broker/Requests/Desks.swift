@@ -9,13 +9,14 @@ final class Desks {
     let fetches: FetchDesk
     let coordinators: CoordinatorHost
     let proposals: Proposals
+    let schemas: SchemaDesk
     let services: SessionServices
     /// The APIs that are served.
     let dispatch: DispatchTable
 
     init(
         view: ClusterView, partitions: PartitionHost, fetches: FetchDesk, coordinators: CoordinatorHost,
-        proposals: Proposals, services: SessionServices, dispatch: DispatchTable
+        proposals: Proposals, schemas: SchemaDesk, services: SessionServices, dispatch: DispatchTable
     ) {
         self.view = view
         self.partitions = partitions
@@ -23,6 +24,7 @@ final class Desks {
         self.fetches = fetches
         self.coordinators = coordinators
         self.proposals = proposals
+        self.schemas = schemas
         self.services = services
         self.dispatch = dispatch
     }

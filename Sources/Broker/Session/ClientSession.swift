@@ -104,7 +104,7 @@ final class ClientSession: ConnectionHandler {
             warn(of: .unreadable("malformed header"))
             close("malformed header")
         }
-        return .consumed
+        return order.holdsFrame ? .hold : .consumed
     }
 
     /// Starts measuring what the request uses of its client's quotas.
@@ -172,6 +172,13 @@ final class ClientSession: ConnectionHandler {
 
     /// Serves no further request of this connection until `finishBusy`.
     func beginBusy() { order.begin() }
+
+    /// Leaves the request that is being served in the connection. It is served again when the result is called.
+    func postpone() -> () -> Void {
+        order.postpone(usage.times)
+        requests.forgetLastBegun()
+        return finishBusy
+    }
 
     func finishBusy() {
         order.finish()

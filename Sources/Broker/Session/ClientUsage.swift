@@ -27,6 +27,9 @@ struct ClientUsage {
         meter = limits.flatMap { $0.areNone ? nil : RequestMeter($0, requestBytes: bytes) }
     }
 
+    /// No quota applies to the present request.
+    mutating func exempt() { meter = nil }
+
     /// The shard works on the request again.
     mutating func run() { meter?.run() }
 

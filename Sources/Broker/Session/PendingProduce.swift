@@ -119,8 +119,30 @@ final class PendingProduce {
         return false
     }
 
+    /// Whether a topic of the request validates schemas.
+    @inline(__always)
+    var needsValidation: Bool { topics.indices.contains { topics[$0].validatesSchemas } }
+
+    struct Batch {
+        fileprivate let slot: Int
+        let topic: TopicEntry
+        let records: UnsafeRawBufferPointer
+    }
+
+    /// The batches for topics that exist.
+    var batches: [Batch] {
+        topics.flatMap { repeatElement($0.entry, count: $0.partitionCount) }.enumerated().compactMap { slot, topic in
+            topic.map { Batch(slot: slot, topic: $0, records: UnsafeRawBufferPointer(slots[slot].records)) }
+        }
+    }
+
+    func refuse(_ batch: Batch, _ error: ErrorCode, _ details: ProduceErrorDetails) {
+        refuse(batch.slot..<batch.slot + 1, error)
+        slots[batch.slot].outcome.details = details
+    }
+
     /// Calls `body` for each batch, with the batch's slot and partition, and keeps the outcome that it returns. Batches
-    /// of topics that cannot be written are refused without a call.
+    /// of topics that cannot be written are refused without a call, and those that are refused already are left out.
     func forEachBatch(
         _ body: (_ slot: Int32, TopicEntry, _ partition: Int32, UnsafeMutableRawBufferPointer) -> ProducedPartition
     ) {
@@ -133,13 +155,13 @@ final class PendingProduce {
                 slot = end
                 continue
             }
-            while slot < end {
+            for slot in slot..<end where slots[slot].outcome.error == .none {
                 let outcome = body(
                     Int32(truncatingIfNeeded: slot), entry, slots[slot].outcome.index, slots[slot].records)
                 if outcome.isWaiting { unfinished += 1 }
                 slots[slot].take(outcome)
-                slot += 1
             }
+            slot = end
         }
     }
 

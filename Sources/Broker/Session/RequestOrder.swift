@@ -14,9 +14,11 @@ struct RequestOrder {
     private(set) var isBusy = false
     /// The peer has finished sending: the connection closes once every answer is out.
     private var hasInputEnded = false
-    private var holdsFrame = false
+    private(set) var holdsFrame = false
     /// When the frame that is being held first arrived; nil if none is.
     private var heldSince: MonotonicTime?
+    /// When the present request was first postponed; nil if it was not.
+    private(set) var postponedSince: MonotonicTime?
     private var nextNumber: UInt64 = 0
     /// Until when the present request for leaders waits.
     var pause: MonotonicTime?
@@ -34,6 +36,7 @@ struct RequestOrder {
     mutating func judge(
         isProduce: Bool, isPremature: Bool, waitingProduces: Int, now: MonotonicTime
     ) -> Verdict {
+        if heldSince == nil { postponedSince = nil }
         let mayStart =
             !isBusy && !isPremature
             && (waitingProduces == 0 || isProduce && waitingProduces < RequestOrder.maximumPendingProduces)
@@ -42,6 +45,7 @@ struct RequestOrder {
             if heldSince == nil { heldSince = now }
             return .hold
         }
+        holdsFrame = false
         defer { heldSince = nil }
         return .serve(arrived: heldSince ?? now)
     }
@@ -53,6 +57,12 @@ struct RequestOrder {
     mutating func takeNumber() -> UInt64 {
         defer { nextNumber += 1 }
         return nextNumber
+    }
+
+    /// The request that is being served has to be served again, after `finish`.
+    mutating func postpone(_ times: RequestTimes) {
+        (isBusy, holdsFrame, heldSince) = (true, true, times.arrived)
+        postponedSince = postponedSince ?? times.served
     }
 
     mutating func begin() { isBusy = true }

@@ -6,6 +6,7 @@ import Metrics
 import Partitions
 import Replication
 import Runtime
+import SchemaRegistry
 
 extension BrokerShard {
     /// This shard's counters and its present state.
@@ -17,6 +18,9 @@ extension BrokerShard {
         report.memory = MemoryReport(
             budget: ObjectIdentifier(loop.options.memory), used: loop.options.memory.used,
             limit: loop.options.memory.limit)
+        report.registry = RegistryReport(
+            image: schemas.service?.reader.replay?.image, isBehind: schemas.service?.isBehind ?? false,
+            refusedBatches: schemas.validator.refusedBatches)
         report.fetchSessions = fetches.sessions.count
         report.fetchSessionPartitions = fetches.sessions.partitionCount
         report.fetchSessionEvictions = fetches.sessions.evictions

@@ -21,9 +21,9 @@ final class BrokerShard {
     let followers: FollowerDesk
     let connections: ConnectionDesk
     let proposals: Proposals
+    let schemas: SchemaDesk
     let services: SessionServices
     private(set) var groupSeries: GroupSeries
-    private var hasResumedMoves = false
 
     init(index: ShardIndex, loop: Shard, context: BrokerContext, keepers: [DirectoryKeeper], dispatch: DispatchTable) {
         self.loop = loop
@@ -45,11 +45,12 @@ final class BrokerShard {
             sessionSlots: configuration.network.fetchSessionSlots)
         followers = FollowerDesk(loop: loop, context: context)
         proposals = Proposals(loop: loop, autoCreatesTopics: configuration.topics.autoCreates)
+        schemas = SchemaDesk(view, partitions, coordinators.writer, proposals, mesh.peers { $0.schemas })
         groupSeries = GroupSeries(configuration.observability, shardCount: context.shardCount)
         let dispatcher = RequestDispatcher(
             Desks(
                 view: view, partitions: partitions, fetches: fetches, coordinators: coordinators, proposals: proposals,
-                services: services, dispatch: dispatch))
+                schemas: schemas, services: services, dispatch: dispatch))
         connections = ConnectionDesk(view, services, dispatcher, mesh.peers { $0.connections })
         partitions.events = self
         services.endpoint = { [view] id, listener in
@@ -116,18 +117,11 @@ final class BrokerShard {
         followers.repairs.image = delta.image
         partitions.apply(delta) { [unowned self] in
             proposals.control?.post(.applied(update: update.number))
-            resumeMoves()
+            partitions.resumeMoves()
             coordinators.tellLoaded()
         }
         coordinators.update(delta)
-    }
-
-    /// Resumes the moves between log directories that the last run did not finish. The first metadata contains every
-    /// partition of this broker, so this happens once, when it is applied.
-    private func resumeMoves() {
-        guard !hasResumedMoves else { return }
-        hasResumedMoves = true
-        partitions.resumeMoves()
+        schemas.metadataChanged()
     }
 
     // MARK: The end
@@ -136,6 +130,7 @@ final class BrokerShard {
     func endConnections(within timeout: Interval, then: @escaping @Sendable () -> Void) {
         coordinators.end()
         followers.end()
+        schemas.end()
         loop.drain(deadline: loop.now + timeout, then: then)
     }
 }

@@ -13,6 +13,8 @@ public final class BrokerServer: Sendable {
     public var clusterID: String { broker.context.identity.id }
     /// The HTTP addresses of metrics and health, with the ports that they actually have.
     public var httpEndpoints: [HostPort] { broker.threads.http?.endpoints ?? [] }
+    /// The same for the schema registry.
+    public var registryEndpoints: [HostPort] { broker.threads.registry?.endpoints ?? [] }
 
     /// Why the broker cannot go on; nil as long as it can.
     public var failure: StartupError? { broker.context.status.failure }

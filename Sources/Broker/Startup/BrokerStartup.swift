@@ -74,6 +74,7 @@ struct BrokerStartup {
             log.info("metrics and health are served", metadata: ["address": "http://\(endpoint)"])
         }
         let context = try makeContext(directories, status, &threads)
+        let registry = try startRegistry(context, &threads)
         for (index, directory) in directories.all.enumerated() {
             threads.keepers.append(
                 try DirectoryKeeper(DirectoryIndex(index), of: directory, fileSystem, pool: context.pool))
@@ -87,6 +88,12 @@ struct BrokerStartup {
                 guard interruption.enter(.joining) else { return }
                 shards[0].post(
                     .call { shard in
+                        if let registry {
+                            shard.schemas.publish(to: registry)
+                            registry.open { operation, answer in
+                                shards[0].post(.call { $0.schemas.registry.serve(operation, then: answer) })
+                            }
+                        }
                         shard.openListeners { outcome in
                             if case .success(let endpoints) = outcome { BrokerStartup.serves(context, endpoints) }
                             then(outcome)
@@ -95,6 +102,17 @@ struct BrokerStartup {
             })
         return StartedBroker(
             context: context, threads: threads, shards: shards, control: control, directories: directories)
+    }
+
+    /// Returns nil if the registry has no listeners.
+    private func startRegistry(_ context: BrokerContext, _ threads: inout StartedThreads) throws -> RegistryHTTP? {
+        guard !configuration.registryListeners.isEmpty else { return nil }
+        let registry = RegistryHTTP(context.registryWorkers.parser)
+        threads.registry = try registry.start(on: configuration.registryListeners)
+        for endpoint in threads.registry?.endpoints ?? [] {
+            log.info("the schema registry is served", metadata: ["address": "http://\(endpoint)"])
+        }
+        return registry
     }
 
     private func makeContext(
@@ -118,7 +136,7 @@ struct BrokerStartup {
                 shardCount: configuration.shardCount ?? max(1, ProcessSetup.processorCount - 1), fileSystem: fileSystem,
                 pool: pool, compactors: compactors, directories: directories.all, syncThreads: threads.sync,
                 openFileLimit: limits.logs, progress: status.progress),
-            resolvers: try BlockingPool(name: "resolver", threads: 2))
+            resolvers: try BlockingPool(name: "resolver", threads: 2), registryWorkers: try RegistryWorkers())
     }
 
     /// Marks the broker as running, and logs its start.

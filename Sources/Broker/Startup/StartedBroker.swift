@@ -118,9 +118,11 @@ struct StartedThreads: Sendable {
     var control: ShardHandle?
     var shards: [ShardHandle] = []
     var http: HTTPServer?
+    var registry: HTTPServer?
 
     func stop() {
         http?.stop()
+        registry?.stop()
         for shard in shards { shard.stop() }
         for shard in shards { shard.join() }
         control?.stop()

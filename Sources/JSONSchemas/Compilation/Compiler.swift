@@ -5,7 +5,7 @@ import TextFormats
 final class Compiler {
     private static let maximumNodes = 200_000
 
-    private let patterns = PatternCompiler()
+    let patterns = PatternCompiler()
     private let catalog: Catalog
     private var graph = SchemaGraph()
     /// The source of each node, including those that are not compiled yet.

@@ -24,6 +24,8 @@ final class PatternCompiler {
     private var remainingMemory = PatternCompiler.totalMemory
     private var compiled: [[UInt8]: Pattern] = [:]
 
+    var usedMemory: Int { Self.totalMemory - remainingMemory }
+
     func compile(_ source: [UInt8], at location: Location) throws(SchemaError) -> Pattern {
         if let known = compiled[source] { return known }
         let translation = PatternTranslation(String(decoding: source, as: UTF8.self))

@@ -9,6 +9,8 @@ struct Validator {
     enum Steps {
         static let perPayload = 100_000
         static let perPayloadByte = 1024
+        /// Less than a second. A payload of megabytes may have come in a few compressed bytes.
+        static let maximum = 100_000_000
         /// For applying a subschema, or for looking at an item or a member.
         static let visit = 16
         /// For each byte that is hashed, sorted or used in arithmetic.
@@ -39,7 +41,7 @@ struct Validator {
     init(graph: SchemaGraph, instance: Instance) {
         self.graph = graph
         self.instance = instance
-        remainingSteps = Steps.perPayload + Steps.perPayloadByte * instance.byteCount
+        remainingSteps = min(Steps.perPayload + Steps.perPayloadByte * instance.byteCount, Steps.maximum)
     }
 
     mutating func run() throws(PayloadError) {

@@ -22,6 +22,7 @@ final class PartitionMover {
     private let compactor: Compactor
     private(set) var moves: [PartitionKey: PartitionMove] = [:]
     private var random = ProcessRandomNumberGenerator()
+    private var hasResumed = false
 
     init(
         _ resources: PartitionResources, _ topics: TopicTable, _ roster: PartitionRoster, _ opener: PartitionOpener,
@@ -62,6 +63,9 @@ final class PartitionMover {
 
     /// Begins the moves anew that the last run did not finish.
     func resume() {
+        // The first metadata contains every partition of this broker.
+        guard !hasResumed else { return }
+        hasResumed = true
         for (index, directory) in resources.environment.directories.enumerated() {
             for source in Array(topics.hosted)
             where directory.arriving.contains(source.id) && source.directory != DirectoryIndex(index) {

@@ -1,4 +1,5 @@
 import Bytes
+public import Files
 public import KafkaProtocol
 public import LogStorage
 public import Replication
@@ -51,6 +52,23 @@ public enum FetchedRecords: Sendable {
         switch self {
         case .file(let read): read.count
         case .memory(let read): read.byteCount
+        }
+    }
+
+    /// A copy of the records. This may wait for the disk.
+    public func bytes() throws(FileError) -> [UInt8] {
+        switch self {
+        case .memory(let read): return read.slices.flatMap(\.bytes)
+        case .file(let read):
+            let buffer = MutableBuffer(uninitializedCount: read.count)
+            var done = 0
+            while done < read.count {
+                let part = UnsafeMutableRawBufferPointer(rebasing: buffer.bytes[done...])
+                let count = try read.segment.file.read(into: part, at: read.position + Int64(done))
+                guard count > 0 else { break }
+                done += count
+            }
+            return buffer.freeze(count: done).all.bytes
         }
     }
 }

@@ -148,6 +148,9 @@ public struct PartitionAppender {
 
     // MARK: Coordinators
 
+    /// Whether this leader has heard neither from etcd nor from another in-sync replica for as long as a lease lasts.
+    public var isIsolated: Bool { hosted.interruptions.isIsolated }
+
     /// The largest batch that a client may append, in bytes.
     public var maximumBatchSize: Int { hosted.rules.verification.maximumBatchSize }
 

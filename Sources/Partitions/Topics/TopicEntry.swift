@@ -12,6 +12,8 @@ public final class TopicEntry {
     public let isInternal: Bool
     public let metrics: TopicMetrics
     public private(set) var configuration: TopicConfiguration
+    /// From `configuration`, which is too large to copy for each request.
+    public private(set) var validatesSchemas: Bool
     /// By partition; the numbers of a topic's partitions have no gaps.
     public internal(set) var partitions: [PartitionRoute] = []
     /// Whether the topic is gone, for whatever still holds the entry.
@@ -23,11 +25,13 @@ public final class TopicEntry {
         nameBytes = Array(name.utf8)
         isInternal = TopicName.isInternal(name)
         self.configuration = configuration
+        validatesSchemas = configuration.schemaValidation.isOn
         self.metrics = metrics
     }
 
     func reconfigure(_ configuration: TopicConfiguration) {
         self.configuration = configuration
+        validatesSchemas = configuration.schemaValidation.isOn
         for route in partitions { route.hosted?.reconfigure(configuration) }
     }
 

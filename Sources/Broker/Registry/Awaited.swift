@@ -1,0 +1,26 @@
+import Runtime
+
+/// A completion that runs once: with the first outcome, or at its deadline.
+final class Awaited<Outcome> {
+    let deadline: MonotonicTime
+    private let loop: Shard
+    private var then: ((Outcome) -> Void)?
+    private var timer: DeadlineToken?
+
+    init(on loop: Shard, within time: Interval, else late: @escaping () -> Outcome, then: @escaping (Outcome) -> Void) {
+        deadline = loop.now + time
+        self.loop = loop
+        self.then = then
+        timer = loop.schedule(at: deadline) { [self] in
+            timer = nil
+            finish(late())
+        }
+    }
+
+    var isFinished: Bool { then == nil }
+
+    func finish(_ outcome: Outcome) {
+        if let timer = timer.take() { loop.cancel(timer) }
+        then.take()?(outcome)
+    }
+}

@@ -1,0 +1,23 @@
+/// An address to serve HTTP on.
+public struct HTTPListener: Sendable, Equatable {
+    /// The host without brackets; empty for all addresses of this machine.
+    public let host: String
+    /// 0 for any free port.
+    public let port: UInt16
+}
+
+extension BrokerSettings {
+    func httpListeners(_ key: String, _ problems: inout [ConfigurationProblem]) -> [HTTPListener] {
+        (value(of: key)?.list ?? []).filter { !$0.isEmpty }.compactMap { element in
+            // The address has the same form as that of a Kafka listener, but no name.
+            if let address = ListenerAddress("HTTP://\(element)") {
+                return HTTPListener(host: address.host, port: address.port)
+            }
+            problems.append(
+                ConfigurationProblem(
+                    key: key, origin: origin(of: key),
+                    message: "\(element) is not host:port (an IPv6 host in brackets, ports to 65535)"))
+            return nil
+        }
+    }
+}

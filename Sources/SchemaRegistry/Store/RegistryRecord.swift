@@ -1,0 +1,85 @@
+import Bytes
+import TextFormats
+
+/// A record of the topic `_schemas`, in the format of Confluent's registry. A value of nil is a tombstone.
+enum RegistryRecord: Sendable {
+    case schema(VersionKey, SchemaVersion?)
+    case configuration(SubjectName, SubjectConfiguration?)
+    case mode(SubjectName, RegistryMode?)
+    /// A soft deletion of the subject's versions up to this one.
+    case deleteSubject(SubjectName, through: Int32?)
+    /// Removes the soft-deleted versions of a subject or a context. Only other registries write it.
+    case clearSubject(SubjectName)
+    case context(Name, exists: Bool)
+    /// The highest id that each context has given out. Compaction removes a permanently deleted schema with its id,
+    /// while clients cache ids for ever. It is the value of a NOOP record, which other registries skip.
+    case highestIDs([Name: Int32])
+
+    /// Compaction compares these bytes, so the order of the members matters.
+    var key: [UInt8] {
+        func key(_ type: String, _ members: JSON, magic: Int = 0) -> [UInt8] {
+            (JSON(members: ["keytype": .string(type)]) + members + JSON(members: ["magic": .integer(magic)])).serialized
+        }
+        return switch self {
+        case .schema(let version, _): key("SCHEMA", version.json, magic: 1)
+        case .configuration(let scope, _): key("CONFIG", scope.member)
+        case .mode(let scope, _): key("MODE", scope.member)
+        case .deleteSubject(let subject, _): key("DELETE_SUBJECT", subject.member)
+        case .clearSubject(let scope): key("CLEAR_SUBJECT", scope.member)
+        case .context(let name, _): key("CONTEXT", RegistryRecord.members(ofContext: name))
+        case .highestIDs: key("NOOP", .object([]))
+        }
+    }
+
+    var value: JSON? {
+        switch self {
+        case .schema(_, let version):
+            version.map { $0.place + $0.content.json + JSON(members: ["deleted": .bool($0.isDeleted)]) }
+        case .configuration(let scope, let configuration): configuration.map { scope.member + $0.json }
+        case .mode(let scope, let mode): mode.map { scope.member + JSON(members: ["mode": .string($0.rawValue)]) }
+        case .deleteSubject(let subject, let version): version.map { VersionKey(subject: subject, version: $0).json }
+        case .clearSubject(let scope): scope.member
+        case .context(let name, let exists): exists ? RegistryRecord.members(ofContext: name) : nil
+        case .highestIDs(let ids):
+            JSON(members: [
+                "highestIds": .object(ids.sorted { $0.key < $1.key }.map { .init($0.key.text, .integer($0.value)) })
+            ])
+        }
+    }
+
+    private static func members(ofContext name: Name) -> JSON {
+        JSON(members: ["tenant": .string("default"), "context": .string(name.text)])
+    }
+
+    /// Returns nil for a record that means nothing to this registry.
+    init?(key: JSON, value: JSON?) throws(RegistryError) {
+        let subject = SubjectName(try key.member("subject", \.stringValue) ?? "")
+        switch try key.required("keytype", \.stringValue) {
+        case "SCHEMA":
+            let place = VersionKey(subject: subject, version: try key.required("version", \.int32Value))
+            self = .schema(place, try value.map { (value) throws(RegistryError) in try Self.version(place, value) })
+        case "CONFIG": self = .configuration(subject, try value.map(SubjectConfiguration.init))
+        case "MODE": self = .mode(subject, try value?.required("mode") { $0.stringValue.flatMap(RegistryMode.init) })
+        case "DELETE_SUBJECT": self = .deleteSubject(subject, through: try value?.required("version", \.int32Value))
+        case "CLEAR_SUBJECT" where value != nil: self = .clearSubject(subject)
+        case "CONTEXT": self = .context(Name(try key.required("context", \.stringValue)), exists: value != nil)
+        case "NOOP":
+            guard let ids = value?["highestIds"]?.members else { return nil }
+            self = .highestIDs(Dictionary(ids.map { (Name($0.name), $0.value.int32Value ?? 0) }, uniquingKeysWith: max))
+        default: return nil
+        }
+    }
+
+    private static func version(_ key: VersionKey, _ value: JSON) throws(RegistryError) -> SchemaVersion {
+        let (id, content) = (try value.required("id", \.int32Value), try SchemaContent(value))
+        guard id >= 0, key.version > 0, !content.text.isEmpty else {
+            throw RegistryError(.badRequest, "\(key) needs a schema, a positive version and an id that is not negative")
+        }
+        return SchemaVersion(key, id: id, content, isDeleted: try value.member("deleted", \.boolValue) ?? false)
+    }
+}
+
+extension SubjectName {
+    /// The default context has no `subject`.
+    fileprivate var member: JSON { JSON(members: ["subject": description.isEmpty ? nil : .string(description)]) }
+}

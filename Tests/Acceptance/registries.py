@@ -1,0 +1,91 @@
+"""The schema registry of a broker, asked by plain HTTP, and schemas for it."""
+import http.client
+import json
+import re
+
+from confluent_kafka import Producer
+
+import clusters
+
+SETTINGS = {"martlet.registry.listeners": "127.0.0.1:0"}
+
+
+class Refused(Exception):
+    def __init__(self, status, answer):
+        super().__init__(answer)
+        self.code, self.message = answer["error_code"], answer["message"]
+        assert status in (self.code, self.code // 100)
+
+
+class Registry:
+    def __init__(self, broker):
+        self.broker = broker
+
+    @property
+    def url(self):
+        """Another one after each start."""
+        return re.findall(r"the schema registry is served.*(http://[\d.:]+)", self.broker.log_text())[-1]
+
+    def ask(self, method, path, body=None):
+        connection = http.client.HTTPConnection(self.url.removeprefix("http://"), timeout=120)
+        try:
+            connection.request(method, path, body if body is None or isinstance(body, bytes) else json.dumps(body))
+            response = connection.getresponse()
+            answer = json.loads(response.read() or "null")
+        finally:
+            connection.close()
+        if response.status >= 300:
+            raise Refused(response.status, answer)
+        return answer
+
+    def get(self, path):
+        return self.ask("GET", path)
+
+    def refusal(self, method, path, body=None):
+        """The error code; None for a success."""
+        try:
+            self.ask(method, path, body)
+        except Refused as refused:
+            return refused.code
+
+    def register(self, subject, body):
+        return self.ask("POST", f"/subjects/{subject}/versions", body)["id"]
+
+    def refusal_of(self, subject, body):
+        return self.refusal("POST", f"/subjects/{subject}/versions", body)
+
+    def forget(self, path):
+        self.ask("DELETE", path)
+        self.ask("DELETE", f"{path}?permanent=true")
+
+    def records(self):
+        """The keys and values of the topic."""
+        lines = clusters.ask(self.broker, "consume", "_schemas", "--from", "beginning", "--until-end", "--json").splitlines()
+        return [(record["key"], record["value"]) for record in map(json.loads, lines)]
+
+    def copy_in(self, records):
+        producer = Producer({"bootstrap.servers": self.broker.address, "compression.type": "gzip", "enable.idempotence": True})
+        errors = []
+        for key, value in records:
+            producer.produce("_schemas", value, key, on_delivery=lambda error, _: errors.append(error))
+        assert producer.flush(60) == 0 and not any(errors)
+
+
+def avro(name="View", **fields):
+    """The body of a request with a record. A field is a type, or a pair of a type and a default."""
+    listed = [
+        {"name": field, **({"type": kind[0], "default": kind[1]} if isinstance(kind, tuple) else {"type": kind})}
+        for field, kind in fields.items()]
+    return {"schema": json.dumps({"type": "record", "name": name, "fields": listed}, separators=(",", ":"))}
+
+
+def protobuf(text):
+    return {"schemaType": "PROTOBUF", "schema": f'syntax = "proto3"; {text}'}
+
+
+def json_schema(**keywords):
+    return {"schemaType": "JSON", "schema": json.dumps(keywords)}
+
+
+def referring(body, name, subject, version=1):
+    return body | {"references": [{"name": name, "subject": subject, "version": version}]}
