@@ -29,6 +29,7 @@ struct ConsumeCommand: ParsableCommand {
                 Example(
                     "records since a time, one JSON object per line",
                     "martlet consume orders --from 2026-11-25T20:45:00Z --json"),
+                Example("Avro, Protobuf and JSON Schema records, readable", "martlet consume orders --decode"),
                 Example("share the partitions with other members of a group", "martlet consume orders --group billing"),
                 Example(
                     "only the records that the group has not read yet",
@@ -55,6 +56,8 @@ struct ConsumeCommand: ParsableCommand {
     var count: Int?
     @Flag(name: .long(short: "j"), help: "Write one JSON object per line.")
     var json = false
+    @Flag(name: .long(short: "d"), help: "Print keys and values that name a registered schema as JSON.")
+    var decode = false
     @Flag(help: "Write only the values, without anything between them.")
     var raw = false
     @Option(valueName: "TEMPLATE", help: "Write each record in this form; see above.")
@@ -65,6 +68,7 @@ struct ConsumeCommand: ParsableCommand {
     var null = ""
     @Flag(help: "Skip records of transactions that are not committed.")
     var readCommitted = false
+    @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
     func validate() throws {
@@ -90,8 +94,10 @@ struct ConsumeCommand: ParsableCommand {
     }
 
     func run() throws {
+        let decoder = decode ? SchemaDecoder(try registry.client(connection)) : nil
         try ClusterSession.run(connection, createsTopics: true) { session in
-            let output = RecordOutput(format: outputFormat, null: Array(null.utf8), write: session.write)
+            var output = RecordOutput(format: outputFormat, null: Array(null.utf8), write: session.write)
+            output.decoder = decoder
             guard let group else {
                 let run = ConsumeRun(
                     session: session, topic: topic, partitions: partition, from: from, untilEnd: untilEnd, limit: count,
@@ -105,6 +111,7 @@ struct ConsumeCommand: ParsableCommand {
                 session: session, configuration: membership, untilEnd: untilEnd, limit: count, output: output)
             run.start()
         }
+        if let failure = decoder?.failure { throw failure }
     }
 
     private var outputFormat: OutputFormat {

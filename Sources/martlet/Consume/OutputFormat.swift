@@ -2,6 +2,7 @@ import Bytes
 import CommandLine
 import KafkaClientCore
 import Records
+import SchemaRegistry
 import TextFormats
 
 /// The format in which records are printed.
@@ -15,21 +16,24 @@ enum OutputFormat {
     case template(OutputTemplate)
 
     /// Appends a record.
-    func append(_ record: ConsumedRecord, _ partition: TopicPartition, null: [UInt8], to output: inout [UInt8]) {
+    func append(
+        _ record: ConsumedRecord, _ partition: TopicPartition, _ decoded: DecodedParts, null: [UInt8],
+        to output: inout [UInt8]
+    ) {
         switch self {
         case .text(let separator):
             if let separator {
-                output.append(bytes: record.key, null: null)
+                output.append(decoded[.key], or: record.key, null: null)
                 output.append(contentsOf: separator)
             }
-            output.append(bytes: record.value, null: null)
+            output.append(decoded[.value], or: record.value, null: null)
             output.append(UInt8(ascii: "\n"))
         case .raw:
-            output.append(bytes: record.value, null: [])
+            output.append(decoded[.value], or: record.value, null: [])
         case .json:
-            output.appendJSON(record, partition)
+            output.appendJSON(record, partition, decoded)
         case .template(let template):
-            template.append(record, partition, null: null, to: &output)
+            template.append(record, partition, decoded, null: null, to: &output)
         }
     }
 }
@@ -74,7 +78,10 @@ struct OutputTemplate: ExpressibleByArgument {
     }
 
     /// Appends a record and a line end.
-    func append(_ record: ConsumedRecord, _ partition: TopicPartition, null: [UInt8], to output: inout [UInt8]) {
+    func append(
+        _ record: ConsumedRecord, _ partition: TopicPartition, _ decoded: DecodedParts, null: [UInt8],
+        to output: inout [UInt8]
+    ) {
         for part in parts {
             switch part {
             case .text(let bytes): output.append(contentsOf: bytes)
@@ -83,8 +90,8 @@ struct OutputTemplate: ExpressibleByArgument {
             case .field(.offset): output.append(contentsOf: "\(record.offset)".utf8)
             case .field(.timestamp): output.append(contentsOf: "\(record.timestamp)".utf8)
             case .field(.time): output.append(contentsOf: Instant.text(record.timestamp).utf8)
-            case .field(.key): output.append(bytes: record.key, null: null)
-            case .field(.value): output.append(bytes: record.value, null: null)
+            case .field(.key): output.append(decoded[.key], or: record.key, null: null)
+            case .field(.value): output.append(decoded[.value], or: record.value, null: null)
             case .field(.headers): output.append(headers: record.headers, null: null)
             }
         }
@@ -97,6 +104,10 @@ extension [UInt8] {
         if let bytes { append(contentsOf: bytes) } else { append(contentsOf: null) }
     }
 
+    fileprivate mutating func append(_ decoded: JSON?, or bytes: UnsafeRawBufferPointer?, null: [UInt8]) {
+        if let decoded { appendJSON(value: decoded) } else { append(bytes: bytes, null: null) }
+    }
+
     fileprivate mutating func append(headers: RecordHeaders, null: [UInt8]) {
         for (index, header) in headers.enumerated() {
             if index > 0 { append(UInt8(ascii: ",")) }
@@ -106,14 +117,15 @@ extension [UInt8] {
         }
     }
 
-    fileprivate mutating func appendJSON(_ record: ConsumedRecord, _ partition: TopicPartition) {
+    fileprivate mutating func appendJSON(_ record: ConsumedRecord, _ partition: TopicPartition, _ decoded: DecodedParts)
+    {
         append(contentsOf: "{\"topic\":".utf8)
         appendJSON(partition.topic.utf8)
         let numbers =
             ",\"partition\":\(partition.partition),\"offset\":\(record.offset),\"timestamp\":\(record.timestamp)"
         append(contentsOf: numbers.utf8)
-        appendJSON(member: "key", record.key)
-        appendJSON(member: "value", record.value)
+        appendJSON(member: "key", record.key, decoded[.key])
+        appendJSON(member: "value", record.value, decoded[.value])
         append(contentsOf: ",\"headers\":[".utf8)
         for (index, header) in record.headers.enumerated() {
             append(contentsOf: (index > 0 ? ",{\"key\":" : "{\"key\":").utf8)
@@ -126,7 +138,8 @@ extension [UInt8] {
 
     /// Appends a further member. Bytes that are valid UTF-8 become a string, others become base64 under the name with
     /// `Base64` appended.
-    private mutating func appendJSON(member name: String, _ bytes: UnsafeRawBufferPointer?) {
+    private mutating func appendJSON(member name: String, _ bytes: UnsafeRawBufferPointer?, _ decoded: JSON? = nil) {
+        if let decoded { return append(contentsOf: ",\"\(name)\":\(decoded)".utf8) }
         guard let bytes else { return append(contentsOf: ",\"\(name)\":null".utf8) }
         if String(validating: bytes, as: UTF8.self) != nil {
             append(contentsOf: ",\"\(name)\":".utf8)

@@ -10,6 +10,8 @@ struct RecordOutput {
     let null: [UInt8]
     /// Writes the collected output. Returns false if nothing more can be written.
     let write: ([UInt8]) -> Bool
+    /// nil if keys and values are printed as they are.
+    var decoder: SchemaDecoder?
     private var pending: [UInt8] = []
 
     init(format: OutputFormat, null: [UInt8], write: @escaping ([UInt8]) -> Bool) {
@@ -22,7 +24,8 @@ struct RecordOutput {
     ///
     /// - Returns: false if nothing more can be written.
     mutating func append(_ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {
-        format.append(record, partition, null: null, to: &pending)
+        guard let decoded = decoder == nil ? [:] : decoder?.decode(record, of: partition) else { return false }
+        format.append(record, partition, decoded, null: null, to: &pending)
         return pending.count < RecordOutput.flushSize || flush()
     }
 

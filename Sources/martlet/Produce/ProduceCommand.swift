@@ -2,6 +2,7 @@ import CommandLine
 import KafkaClientCore
 import Records
 import Runtime
+import SchemaRegistry
 
 struct ProduceCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -24,6 +25,9 @@ struct ProduceCommand: ParsableCommand {
                     "lines with a key and a value",
                     "printf 'ann:1\\nbob:2\\n' | martlet produce points --key-separator :"),
                 Example(
+                    "a record in Avro, Protobuf or JSON Schema, as the registry says",
+                    #"echo '{"page": "/"}' | martlet produce views --schema views-value"#),
+                Example(
                     "add a header, and compress", "martlet produce logs --header host=web-1 --codec zstd < access.log"),
                 Example(
                     "copy all records of one topic to another",
@@ -41,6 +45,14 @@ struct ProduceCommand: ParsableCommand {
     var key: String?
     @Flag(name: .long(short: "j"), help: "Read each line as a JSON object.")
     var json = false
+    @Option(
+        name: .long(short: "s"), valueName: "SUBJECT[@VERSION]",
+        help: "Read each value as JSON, and write it with this registered schema; mostly TOPIC-value.")
+    var schema: VersionArgument?
+    @Option(valueName: "SUBJECT[@VERSION]", help: "The same for keys; mostly TOPIC-key.")
+    var keySchema: VersionArgument?
+    @Option(valueName: "NAME", help: "The message of a Protobuf --schema. (default: its first)")
+    var message: String?
     @Option(
         name: .customLong("header", short: "H"), valueName: "KEY=VALUE", help: "A header of every record.")
     var headers: [KeyValueArgument]
@@ -73,12 +85,14 @@ struct ProduceCommand: ParsableCommand {
     var deliveryTimeout: Int = 120
     @Flag(name: .long(short: "q"), help: "Do not print a summary at the end.")
     var quiet = false
+    @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
     func validate() throws {
         if json, keySeparator != nil { throw ValidationError("--json and --key-separator exclude each other") }
         if json, key != nil { throw ValidationError("--json and --key exclude each other") }
         if key != nil, keySeparator != nil { throw ValidationError("--key and --key-separator exclude each other") }
+        if message != nil, schema == nil { throw ValidationError("--message needs --schema") }
         if let partition, partition < 0 { throw ValidationError("--partition must be 0 or more") }
         guard (1_024...Int(Int32.max)).contains(maxRequestSize) else {
             throw ValidationError("--max-request-size must be from 1024 to \(Int32.max)")
@@ -96,6 +110,12 @@ struct ProduceCommand: ParsableCommand {
     }
 
     func run() throws {
+        var parser = parser
+        if schema != nil || keySchema != nil {
+            let client = try registry.client(connection)
+            parser.encoders[.key] = try keySchema.map { try SchemaEncoder($0, message: nil, client) }
+            parser.encoders[.value] = try schema.map { try SchemaEncoder($0, message: message, client) }
+        }
         try ClusterSession.run(connection, createsTopics: true) { session in
             ProduceRun(session: session, parser: parser, configuration: producerConfiguration, isQuiet: quiet).start()
         }

@@ -1,5 +1,7 @@
 import KafkaClientCore
 import Records
+import SchemaRegistry
+import Schemas
 import TextFormats
 
 /// Why a line of the input is not a valid record.
@@ -27,6 +29,8 @@ struct RecordParser {
     var headers: [RecordHeader] = []
     /// A value that is this text is a tombstone.
     var nullText: [UInt8]?
+    /// For the parts of records that are written with a schema.
+    var encoders: [RecordPart: SchemaEncoder] = [:]
 
     func record(_ line: [UInt8]) throws(LineError) -> ProducerRecord {
         var record = ProducerRecord(
@@ -45,7 +49,24 @@ struct RecordParser {
             record.value = nil
             try fill(&record, from: line)
         }
+        guard !encoders.isEmpty else { return record }
+        record.key = try encoded(record.key, .key, of: line)
+        record.value = try encoded(record.value, .value, of: line)
+        // Such a header, copied from another record, would contradict the id before the payload.
+        record.headers.removeAll { header in encoders.keys.contains { $0.header.utf8.elementsEqual(header.key) } }
         return record
+    }
+
+    private func encoded(_ bytes: [UInt8]?, _ part: RecordPart, of line: [UInt8]) throws(LineError) -> [UInt8]? {
+        guard let bytes, let encoder = encoders[part] else { return bytes }
+        do throws(PayloadError) {
+            if case .json = input, let value = (try? JSON(line))?[part.rawValue] {
+                return try encoder.encode(value, as: part)
+            }
+            return try encoder.encode(text: bytes, as: part)
+        } catch {
+            throw LineError(description: "\(error)")
+        }
     }
 
     private func fill(_ record: inout ProducerRecord, from line: [UInt8]) throws(LineError) {

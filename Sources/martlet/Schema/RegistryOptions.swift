@@ -1,0 +1,58 @@
+import BrokerLinks
+import CommandLine
+import KafkaClientCore
+import Runtime
+
+/// The option that says where the schema registry is.
+struct RegistryOptions: ParsableArguments {
+    private static let setting = "martlet.registry.listeners"
+
+    @Option(valueName: "URL", help: "The schema registry, such as http://localhost:8081. (default: ask the broker)")
+    var registry: String?
+
+    func client(_ connection: ConnectionOptions) throws -> RegistryClient {
+        RegistryClient(
+            url: try registry ?? RegistryOptions.find(connection), timeout: .seconds(Int64(connection.timeout)))
+    }
+
+    /// The registry of the first broker that serves one; those named by `--bootstrap` come first.
+    private static func find(_ connection: ConnectionOptions) throws -> String {
+        var found: String?
+        try ClusterSession.run(connection) { session in
+            func ask(_ brokers: ArraySlice<(id: Int32, address: BrokerAddress)>) {
+                guard found == nil, let broker = brokers.first else { return session.finish() }
+                session.client.describeSettings(of: [.broker(broker.id)], names: [setting]) { results in
+                    let listeners = (try? results.first?.get())?.first?.value ?? ""
+                    found = url(of: listeners, on: broker.address.host)
+                    ask(brokers.dropFirst())
+                }
+            }
+            session.client.describeCluster { result in
+                switch result {
+                case .failure(let error): session.fail(error)
+                case .success(let cluster):
+                    var brokers = cluster.brokers.map { (id: $0.key, address: $0.value.endpoint) }
+                    _ = brokers.partition { !connection.bootstrap.endpoints.contains($0.address) }
+                    ask(brokers[...])
+                }
+            }
+        }
+        guard let found else {
+            throw SchemaFailure(
+                "no broker says where a schema registry is. Name one with --registry URL, or start the broker with "
+                    + "--set \(setting)=localhost:8081")
+        }
+        return found
+    }
+
+    /// nil unless a listener has a fixed port.
+    static func url(of listeners: String, on brokerHost: String) -> String? {
+        guard let listener = listeners.split(separator: ",").first, let colon = listener.lastIndex(of: ":"),
+            let port = UInt16(listener[colon...].filter(\.isNumber)), port != 0
+        else { return nil }
+        let host = listener[..<colon].filter { $0 != " " }
+        // The broker's "localhost" is not that of this machine, where another registry may run.
+        let isRelative = ["", "0.0.0.0", "[::]", "localhost", "127.0.0.1", "[::1]"].contains(host)
+        return isRelative ? "http://\(BrokerAddress(host: brokerHost, port: port))" : "http://\(host):\(port)"
+    }
+}
