@@ -31,15 +31,16 @@ def checkout(place, broker):
 
 
 def test_tour(make_broker, tmp_path):
-    broker = make_broker(host="localhost", settings={"group.initial.rebalance.delay.ms": 0}).start()
+    second, registry = (f"localhost:{port}" for port in brokers.free_ports(2))
+    broker = make_broker(
+        host="localhost", settings={"group.initial.rebalance.delay.ms": 0, "martlet.registry.listeners": registry}).start()
     place = checkout(tmp_path, broker)
-    second = f"localhost:{brokers.free_ports(1)[0]}"
     printed = None
     for language, text in blocks("README.md"):
         if language == "text":
             assert printed == text
             continue
-        script = text.replace("localhost:9092", broker.address).replace("localhost:9192", second)
+        script = text.replace("localhost:9092", broker.address).replace("localhost:9192", second).replace("localhost:8081", registry)
         done = subprocess.run(
             ["bash", "-euo", "pipefail", "-c", script], cwd=place, text=True, capture_output=True, timeout=200)
         assert done.returncode == 0, f"{text}\n{done.stdout}\n{done.stderr}"
@@ -79,3 +80,13 @@ def test_both_readmes_have_the_same_shape():
         lines = (brokers.ROOT / readme).read_text().splitlines()
         shapes.append([len([line for line in lines if re.match(pattern, line)]) for pattern in ("#", r"\|", "```", r"\* ")])
     assert shapes[0] == shapes[1]
+
+
+def test_the_commands_of_the_page_about_schemas(make_broker, tmp_path):
+    broker = make_broker(settings={"martlet.registry.listeners": f"127.0.0.1:{brokers.free_ports(1)[0]}"}).start()
+    page = (brokers.ROOT / "docs/SCHEMAS.md").read_text()
+    script = "".join(re.findall(r"^```sh\n(.*?)^```$", page, re.MULTILINE | re.DOTALL))
+    done = subprocess.run(
+        ["bash", "-euo", "pipefail", "-c", "PATH=.build/release:$PATH\n" + script], cwd=checkout(tmp_path, broker),
+        text=True, capture_output=True, timeout=200)
+    assert done.stdout.endswith('refused\n{"customer":"ann","cents":1250}\n'), done.stderr

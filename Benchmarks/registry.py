@@ -1,0 +1,142 @@
+#!/usr/bin/env python3
+"""What the schema registry and the validation of produced records cost.
+
+    Benchmarks/registry.py load [--count 100000]    the start with so many schemas, their memory, lookups, registrations
+    Benchmarks/registry.py validation               the broker's CPU for produced records, without and with validation
+
+Needs Python and, for the lookups, wrk (sudo apt install wrk).
+"""
+import argparse
+import http.client
+import json
+import os
+import pathlib
+import re
+import statistics
+import subprocess
+import tempfile
+import time
+
+import scale
+import wire
+
+
+class Registry(scale.Broker):
+    def __init__(self, binary, data):
+        super().__init__(binary, data, "martlet.registry.listeners=127.0.0.1:0")
+        while not (lines := [line for line in self.lines if "schema registry" in line]):
+            time.sleep(0.001)
+        self.address = lines[0].rsplit("http://", 1)[1].strip()
+        self.connection = http.client.HTTPConnection(self.address)
+
+    def ask(self, method, path, body=None):
+        self.connection.request(method, path, body and json.dumps(body))
+        answer = self.connection.getresponse()
+        content = json.load(answer)
+        assert answer.status == 200, content
+        return content
+
+
+def compact(value):
+    return json.dumps(value, separators=(",", ":"))
+
+
+def spread(values, digits=2):
+    return f"{statistics.median(values):,.{digits}f} ({min(values):,.{digits}f}–{max(values):,.{digits}f})"
+
+
+def schema_of(kind, number):
+    """A schema of its own for each number, which may follow any other. In Avro it has 700 bytes."""
+    names = [f"field_{index}_{number:07}" for index in range(10)]
+    if kind == "PROTOBUF":
+        return 'syntax = "proto3"; message View {%s}' % "".join(f"string {name} = {n};" for n, name in enumerate(names, 1))
+    if kind == "JSON":
+        return compact({"description": str(number), "properties": {name[:7]: {"type": "string"} for name in names}})
+    fields = [{"name": name, "type": ["null", "string"], "default": None} for name in names]
+    return compact({"type": "record", "name": "View", "fields": fields})
+
+
+def load(options, data):
+    registry = Registry(options.binary, data)
+    empty = registry.memory()[0]
+    lines = []
+    for number in range(1, options.count + 1):
+        place = {"subject": f"subject-{number}", "version": 1}
+        value = place | {"id": number, "schema": schema_of("AVRO", number), "deleted": False}
+        lines.append(f"{compact({'keytype': 'SCHEMA'} | place | {'magic': 1})}\t{compact(value)}\n")
+    # A registry writes a batch for each schema.
+    subprocess.run(
+        [options.binary, "produce", "_schemas", "-K", r"\t", "--batch-size", "1", "-q", "-b", f"127.0.0.1:{registry.port}"],
+        input="".join(lines), text=True, check=True)
+    seconds, memory = [], []
+    for _ in range(options.rounds):
+        registry.stop()
+        began = time.monotonic()
+        registry = Registry(options.binary, data)
+        registry.ask("GET", f"/schemas/ids/{options.count}")
+        seconds.append(time.monotonic() - began)
+        memory.append(registry.memory()[1] - empty)
+    print(f"{options.count:,} schemas of {len(schema_of('AVRO', 1))} bytes: ready after {spread(seconds)} s, "
+          f"at most {spread(memory, 0)} MB above an empty broker")
+    for kind in ("AVRO", "PROTOBUF", "JSON"):
+        registrations(registry, kind)
+    lookups(options, registry, data)
+    registry.stop()
+
+
+def registrations(registry, kind):
+    times = []
+    for number in range(500):
+        body = {"schemaType": kind, "schema": schema_of(kind, 5_000_000 + number)}
+        began = time.monotonic()
+        registry.ask("POST", f"/subjects/{kind}-{number // 10}/versions", body)
+        times.append((time.monotonic() - began) * 1000)
+    print(f"registering a new version, {kind}: median {statistics.median(times):.1f} ms, p99 {sorted(times)[494]:.1f} ms")
+
+
+def lookups(options, registry, data):
+    script = pathlib.Path(data, "lookups.lua")
+    script.write_text(f'request = function() return wrk.format("GET", "/schemas/ids/" .. math.random({options.count})) end')
+    first, *_, last = sorted(os.sched_getaffinity(0))
+    subprocess.run(["taskset", "-acp", str(first), str(registry.process.pid)], check=True, capture_output=True)
+    rates = []
+    for _ in range(options.rounds):
+        report = subprocess.check_output(
+            ["taskset", "-c", str(last), "wrk", "-t1", "-c16", "-d2s", "-s", script, f"http://{registry.address}"], text=True)
+        assert "Non-2xx" not in report, report
+        rates.append(float(re.search(r"Requests/sec:\s+(\S+)", report)[1]))
+    print(f"lookups of random ids, the broker on one core: {spread(rates, 0)} a second")
+
+
+def validation(options, data):
+    text = b"twenty bytes of text"
+    payloads = {
+        "AVRO": (b"\x02" + wire.varint(len(text)) + text) * 10,
+        "PROTOBUF": b"\0" + b"".join(bytes([number << 3 | 2, len(text)]) + text for number in range(1, 11)),
+        "JSON": compact({f"field_{index}": text.decode() for index in range(10)}).encode()}
+    levels, batches, each = ("false", "true", "full"), 2000, 250
+    for kind, payload in payloads.items():
+        registry = Registry(options.binary, f"{data}/{kind}")
+        for level in levels:
+            registry.create(level, 1, f"martlet.value.schema.validation={level}")
+            registry.ask("POST", f"/subjects/{level}-value/versions", {"schemaType": kind, "schema": schema_of(kind, 1)})
+        batch, connection = wire.batch([(None, b"\0\0\0\0\1" + payload)] * each), wire.Connection(registry.port)
+        costs = {level: [] for level in levels}
+        for level in levels * options.rounds:
+            before = registry.cpu()
+            connection.pour([wire.produce(level, {0: batch})] * batches, in_flight=16)
+            costs[level].append((registry.cpu() - before) / (len(batch) * batches / 1e9))
+        print(f"{kind}, records of {len(payload) + 5} bytes, CPU s/GB: " + ", ".join(
+            f"{level} {spread(costs[level])}" for level in levels))
+        registry.stop()
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("measurement", choices=["load", "validation"])
+    parser.add_argument("--binary", default=str(scale.HERE.parent / ".build/release/martlet"))
+    parser.add_argument("--count", type=int, default=100_000)
+    parser.add_argument("--rounds", type=int, default=5)
+    arguments = parser.parse_args()
+    with tempfile.TemporaryDirectory() as directory:
+        {"load": load, "validation": validation}[arguments.measurement](arguments, directory)
