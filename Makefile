@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run cluster cluster-stop build install uninstall deb test test-swift test-built test-fuzz test-sanitized test-acceptance fuzz soak damage simulate campaign planted wire reference generate \
+.PHONY: help run cluster cluster-stop build install uninstall deb test test-swift test-built test-fuzz test-sanitized test-acceptance test-examples fuzz soak damage simulate campaign planted wire reference generate \
 	compatibility format lint clean \
 	kafka-home wire-home toolchain build-packages test-packages commit
 
@@ -34,6 +34,7 @@ RELEASE := -c release --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchec
 PLANTABLE := -c release --scratch-path .build/planted -Xswiftc -DPLANTED_BUGS -Xswiftc -enforce-exclusivity=unchecked --no-color-diagnostics
 TEST_ENVIRONMENT := SWIFT_DETERMINISTIC_HASHING=1 MARTLET_TEST_PYTHON=$(CURDIR)/$(PYTHON)
 SOURCES := Package.swift Sources Tests Fuzz/Sources Fuzz/Tests
+EXAMPLES := $(patsubst Examples/%/run.py,%,$(wildcard Examples/*/run.py))
 COMMIT_SOURCE := Sources/CProgram/commit.c
 
 # The first line is needed by the Swift toolchain, the second by Martlet.
@@ -73,7 +74,7 @@ endef
 needed = @test -n "$($(1))" || { echo "$(1) is not set: it names $(2); see CONTRIBUTING.md" >&2; exit 1; }
 
 help: ## Show this list
-	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
+	@sed -n 's/^example-%/example-NAME/; s/^\([a-zA-Z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
 	@echo
 	@echo 'LISTEN=$(LISTEN), DATA=$(DATA) and HTTP=$(HTTP) are where "run" listens, keeps its data and serves its'
 	@echo 'metrics (HTTP= for none); REGISTRY=$(REGISTRY) is where it serves schemas (REGISTRY= for nowhere).'
@@ -89,6 +90,9 @@ cluster: build ## Build a release and start etcd and three brokers, from localho
 
 cluster-stop: ## Stop what "cluster" started
 	@packaging/local-cluster stop $(CLUSTER_DATA)
+
+example-%: build example-packages-% .build/examples/%/installed ## Run one of the applications in Examples, with its data in ./example-data
+	@PYTHONPATH=Examples exec .build/examples/$*/bin/python -B Examples/$*/run.py
 
 build: toolchain build-packages commit ## Build .build/release/martlet
 	swift build $(RELEASE) --product martlet
@@ -118,7 +122,7 @@ deb: $(BINARY) ## Make a Debian package of the release in .build
 test: toolchain build-packages test-packages $(PYTHON) ## Install what the tests need and run all of them
 	swift build --build-tests
 	$(MAKE) -j2 test-built build
-	$(MAKE) test-acceptance
+	$(MAKE) test-acceptance test-examples
 
 test-swift: toolchain build-packages test-packages $(PYTHON) ## Run the tests of the Swift packages
 	$(TEST_ENVIRONMENT) swift test
@@ -136,6 +140,9 @@ test-sanitized: toolchain build-packages test-packages $(PYTHON) ## Run the test
 
 test-acceptance: build test-packages $(PYTHON) ## Run real clients and tools against the release
 	$(PYTHON) -m pytest Tests/Acceptance -n 3 --dist loadfile -rs $(PYTEST_FLAGS)
+
+test-examples: build $(PYTHON) $(EXAMPLES:%=example-packages-%) $(EXAMPLES:%=.build/examples/%/installed) ## Run the applications in Examples, and kill their parts
+	$(PYTHON) -m pytest Tests/Examples -n 2 --dist loadfile -rs $(PYTEST_FLAGS)
 
 fuzz: toolchain build-packages ## Fuzz every parser for hours (FUZZ_SECONDS: time for each; FUZZ_TARGETS: only these)
 	Fuzz/run long $(FUZZ_TARGETS)
@@ -205,4 +212,14 @@ test-packages:
 $(PYTHON): Tests/Acceptance/requirements.txt | test-packages
 	python3 -m venv .venv
 	.venv/bin/pip install -q -r $<
+	@touch $@
+
+example-packages-%:
+	$(call install,python3-venv $(shell cat Examples/$*/packages.txt))
+
+# Each example has Python packages of its own.
+.PRECIOUS: .build/examples/%/installed
+.build/examples/%/installed: Examples/%/requirements.txt | example-packages-%
+	python3 -m venv $(@D)
+	$(@D)/bin/pip install -q --disable-pip-version-check -r $<
 	@touch $@
