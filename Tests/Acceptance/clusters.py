@@ -95,8 +95,10 @@ class Cluster:
             broker.process.kill()
         for broker in victims:
             broker.process.wait(30)
-        meanwhile()
-        self.start(victims)
+        try:
+            meanwhile()
+        finally:
+            self.start(victims)
 
     def pause(self, broker):
         """Stops a broker's process in the middle of what it does until the others take it for dead, then lets it go on."""

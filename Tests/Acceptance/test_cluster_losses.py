@@ -99,11 +99,34 @@ def lose_while_busy(cluster, name, lose):
     cluster.ask("topic", "create", read, "--partitions", f"{PARTITIONS}")
     cluster.ask("topic", "create", written, "--partitions", f"{len(WRITERS)}")
     readers = [groups.Group(cluster, f"{name}-{kind.name_of_client}", read, PARTITIONS, kind) for kind in READERS]
-    for group in readers:
-        group.grow(2)
-    load = groups.Load(cluster, read, PARTITIONS, rate=200)
-    writers = [Writer(client, cluster, written, partition) for partition, client in enumerate(WRITERS)]
+    producers = []
+    try:
+        for group in readers:
+            # No member may be asking a leader where to begin when that leader is lost: see
+            # findings/librdkafka-resets-its-position-after-a-late-answer.sh.
+            groups.commit(cluster, group.name, dict.fromkeys(group.partitions, 0))
+            group.grow(2)
+        load = groups.Load(cluster, read, PARTITIONS, rate=200)
+        writers = [Writer(client, cluster, written, partition) for partition, client in enumerate(WRITERS)]
+        producers = [load, *writers]
+        for group in readers:
+            group.settle()
+            group.progress()
 
+        lose_repeatedly(cluster, name, lose, writers)
+
+        for writer in writers:
+            writer.check()
+        sent = load.stop()
+        for group in readers:
+            group.journal.wait_until(lambda: len(group.journal.numbers) == sent, "every record is read")
+            group.shrink(2)
+            assert not group.journal.faults
+    finally:
+        end_clients(producers, [member for group in readers for member in group.members.values()])
+
+
+def lose_repeatedly(cluster, name, lose, writers):
     def go_on():
         for writer in writers:
             writer.goes_on()
@@ -117,10 +140,13 @@ def lose_while_busy(cluster, name, lose):
         go_on()
         print(f"{name} {cycle + 1}: {time.monotonic() - began:.1f} s", flush=True)
 
-    for writer in writers:
-        writer.check()
-    sent = load.stop()
-    for group in readers:
-        group.journal.wait_until(lambda: len(group.journal.numbers) == sent, "every record is read")
-        group.shrink(2)
-        assert not group.journal.faults
+
+def end_clients(producers, members):
+    """Ends the clients that a failure has left running. Their own errors are not raised: they would hide the first."""
+    for producer in producers:
+        producer.stopping.set()
+    for member in members:
+        member.leaving.set()
+    deadline = time.monotonic() + groups.PATIENCE_SECONDS
+    for client in producers + members:
+        client.work.thread.join(max(0, deadline - time.monotonic()))
