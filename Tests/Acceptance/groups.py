@@ -249,8 +249,7 @@ class KafkaPythonMember(Member):
             auto_offset_reset="earliest", session_timeout_ms=SESSION_MILLISECONDS,
             heartbeat_interval_ms=HEARTBEAT_MILLISECONDS, reconnect_backoff_max_ms=500, **self.options)
         consumer.subscribe(self.subscription, listener=self.Listener(self, consumer))
-        # Fetches the metadata. A leader that assigns without them joins again when they arrive, and if a poll times out
-        # during that join, kafka-python 3.0.12 may never complete it: the member neither reads nor sends heartbeats.
+        # Fetches the metadata first: without that, a member of kafka-python 3.0.12 sometimes never completes its join.
         consumer.topics()
         self.connected.set()
         while not self.leaving.is_set():
