@@ -136,7 +136,7 @@ let package = Package(
             [
                 "BrokerLinks", "Bytes", "Configuration", "Files", "KafkaProtocol", "KafkaProtocolMore",
                 "MartletTesting",
-                "Metadata", "Partitions", "Records", "Replication", "Runtime", "ScriptedLinks", "Simulator",
+                "Metadata", "Partitions", "Records", "Replication", "Runtime", "SchemaRegistry", "ScriptedLinks", "Simulator",
             ]),
         tests("CommandLine", []),
         tests("Logging", []),

@@ -38,15 +38,14 @@ struct DecimalFormat {
     /// The size of the underlying type, if that is fixed.
     private let size: Int?
 
-    init?(of type: AvroType) {
-        let properties = JSON.object(type.properties)
+    init?(size: Int?, properties: JSON) {
         guard let precision = properties["precision"]?.int32Value,
             let scale = (properties["scale"] ?? .integer(0)).int32Value, precision > 0, (0...precision).contains(scale)
         else { return nil }
-        if let size = type.size, Double(precision) > Self.digitsPerBit * Double(8 * size - 1) { return nil }
+        if let size, Double(precision) > Self.digitsPerBit * Double(8 * size - 1) { return nil }
         self.precision = precision
         self.scale = scale
-        size = type.size
+        self.size = size
     }
 
     /// A change of base takes quadratic time, so larger decimals are shown as bytes.

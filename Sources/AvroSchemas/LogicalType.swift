@@ -9,11 +9,11 @@ enum LogicalType {
     case opaque
 
     /// Nil if the type has none, or one that is unknown or invalid, which the specification says to ignore.
-    init?(of type: AvroType) {
-        guard let name = JSON.object(type.properties)["logicalType"]?.stringValue else { return nil }
-        switch (name, type.kind, type.size) {
+    init?(_ kind: Kind, size: Int?, properties: JSON) {
+        guard let name = properties["logicalType"]?.stringValue else { return nil }
+        switch (name, kind, size) {
         case ("decimal", .bytes, _), ("decimal", .fixed, _):
-            guard let format = DecimalFormat(of: type) else { return nil }
+            guard let format = DecimalFormat(size: size, properties: properties) else { return nil }
             self = .decimal(format)
         case ("uuid", .string, _), ("uuid", .fixed, 16): self = .uuid
         case ("big-decimal", .bytes, _), ("duration", .fixed, 12): self = .opaque

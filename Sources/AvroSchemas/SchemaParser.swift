@@ -72,7 +72,7 @@ struct SchemaParser {
         }
         var type = AvroType(shape: shape, naming: naming)
         type.properties = json.properties(except: type.kind == .enum ? Self.enumAttributes : Self.typeAttributes)
-        type.logicalType = LogicalType(of: type)
+        type.logicalType = LogicalType(type.kind, size: type.size, properties: .object(type.properties))
         return naming == nil ? add(type) : define(type)
     }
 

@@ -1,3 +1,4 @@
+import SchemaRegistry
 import KafkaProtocol
 import KafkaProtocolMore
 import Testing
@@ -172,6 +173,9 @@ import Testing
 
     private static func askOfTheCluster(_ asker: inout Asker) throws {
         try asker.ask(ApiVersionsRequest.self)
+        try asker.ask(EnvelopeRequest.self) {
+            $0.requestData = RegistryRequest(method: "DELETE", segments: ["config"], query: [], body: []).encoded
+        }
         try asker.ask(SaslHandshakeRequest.self)
         try asker.ask(SaslAuthenticateRequest.self)
         try asker.ask(InitProducerIdRequest.self) { $0.transactionalId = nil }

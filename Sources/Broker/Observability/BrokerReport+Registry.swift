@@ -1,14 +1,6 @@
 import Metrics
 import SchemaRegistry
 
-/// What one shard knows of schemas.
-struct RegistryReport: Sendable {
-    /// Only shard 0 tells these, once the registry is used.
-    var image: RegistryImage?
-    var isBehind = false
-    var refusedBatches = 0
-}
-
 extension BrokerReport {
     func writeRegistry(to writer: inout ExpositionWriter) {
         let reports = shards.map(\.registry)

@@ -1,3 +1,4 @@
+import SchemaRegistry
 import Bytes
 import DiskScheduler
 import KafkaProtocol
@@ -87,4 +88,12 @@ struct DamageCount: Sendable {
         partitions += other.partitions
         offsets &+= other.offsets
     }
+}
+
+/// What one shard knows of schemas.
+struct RegistryReport: Sendable {
+    /// Only shard 0 tells these, once the registry is used.
+    var image: RegistryImage?
+    var isBehind = false
+    var refusedBatches = 0
 }

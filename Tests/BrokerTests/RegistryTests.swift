@@ -1,0 +1,83 @@
+import Bytes
+import Foundation
+import MartletTesting
+import Records
+import SchemaRegistry
+import Testing
+
+/// The acceptance tests have the registry with its clients. These have what is no process of its own.
+@Suite struct RegistryTests {
+    @Test func aBrokerInsideATestParsesProtobuf() throws {
+        let broker = try TestBroker(settings: ["martlet.registry.listeners": "127.0.0.1:0"])
+        defer { broker.stop() }
+        let (curl, output) = (Process(), Pipe())
+        curl.executableURL = URL(filePath: "/usr/bin/curl")
+        curl.arguments = [
+            "-s", "--noproxy", "*", "-d", #"{"schemaType": "PROTOBUF", "schema": "message M {}"}"#,
+            "\(try #require(broker.registryURL))/subjects/a/versions",
+        ]
+        curl.standardOutput = output
+        try curl.run()
+        let answer = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+        #expect(answer.hasPrefix(#"{"subject":"a","version":1,"id":1,"#))
+    }
+
+    private typealias Record = (key: [UInt8], value: [UInt8]?)
+
+    @Test(arguments: 0..<UInt64(10)) func compactionAtAnyMomentChangesNothing(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        let parser = SchemaParser()
+        var log: [Record] = []
+        func decide(_ request: RegistryRequest, _ image: RegistryImage) throws -> RegistryDecision {
+            try RegistryOperation(request).decide(over: image, parser)
+        }
+        func state(_ image: RegistryImage) throws -> [String] {
+            let questions = [
+                Self.request("GET", "schemas", query: ["subjectPrefix": ":*:", "deleted": "true"]),
+                Self.request("GET", "mode/a"), Self.request("GET", "config/a"),
+                Self.request("POST", "subjects/new/versions", #"{"schema": "\"null\""}"#),
+            ]
+            return try questions.map { String(decoding: try decide($0, image).response.body, as: UTF8.self) }
+        }
+        var image = RegistryImage()
+        for step in 0..<80 {
+            let records = try decide(Self.change(&random), image).records
+            if records.isEmpty { continue }
+            log += records
+            image = try Self.image(of: log)
+            var keys: Set<[UInt8]> = []
+            log = log.reversed().filter { keys.insert($0.key).inserted && $0.value != nil }.reversed()
+            try #require(try state(Self.image(of: log)) == state(image), "after step \(step)")
+        }
+        #expect(log.count > 3)
+    }
+
+    private static func change(_ random: inout SeededGenerator) -> RegistryRequest {
+        func any(_ choices: String...) -> String { choices[Int.random(in: choices.indices, using: &random)] }
+        let (subject, version) = (any("a", "a", "b", ":.x:a"), any("1", "2", "3"))
+        let schema = #""schema": "\"\#(any("int", "long", "float", "double"))\"""#
+        let (force, permanent) = (["force": any("true", "false")], ["permanent": any("true", "false")])
+        return switch Int.random(in: 0..<9, using: &random) {
+        case 0: request("DELETE", "subjects/\(subject)", query: permanent)
+        case 1: request("DELETE", "subjects/\(subject)/versions/\(version)", query: permanent)
+        case 2: request("PUT", "mode/\(subject)", #"{"mode": "\#(any("IMPORT", "READWRITE"))"}"#, query: force)
+        case 3: request("PUT", "config/\(subject)", #"{"compatibility": "NONE"}"#)
+        case 4, 5:
+            request("POST", "subjects/\(subject)/versions", #"{\#(schema), "id": \#(any("1", "2", "9")), "version": \#(version)}"#)
+        default: request("POST", "subjects/\(subject)/versions", "{\(schema)}")
+        }
+    }
+
+    private static func request(_ method: String, _ path: String, _ body: String = "", query: [String: String] = [:]) -> RegistryRequest {
+        RegistryRequest(
+            method: method, segments: path.split(separator: "/").map(String.init), query: query.map { ($0.key, $0.value) },
+            body: Array(body.utf8))
+    }
+
+    private static func image(of log: [Record]) throws -> RegistryImage {
+        var replay = RegistryReplay()
+        try #require(BatchBuilder.batch(of: log, timestamp: 0)).withUnsafeBytes { replay.apply($0, end: Int64(log.count)) }
+        #expect(replay.image.skippedRecords == 0)
+        return replay.image
+    }
+}
