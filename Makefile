@@ -91,7 +91,10 @@ cluster: build ## Build a release and start etcd and three brokers, from localho
 cluster-stop: ## Stop what "cluster" started
 	@packaging/local-cluster stop $(CLUSTER_DATA)
 
-example-%: build example-packages-% .build/examples/%/installed ## Run one of the applications in Examples, with its data in ./example-data
+example-%: ## Run one of the applications in Examples, with its data in ./example-data
+	@echo "The examples are: $(EXAMPLES:%=example-%)" >&2; exit 1
+
+$(EXAMPLES:%=example-%): example-%: build example-packages-% .build/examples/%/installed
 	@PYTHONPATH=Examples exec .build/examples/$*/bin/python -B Examples/$*/run.py
 
 build: toolchain build-packages commit ## Build .build/release/martlet

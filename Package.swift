@@ -136,7 +136,8 @@ let package = Package(
             [
                 "BrokerLinks", "Bytes", "Configuration", "Files", "KafkaProtocol", "KafkaProtocolMore",
                 "MartletTesting",
-                "Metadata", "Partitions", "Records", "Replication", "Runtime", "SchemaRegistry", "ScriptedLinks", "Simulator",
+                "Metadata", "Partitions", "Records", "Replication", "Runtime", "SchemaRegistry", "ScriptedLinks",
+                "Simulator",
             ]),
         tests("CommandLine", []),
         tests("Logging", []),

@@ -46,10 +46,12 @@ def create_cluster():
     try:
         if USER:
             shutil.chown(folder, USER, USER)
-        subprocess.run(
+        done = subprocess.run(
             [PROGRAMS / "initdb", "--username=postgres", "--auth=trust", "--locale=C.UTF-8", "--wal-segsize=1",
              "--no-sync", folder],
-            cwd=folder, user=USER, group=USER, check=True, stdout=subprocess.DEVNULL)
+            cwd=folder, user=USER, group=USER, capture_output=True, text=True)
+        if done.returncode:
+            sys.exit(done.stderr)
     except BaseException:
         shutil.rmtree(folder, ignore_errors=True)
         raise

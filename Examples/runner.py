@@ -48,8 +48,10 @@ class Part(threading.Thread):
         with self.starting:
             if self.stopping.is_set():
                 return False
+            # The program holds the lock too, so that no second run begins before it has ended.
             self.process = subprocess.Popen(
                 self.command, cwd=self.example.folder, env=self.example.environment, start_new_session=True,
+                pass_fds=[self.example.lock.fileno()],
                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
             self.starts += 1
             draft = self.example.data / f"{self.name}.pid.new"
@@ -65,8 +67,10 @@ class Part(threading.Thread):
             self.stopping.set()
         if self.process:
             self.process.send_signal(self.stop_signal)
+            self.process.send_signal(signal.SIGCONT)
             self.join(10)
             self.process.kill()
+            self.process.wait()
 
 
 class Example:
@@ -118,15 +122,14 @@ class Example:
     def start_broker(self, *settings):
         """Clients find the broker in BOOTSTRAP."""
         port = self.port("BROKER_PORT")
-        self.variables["BOOTSTRAP"] = address = f"127.0.0.1:{port}"
+        self.variables["BOOTSTRAP"] = self.variables["MARTLET_BOOTSTRAP"] = address = f"127.0.0.1:{port}"
         options = [f"--set={setting}" for setting in ("group.initial.rebalance.delay.ms=0", *settings)]
         self.start(
             "broker", MARTLET, "server", "--listen", address, "--data", self.data / "broker", *options, port=port, quiet=True)
 
     def martlet(self, *arguments):
         """Runs a command of Martlet against the broker."""
-        command = [MARTLET, *arguments, "--bootstrap", self.variables["BOOTSTRAP"]]
-        subprocess.run(command, cwd=self.folder, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([MARTLET, *arguments], cwd=self.folder, env=self.environment, check=True, stdout=subprocess.DEVNULL)
 
     def serve(self, advice):
         """Says that everything runs and what to try, and waits for Ctrl-C."""
@@ -143,6 +146,7 @@ class Example:
     def __exit__(self, *_):
         for part in reversed(self.parts):
             part.stop()
+        fcntl.flock(self.lock, fcntl.LOCK_UN)
 
 
 def is_open(port):

@@ -21,3 +21,4 @@ def notify(to, template, delay_seconds=0):
 notify(arguments.customer, "review", delay_seconds=3)
 notify(arguments.customer, "receipt")
 notify(WAREHOUSE, "pack")
+print(f"Order {arguments.order}: the broker has the requests for three notifications.")

@@ -15,4 +15,5 @@ for line in reversed(lines):
     text = f"{line.service} {line.level}: {line.message}"
     # Strangers write parts of a log, and must not get to steer the terminal.
     print(time.strftime("%T", time.localtime(line.time_ms / 1000)), text if text.isprintable() else repr(text))
-print(f"({len(lines)} from {store.name})")
+more = "; --limit shows older ones" if len(lines) == arguments.limit else ""
+print(f"({len(lines)} from {store.name}{more})")

@@ -108,7 +108,10 @@ class OpenSearch:
 def chosen_store():
     """The store that the file $DATA/store names. If the store fails, the program ends with one line that says why."""
     name = (DATA / "store").read_text().strip()
+    stores = {store.name: store for store in (Postgres, SQLite, OpenSearch)}
+    if name not in stores:
+        sys.exit(f"{DATA / 'store'} has to name one of {', '.join(stores)}")
     try:
-        yield {store.name: store for store in (Postgres, SQLite, OpenSearch)}[name]()
+        yield stores[name]()
     except (psycopg2.Error, sqlite3.Error, OSError) as error:
         sys.exit(f"{name}: {error}".splitlines()[0])

@@ -69,6 +69,8 @@ private struct SettingsReader {
     mutating func read(environment: [String: String]) {
         for (variable, value) in environment.sorted(by: { $0.key < $1.key }) {
             guard variable.hasPrefix("MARTLET_"), !SettingsReader.isKubernetes(variable) else { continue }
+            // This one is for the commands that talk to a broker.
+            if variable == "MARTLET_BOOTSTRAP" { continue }
             let origin = ConfigurationOrigin.environment(variable: variable)
             guard let key = SettingsReader.key(of: variable) else {
                 warnings.append(

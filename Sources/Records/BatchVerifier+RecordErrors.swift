@@ -47,11 +47,10 @@ extension BatchVerifier {
     private func timestampError(_ timestamp: Int64, _ header: RecordBatchHeader, at index: Int32) -> String? {
         if rules.timestampType == .createTime, timestamp != -1 {
             if rules.allows(timestamp: timestamp, now: now) { return nil }
-            let earliest = now.subtractingReportingOverflow(rules.timestampBeforeMaxMs)
-            let latest = now.addingReportingOverflow(rules.timestampAfterMaxMs)
-            return
-                "record \(index) has timestamp \(timestamp); from \(earliest.overflow ? .min : earliest.partialValue) "
-                + "to \(latest.overflow ? .max : latest.partialValue) is taken now"
+            let (side, limit) =
+                timestamp > now ? ("after", rules.timestampAfterMaxMs) : ("before", rules.timestampBeforeMaxMs)
+            return "record \(index) has timestamp \(timestamp), more than message.timestamp.\(side).max.ms=\(limit) "
+                + "\(side) the broker's time \(now)"
         }
         return header.attributes.timestampType == .logAppendTime
             ? "the broker sets log append times, not the producer" : nil

@@ -87,6 +87,6 @@ def test_the_commands_of_the_page_about_schemas(make_broker, tmp_path):
     page = (brokers.ROOT / "docs/SCHEMAS.md").read_text()
     script = "".join(re.findall(r"^```sh\n(.*?)^```$", page, re.MULTILINE | re.DOTALL))
     done = subprocess.run(
-        ["bash", "-euo", "pipefail", "-c", "PATH=.build/release:$PATH\n" + script], cwd=checkout(tmp_path, broker),
+        ["bash", "-euo", "pipefail", "-c", f"export TMPDIR={tmp_path}\n{script}"], cwd=checkout(tmp_path, broker),
         text=True, capture_output=True, timeout=200)
     assert done.stdout.endswith('refused\n{"customer":"ann","cents":1250}\n'), done.stderr

@@ -1,6 +1,6 @@
-import SchemaRegistry
 import KafkaProtocol
 import KafkaProtocolMore
+import SchemaRegistry
 import Testing
 
 @testable import Broker

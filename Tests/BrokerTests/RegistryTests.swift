@@ -63,20 +63,27 @@ import Testing
         case 2: request("PUT", "mode/\(subject)", #"{"mode": "\#(any("IMPORT", "READWRITE"))"}"#, query: force)
         case 3: request("PUT", "config/\(subject)", #"{"compatibility": "NONE"}"#)
         case 4, 5:
-            request("POST", "subjects/\(subject)/versions", #"{\#(schema), "id": \#(any("1", "2", "9")), "version": \#(version)}"#)
+            request(
+                "POST", "subjects/\(subject)/versions",
+                #"{\#(schema), "id": \#(any("1", "2", "9")), "version": \#(version)}"#)
         default: request("POST", "subjects/\(subject)/versions", "{\(schema)}")
         }
     }
 
-    private static func request(_ method: String, _ path: String, _ body: String = "", query: [String: String] = [:]) -> RegistryRequest {
+    private static func request(_ method: String, _ path: String, _ body: String = "", query: [String: String] = [:])
+        -> RegistryRequest
+    {
         RegistryRequest(
-            method: method, segments: path.split(separator: "/").map(String.init), query: query.map { ($0.key, $0.value) },
+            method: method, segments: path.split(separator: "/").map(String.init),
+            query: query.map { ($0.key, $0.value) },
             body: Array(body.utf8))
     }
 
     private static func image(of log: [Record]) throws -> RegistryImage {
         var replay = RegistryReplay()
-        try #require(BatchBuilder.batch(of: log, timestamp: 0)).withUnsafeBytes { replay.apply($0, end: Int64(log.count)) }
+        try #require(BatchBuilder.batch(of: log, timestamp: 0)).withUnsafeBytes {
+            replay.apply($0, end: Int64(log.count))
+        }
         #expect(replay.image.skippedRecords == 0)
         return replay.image
     }

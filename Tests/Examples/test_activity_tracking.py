@@ -48,7 +48,7 @@ class Shop(Running):
 
     def events(self):
         """The first event of each id, read by Martlet's own decoder."""
-        lines = self.shell("martlet consume activity --from beginning --until-end --decode --null null -b $BOOTSTRAP")
+        lines = self.shell("martlet consume activity --from beginning --until-end --decode --null null")
         return list({event["id"]: event for event in map(json.loads, reversed(lines.splitlines())) if event}.values())
 
     def settled_report(self):
@@ -126,8 +126,8 @@ def test_the_page(shop):
     # Out of order: one event of yesterday, two of one session, and one that begins the next.
     times = [60 * MINUTE + 1, 0, -1, 30 * MINUTE]
     lines = "\n".join(json.dumps(view("/night", at) | {"time": MIDNIGHT + at}) for at in times)
-    shop.shell("echo none | martlet produce activity --null none --key owl -b $BOOTSTRAP")
-    shop.shell(f"echo '{lines}' | martlet produce activity --schema activity-value --key owl -b $BOOTSTRAP")
+    shop.shell("echo none | martlet produce activity --null none --key owl")
+    shop.shell(f"echo '{lines}' | martlet produce activity --schema activity-value --key owl")
     after = shop.settled_report()
     assert (after["pages"]["/night"], after["sessions"]) == (3, before["sessions"] + 2)
 

@@ -34,7 +34,7 @@ class CommitLog(Running):
     def records(self, start="beginning"):
         """(offset, key, row or None) of the topic's records."""
         form = "--null {} --format '{offset} {key} {value}'"
-        text = self.shell(f"martlet consume shop.changes -b $BOOTSTRAP --from {start} --until-end {form}")
+        text = self.shell(f"martlet consume shop.changes --from {start} --until-end {form}")
         lines = [line.split(" ", 2) for line in text.splitlines()]
         return [(int(offset), key, json.loads(value).get("row")) for offset, key, value in lines]
 
@@ -131,7 +131,7 @@ def nothing_is_confirmed_without_the_broker(example):
 
 def an_interrupted_copy_starts_again(example):
     """The broker refuses the large row, so every copy ends half-way until the limit is lifted."""
-    example.shell("martlet config set -b $BOOTSTRAP --topic shop.changes max.message.bytes=10000")
+    example.shell("martlet config set --topic shop.changes max.message.bytes=10000")
     capture = example.pid("capture")
     example.sql("""BEGIN;
         ALTER TABLE orders DROP paid, ALTER id TYPE bigint, ALTER cents TYPE bigint USING cents * 2;
@@ -140,7 +140,7 @@ def an_interrupted_copy_starts_again(example):
         COMMIT""")
     eventually(lambda: example.pid("capture") != capture, "a copy that fails")
     assert example.sql("SELECT count(*) FROM pg_replication_slots WHERE NOT temporary") == "0\n"
-    example.shell("martlet config unset -b $BOOTSTRAP --topic shop.changes max.message.bytes")
+    example.shell("martlet config unset --topic shop.changes max.message.bytes")
     example.check_followers()
 
 
@@ -166,8 +166,8 @@ def every_part_is_killed_during_writes(example):
 
 def a_new_follower_reads_the_compacted_topic(example):
     example.shell("""
-        martlet config set -b $BOOTSTRAP --broker 1 log.cleaner.backoff.ms=100
-        martlet config set -b $BOOTSTRAP --topic shop.changes segment.ms=1 min.cleanable.dirty.ratio=0""")
+        martlet config set --broker 1 log.cleaner.backoff.ms=100
+        martlet config set --topic shop.changes segment.ms=1 min.cleanable.dirty.ratio=0""")
     example.check_followers()
     eventually(lambda: example.records()[0][0] > 0, "compaction")
     assert example.attempt("DROP TABLE customers, orders, progress", "REPLICA").returncode == 0

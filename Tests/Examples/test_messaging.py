@@ -33,10 +33,10 @@ class Messaging(Running):
 
     def ask(self, requests):
         lines = "\n".join(json.dumps({"key": key, "value": value}) for key, value in requests.items())
-        self.shell(f"martlet produce notifications --json -b $BOOTSTRAP <<< {shlex.quote(lines)}")
+        self.shell(f"martlet produce notifications --json <<< {shlex.quote(lines)}")
 
     def records(self, topic):
-        lines = self.shell(f"martlet consume {topic} --from beginning --until-end --json -b $BOOTSTRAP")
+        lines = self.shell(f"martlet consume {topic} --from beginning --until-end --json")
         return [json.loads(line) for line in lines.splitlines()]
 
     def history(self):

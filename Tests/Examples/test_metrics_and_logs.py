@@ -82,7 +82,7 @@ def exchange_the_store(example, store, killed_before=()):
     example.shell(log)
     example.shell(r"""
         printf '%s\n' $'odd \xff text' '["odd"]' '{"service":1,"level":null,"message":"odd \u0000 \ud800"}' |
-        martlet produce logs -b $BOOTSTRAP""")
+        martlet produce logs""")
     check_first_lines(example, "postgres")
     with traffic(lambda number: example.send("parcel", number)) as sent:
         for part in killed_before:

@@ -23,13 +23,13 @@ def example(tmp_path_factory):
 
 
 def read(example, topic):
-    lines = example.shell(f"martlet consume {topic} -b $BOOTSTRAP --from beginning --until-end").splitlines()
+    lines = example.shell(f"martlet consume {topic} --from beginning --until-end").splitlines()
     return [json.loads(line) for line in lines]
 
 
 def send(example, shop, sales):
     lines = "\n".join(json.dumps({"key": shop, "timestamp": made, "value": sale}) for made, sale in sales)
-    example.shell(f"martlet produce sales -b $BOOTSTRAP --json <<'END'\n{lines}\nEND")
+    example.shell(f"martlet produce sales --json <<'END'\n{lines}\nEND")
 
 
 def newest(totals):
@@ -58,7 +58,7 @@ def sell_over_a_crash(example, topic, shop, crash):
         return opening + made, {"item": item, "cents": cents}
 
     opening = (int(time.time()) * 1000 // HOUR - 10) * HOUR
-    example.shell("echo café | iconv -f utf-8 -t latin1 | martlet produce sales -b $BOOTSTRAP --key latin-1")
+    example.shell("echo café | iconv -f utf-8 -t latin1 | martlet produce sales --key latin-1")
     send(example, None, [sale(0, "no shop", 1)])
     send(example, shop, [(opening + 9 * HOUR, value) for value in NOT_SALES] + [
         sale(0, "Tea, tea", 1), sale(HOUR, "café", 2), sale(3 * HOUR - 1, "", 4), sale(HOUR - 1, "late tea", 8),
@@ -103,7 +103,7 @@ def test_all_parts_are_killed_and_the_stream_loses_its_disk(example):
     def crash():
         example.shell("kill -STOP $(cat $DATA/stream.pid); mv $DATA/state $DATA/lost")
         example.kill("broker", "stream", "tills", "batch")
-        example.shell("until martlet topic list -b $BOOTSTRAP; do sleep 0.1; done")
+        example.shell("until martlet topic list; do sleep 0.1; done")
 
     sell_over_a_crash(example, "totals", "kiosk", crash)
     before = len(read(example, "totals"))
@@ -137,6 +137,6 @@ def kafka_streams(example, classes):
 
 @pytest.mark.skipif(not os.environ.get("KAFKA_HOME"), reason="KAFKA_HOME is not set")
 def test_kafka_streams_gives_the_same_totals(example, tmp_path):
-    example.shell("martlet topic create totals-java -b $BOOTSTRAP")
+    example.shell("martlet topic create totals-java")
     with kafka_streams(example, tmp_path) as crash:
         check_repeated_sales_count_once(example, "totals-java", crash)

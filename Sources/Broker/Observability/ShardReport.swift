@@ -1,4 +1,3 @@
-import SchemaRegistry
 import Bytes
 import DiskScheduler
 import KafkaProtocol
@@ -6,6 +5,7 @@ import Metrics
 import Partitions
 import Quotas
 import Runtime
+import SchemaRegistry
 
 /// The metrics of one shard.
 struct ShardReport: Sendable {

@@ -33,7 +33,11 @@ struct Candidate {
         }
         for (index, reference) in content.references.enumerated() where reference.version == -1 {
             let latest = call.image.versions(of: reference.target(from: subject.context).subject).last
-            content.references[index].version = latest?.key.version ?? -1
+            guard let latest else {
+                throw RegistryError(
+                    .invalidSchema, "Invalid schema: it refers to '\(reference.subject)', which is no subject")
+            }
+            content.references[index].version = latest.key.version
         }
         parsed = try call.parse(content, in: subject.context)
         content.text = normalizes ? parsed.normalizedText : parsed.canonicalText

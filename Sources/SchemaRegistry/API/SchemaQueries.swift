@@ -50,7 +50,8 @@ struct SchemaQueries {
         let tellsSubject = version.key.subject == subject || !version.key.subject.isInDefaultContext
         let highest = call.flag("fetchMaxId") ? image.highestIDs[version.id.context] : nil
         return call.answer(
-            try (tellsSubject ? version.key.json + JSON(members: ["deleted": .bool(version.isDeleted)]) : .null) + call.formatted(version).json
+            try (tellsSubject ? version.key.json + JSON(members: ["deleted": .bool(version.isDeleted)]) : .null)
+                + call.formatted(version).json
                 + JSON(members: ["guid": .string(version.guid.hyphenated), "maxId": highest.map { .integer($0) }]))
     }
 

@@ -104,6 +104,7 @@ struct RecordParser {
             default:
                 throw LineError(
                     description: "it has \"\(member.name)\", which is none of key, value, headers, partition, timestamp"
+                        + " (without --json the whole line is the value)"
                 )
             }
         }

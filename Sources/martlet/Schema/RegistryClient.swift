@@ -16,8 +16,19 @@ struct SchemaFailure: Error, CustomStringConvertible {
     /// A heading, then reasons. Each sentence of a reason gets a line.
     init(lines: [String], code: RegistryError.Code? = nil) {
         let text = lines.map(\.printable).joined(separator: "\n  ")
-        self.init(
-            text.replacing(". At ", with: ".\n    At ").replacing(". To mend ", with: ".\n    To mend "), code: code)
+        let sentences = text.replacing(". At ", with: ".\n    At ").replacing(". To mend ", with: ".\n    To mend ")
+        self.init(sentences + (SchemaFailure.advice(on: text, code).map { "\n" + $0 } ?? ""), code: code)
+    }
+
+    private static func advice(on text: String, _ code: RegistryError.Code?) -> String? {
+        if code == .subjectNotFound {
+            return "'martlet schema list' shows the subjects. That of a topic's values is called TOPIC-value."
+        }
+        guard text.contains("Invalid schema") else { return nil }
+        if text.contains("references") {
+            return "Register what it imports under a subject of its own, and add --reference NAME=SUBJECT each time."
+        }
+        return text.contains("#/type") ? "If the file is an Avro schema, add --type avro." : nil
     }
 }
 
@@ -59,10 +70,10 @@ struct RegistryClient {
             throw SchemaFailure("\(place) answers with status \(answer.status) and no JSON: is it a schema registry?")
         }
         guard answer.status == 200 else {
+            let code = json["error_code"]?.integerValue.flatMap(RegistryError.Code.init)
             let lines = (json["message"]?.stringValue ?? "status \(answer.status)").split(separator: "\n")
             throw SchemaFailure(
-                lines: lines.map(String.init),
-                code: json["error_code"]?.integerValue.flatMap(RegistryError.Code.init))
+                lines: lines.map(String.init), code: code)
         }
         return json
     }

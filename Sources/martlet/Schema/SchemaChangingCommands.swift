@@ -70,7 +70,9 @@ struct SchemaCheckCommand: ParsableCommand {
         do {
             try client.send("GET", ["subjects", subject, "versions"])
         } catch let failure as SchemaFailure where failure.code == .subjectNotFound {
-            guard allowNew else { throw SchemaFailure("\(failure) Add --allow-new if this is to be its first schema.") }
+            guard allowNew else {
+                throw SchemaFailure("\(failure)\nFor the first schema of a subject add --allow-new.")
+            }
         }
         let answer = try client.send(
             "POST", ["compatibility", "subjects", subject, "versions"], ["verbose": "true"], body: body)
@@ -112,11 +114,21 @@ struct SchemaCompatibilityCommand: ParsableCommand {
             let body = JSON(members: ["compatibility": .string(set.rawValue)])
             try client.send("PUT", ["config", subject].compactMap(\.self), body: body)
         }
+        if let subject, (try? client.send("GET", ["subjects", subject, "versions"])) == nil {
+            Terminal.current().writeError("\(subject) has no schema yet; 'martlet schema list' shows the subjects.\n")
+        }
         throw Terminal.current().show(try client.compatibility(of: subject) + "\n")
     }
 }
 
-extension CompatibilityLevel: ExpressibleByArgument {}
+extension CompatibilityLevel: ExpressibleByArgument {
+    public init(argument: String) throws(InvalidArgument) {
+        guard let level = CompatibilityLevel(rawValue: argument.uppercased()) else {
+            throw InvalidArgument("must be one of \(Self.allCases.map(\.rawValue).joined(separator: ", "))")
+        }
+        self = level
+    }
+}
 
 struct SchemaDeleteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

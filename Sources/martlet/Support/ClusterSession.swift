@@ -136,6 +136,8 @@ final class ClusterSession {
                 The record is larger than the topic's max.message.bytes; raise it with \
                 '\(hint("martlet config set --topic NAME max.message.bytes=BYTES"))'.
                 """
+        case .broker(.invalidRecord) where "\(error)".contains("does not begin with a schema id"):
+            return "The topic validates schemas: give JSON, and add --schema TOPIC-value or --key-schema TOPIC-key."
         case .broker(.offsetOutOfRange):
             return "Start elsewhere: --from beginning, --from end, or a time."
         case .broker(.groupIdNotFound):

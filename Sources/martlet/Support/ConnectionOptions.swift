@@ -1,5 +1,6 @@
 import BrokerLinks
 import CommandLine
+import Glibc
 import KafkaClientCore
 import Runtime
 
@@ -7,13 +8,18 @@ import Runtime
 struct ConnectionOptions: ParsableArguments {
     @Option(
         name: .customLong("bootstrap", short: "b", aliases: ["bootstrap-server"]), valueName: "HOST:PORT",
-        help: "Brokers to connect to first, separated by commas. They name the other brokers.")
-    var bootstrap = BootstrapServers(endpoints: [BrokerAddress(host: "localhost", port: 9092)])
+        help: "Brokers to connect to first, separated by commas; MARTLET_BOOTSTRAP changes the default.")
+    var bootstrap = BootstrapServers(
+        endpoints: BrokerAddress.list(getenv("MARTLET_BOOTSTRAP").map { String(cString: $0) } ?? "localhost:9092") ?? []
+    )
 
     @Option(valueName: "SECONDS", help: "How long to wait for a connection and for each answer.")
     var timeout = 15
 
     func validate() throws {
+        guard !bootstrap.endpoints.isEmpty else {
+            throw ValidationError("MARTLET_BOOTSTRAP must be HOST:PORT, or several separated by commas")
+        }
         guard timeout > 0 else { throw ValidationError("--timeout must be at least 1") }
     }
 
