@@ -13,7 +13,7 @@ public struct RequestTarget: Sendable, Equatable {
     /// percent escape is malformed, or if the decoded text is not UTF-8.
     public init?(_ text: String) {
         var rest = Substring(text)
-        if let scheme = rest.firstRange(of: "://"), !rest.hasPrefix("/") {
+        if !rest.hasPrefix("/"), let scheme = rest.firstRange(of: "://") {
             rest = rest[scheme.upperBound...].drop { $0 != "/" && $0 != "?" }
         }
         if let fragment = rest.firstIndex(of: "#") { rest = rest[..<fragment] }

@@ -54,19 +54,29 @@ extension [UInt8] {
     /// Appends a JSON string. The escapes are those of Java's Jackson, which wrote the keys in a copied `_schemas`.
     public mutating func appendJSON(_ text: some Sequence<UInt8>) {
         append(UInt8(ascii: "\""))
-        for byte in text {
+        text.withContiguousStorageIfAvailable { appendEscaped($0) }
+            ?? Array(text).withUnsafeBufferPointer { appendEscaped($0) }
+        append(UInt8(ascii: "\""))
+    }
+
+    private mutating func appendEscaped(_ text: UnsafeBufferPointer<UInt8>) {
+        var rest = text[...]
+        while !rest.isEmpty {
+            let plain = rest.prefix { $0 >= 32 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }
+            append(contentsOf: UnsafeBufferPointer(rebasing: plain))
+            rest = rest[plain.endIndex...]
+            guard let byte = rest.popFirst() else { return }
+            append(UInt8(ascii: "\\"))
             switch byte {
-            case UInt8(ascii: "\""), UInt8(ascii: "\\"): append(contentsOf: [UInt8(ascii: "\\"), byte])
-            case 10: append(contentsOf: "\\n".utf8)
-            case 13: append(contentsOf: "\\r".utf8)
-            case 9: append(contentsOf: "\\t".utf8)
-            case 8: append(contentsOf: "\\b".utf8)
-            case 12: append(contentsOf: "\\f".utf8)
-            case 0..<32: append(contentsOf: "\\u00\(byte >> 4)\(String(byte & 15, radix: 16, uppercase: true))".utf8)
+            case 8: append(UInt8(ascii: "b"))
+            case 9: append(UInt8(ascii: "t"))
+            case 10: append(UInt8(ascii: "n"))
+            case 12: append(UInt8(ascii: "f"))
+            case 13: append(UInt8(ascii: "r"))
+            case 0..<32: append(contentsOf: "u00\(byte >> 4)\(String(byte & 15, radix: 16, uppercase: true))".utf8)
             default: append(byte)
             }
         }
-        append(UInt8(ascii: "\""))
     }
 
     /// Appends each item by calling `append`, separated by commas.

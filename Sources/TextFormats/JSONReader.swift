@@ -73,27 +73,36 @@ struct JSONReader {
         let end = endOfString
         // No escape is shorter than what it stands for.
         let text = try withUnsafeTemporaryAllocation(of: UInt8.self, capacity: end - position) {
-            text throws(JSONError) in
-            var count = 0
-            while position < end {
-                let byte = bytes[position]
-                position += 1
-                guard byte >= 32 else { throw error("a string has a control character") }
-                if byte == UInt8(ascii: "\\") {
-                    UTF8.encode(try escape()) {
-                        text[count] = $0
-                        count += 1
-                    }
-                } else {
-                    text[count] = byte
-                    count += 1
-                }
-            }
-            return String(validating: UnsafeBufferPointer(rebasing: text[..<count]), as: UTF8.self)
+            room throws(JSONError) in
+            let text = UnsafeBufferPointer(rebasing: room[..<(try unescape(upTo: end, into: room))])
+            return text.reduce(0, |) < 0x80
+                ? String(decoding: text, as: UTF8.self) : String(validating: text, as: UTF8.self)
         }
         guard take("\"") else { throw error("a string does not end") }
         guard let text else { throw error("a string is not UTF-8") }
         return text
+    }
+
+    /// Returns the number of bytes written.
+    private mutating func unescape(upTo end: Int, into text: UnsafeMutableBufferPointer<UInt8>) throws(JSONError) -> Int
+    {
+        var count = 0
+        while position < end {
+            var byte = bytes[position]
+            position += 1
+            guard byte >= 32 else { throw error("a string has a control character") }
+            if byte == UInt8(ascii: "\\") {
+                let scalar = try escape()
+                guard scalar.isASCII else {
+                    count = text[count...].initialize(fromContentsOf: scalar.utf8)
+                    continue
+                }
+                byte = UInt8(ascii: scalar)
+            }
+            text[count] = byte
+            count += 1
+        }
+        return count
     }
 
     /// The position of the next quote that is not escaped, or the end of the text.

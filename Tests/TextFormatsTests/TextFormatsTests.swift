@@ -23,6 +23,7 @@ private func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
         let text = bytes(#"{"n":1.50,"o":{ "x" : [1, 2] },"s":"\u0041\u001f\u0008"}"#)
         #expect(try JSON(text).description == #"{"n":1.50,"o":{"x":[1,2]},"s":"A\u001F\b"}"#)
         #expect(try JSON(text, verbatimMembers: ["o"])["o"] == .string(#"{ "x" : [1, 2] }"#))
+        #expect(try JSON(bytes(#""a\u00e9\"\ud83d\ude00z""#)) == .string("aé\"😀z"))
         let deep = String(repeating: "[", count: 10_000)
         #expect(throws: JSONError.self) { try JSON(bytes(deep)) }
         #expect(try JSON([34, 240, 159, 152, 128, 34]) == .string("😀"))

@@ -12,7 +12,8 @@ import SchemaRegistry
 ///
 /// Whoever asks waits for a round that begins after that, and so sees every change that was acknowledged before.
 final class RegistryReader {
-    private static let fetchBytes: Int32 = 4 << 20
+    /// Each fetch makes a new version of the image, and so copies a part of it.
+    private static let fetchBytes: Int32 = 16 << 20
 
     /// The result of the last complete round; nil before the first, and after the log has lost records.
     private(set) var replay: RegistryReplay? { didSet { published(replay?.image) } }

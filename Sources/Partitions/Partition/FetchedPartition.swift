@@ -60,15 +60,17 @@ public enum FetchedRecords: Sendable {
         switch self {
         case .memory(let read): return read.slices.flatMap(\.bytes)
         case .file(let read):
-            let buffer = MutableBuffer(uninitializedCount: read.count)
-            var done = 0
-            while done < read.count {
-                let part = UnsafeMutableRawBufferPointer(rebasing: buffer.bytes[done...])
-                let count = try read.segment.file.read(into: part, at: read.position + Int64(done))
-                guard count > 0 else { break }
-                done += count
+            var (bytes, done) = ([UInt8](repeating: 0, count: read.count), 0)
+            try bytes.withUnsafeMutableBufferPointer { (bytes) throws(FileError) in
+                while done < bytes.count {
+                    let part = UnsafeMutableRawBufferPointer(rebasing: UnsafeMutableRawBufferPointer(bytes)[done...])
+                    let count = try read.segment.file.read(into: part, at: read.position + Int64(done))
+                    guard count > 0 else { break }
+                    done += count
+                }
             }
-            return buffer.freeze(count: done).all.bytes
+            bytes.removeLast(read.count - done)
+            return bytes
         }
     }
 }
