@@ -220,7 +220,7 @@ def test_the_commented_settings_are_the_defaults_or_examples(unpacked, make_brok
     text = (unpacked / "etc/martlet/server.properties").read_text()
     settings = dict(line[1:].split("=") for line in text.splitlines() if line.startswith("#") and "=" in line)
     cluster = ["martlet.metadata.store", "broker.rack", "default.replication.factor", "min.insync.replicas"]
-    for example in ["advertised.listeners", "martlet.http.listeners", *cluster]:
+    for example in ["advertised.listeners", "martlet.http.listeners", "martlet.registry.listeners", *cluster]:
         assert settings.pop(example)
     broker = make_broker().start()
     resource = ConfigResource(ConfigResource.Type.BROKER, "1")
