@@ -12,18 +12,31 @@ public struct DescribeTransactionsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var transactionalIds: [String] = []
+    public var includeClients = false
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         transactionalIds = try cursor.array(compact: true)
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 10000: includeClients = try field.bool()
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         try writer.writeArray(transactionalIds, compact: true)
-        writer.writeUnsignedVarint(0)
+        let hasIncludeClients = includeClients
+        writer.writeTagCount(hasIncludeClients)
+        if hasIncludeClients {
+            let start = writer.beginTaggedField(10000)
+            writer.write(includeClients)
+            writer.insertSize(at: start)
+        }
     }
 }
 
@@ -63,6 +76,8 @@ public struct DescribeTransactionsResponse: ThrottledResponse {
         public var producerId: Int64 = 0
         public var producerEpoch: Int16 = 0
         public var topics: [TopicData] = []
+        public var clientId = ""
+        public var clientHost = ""
         public init() {}
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -74,7 +89,14 @@ public struct DescribeTransactionsResponse: ThrottledResponse {
             producerId = try cursor.int64()
             producerEpoch = try cursor.int16()
             topics = try cursor.array(compact: true, version: version)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 10000: clientId = try field.string(compact: true)
+                case 10001: clientHost = try field.string(compact: true)
+                default: return false
+                }
+                return true
+            }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -86,7 +108,19 @@ public struct DescribeTransactionsResponse: ThrottledResponse {
             writer.write(producerId)
             writer.write(producerEpoch)
             try writer.writeArray(topics, compact: true, version: version)
-            writer.writeUnsignedVarint(0)
+            let hasClientId = !clientId.isEmpty
+            let hasClientHost = !clientHost.isEmpty
+            writer.writeTagCount(hasClientId, hasClientHost)
+            if hasClientId {
+                let start = writer.beginTaggedField(10000)
+                try writer.write(clientId, compact: true)
+                writer.insertSize(at: start)
+            }
+            if hasClientHost {
+                let start = writer.beginTaggedField(10001)
+                try writer.write(clientHost, compact: true)
+                writer.insertSize(at: start)
+            }
         }
 
         package static func minimumSize(version: Int16) -> Int { 28 }

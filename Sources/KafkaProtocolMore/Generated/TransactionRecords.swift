@@ -41,6 +41,9 @@ public struct TransactionLogValue: KafkaMessage {
     public var transactionLastUpdateTimestampMs: Int64 = 0
     public var transactionStartTimestampMs: Int64 = 0
     public var clientTransactionVersion: Int16 = 0
+    public var clientId = ""
+    public var clientHost = ""
+    public var lastProducerEpoch: Int16 = -1
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -60,6 +63,9 @@ public struct TransactionLogValue: KafkaMessage {
                 case 1: nextProducerId = try field.int64()
                 case 2: clientTransactionVersion = try field.int16()
                 case 3: nextProducerEpoch = try field.int16()
+                case 10000: clientId = try field.string(compact: true)
+                case 10001: clientHost = try field.string(compact: true)
+                case 10002: lastProducerEpoch = try field.int16()
                 default: return false
                 }
                 return true
@@ -86,7 +92,10 @@ public struct TransactionLogValue: KafkaMessage {
             let hasNextProducerId = nextProducerId != -1
             let hasClientTransactionVersion = clientTransactionVersion != 0
             let hasNextProducerEpoch = nextProducerEpoch != -1
-            writer.writeTagCount(hasPreviousProducerId, hasNextProducerId, hasClientTransactionVersion, hasNextProducerEpoch)
+            let hasClientId = !clientId.isEmpty
+            let hasClientHost = !clientHost.isEmpty
+            let hasLastProducerEpoch = lastProducerEpoch != -1
+            writer.writeTagCount(hasPreviousProducerId, hasNextProducerId, hasClientTransactionVersion, hasNextProducerEpoch, hasClientId, hasClientHost, hasLastProducerEpoch)
             if hasPreviousProducerId {
                 let start = writer.beginTaggedField(0)
                 writer.write(previousProducerId)
@@ -105,6 +114,21 @@ public struct TransactionLogValue: KafkaMessage {
             if hasNextProducerEpoch {
                 let start = writer.beginTaggedField(3)
                 writer.write(nextProducerEpoch)
+                writer.insertSize(at: start)
+            }
+            if hasClientId {
+                let start = writer.beginTaggedField(10000)
+                try writer.write(clientId, compact: true)
+                writer.insertSize(at: start)
+            }
+            if hasClientHost {
+                let start = writer.beginTaggedField(10001)
+                try writer.write(clientHost, compact: true)
+                writer.insertSize(at: start)
+            }
+            if hasLastProducerEpoch {
+                let start = writer.beginTaggedField(10002)
+                writer.write(lastProducerEpoch)
                 writer.insertSize(at: start)
             }
         }
