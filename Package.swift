@@ -72,7 +72,7 @@ let package = Package(
         // Schemas
         room("Schemas", ["TextFormats"]),
         room("AvroSchemas", ["Schemas", "TextFormats"]),
-        room("ProtobufSchemas", ["CProtobuf", "Schemas", "TextFormats"]),
+        room("ProtobufSchemas", ["CProtobuf", "Collections", "Schemas", "TextFormats"]),
         room("JSONSchemas", ["RegularExpressions", "Schemas", "TextFormats"]),
 
         // Cores and their shells
@@ -80,7 +80,7 @@ let package = Package(
         room("Runtime", ["Bytes", "CSystem", "Collections", "Logging", "Metrics"]),
         room("HTTPServer", ["CMicrohttpd", "Logging", "Runtime"]),
         room("HTTPClient", ["CCurl", "Runtime"]),
-        room("LogStorage", ["Bytes", "Records", "Files"]),
+        room("LogStorage", ["Bytes", "Collections", "Records", "Files"]),
         room("DiskScheduler", ["Bytes", "Files", "LogStorage", "Metrics", "Runtime"]),
         room("Metadata", ["Bytes", "Collections", "KafkaProtocol", "Configuration"]),
         .target(
@@ -98,7 +98,13 @@ let package = Package(
         room("Coordination", ["Bytes", "Collections", "KafkaProtocol"]),
         room(
             "GroupCoordinator",
-            ["Bytes", "Collections", "Configuration", "Coordination", "KafkaProtocol", "KafkaProtocolMore", "Metadata"]),
+            [
+                "Bytes", "Collections", "Configuration", "Coordination", "Files", "KafkaProtocol", "KafkaProtocolMore",
+                "Metadata",
+            ]),
+        room(
+            "TransactionCoordinator",
+            ["Bytes", "Collections", "Configuration", "Coordination", "Files", "KafkaProtocol", "KafkaProtocolMore"]),
         room("Replication", ["Bytes", "Collections", "Files", "Records", "LogStorage", "Metadata"]),
         room(
             "Partitions",
@@ -117,7 +123,9 @@ let package = Package(
                 "BrokerLinks", "Bytes", "Collections", "Configuration", "Controller", "Coordination", "DiskScheduler",
                 "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer",
                 "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Metadata", "Metrics", "Partitions",
-                "Quotas", "Re2Patterns", "Records", "Replication", "Runtime", "SchemaRegistry", "Schemas",
+                "Quotas", "Re2Patterns", "Records", "RegularExpressions", "Replication", "Runtime", "SchemaRegistry",
+                "Schemas",
+                "TransactionCoordinator",
             ]),
         room("MartletTesting", ["Broker", "Configuration"]),
         .executableTarget(
@@ -207,6 +215,8 @@ let package = Package(
                 "Bytes", "Collections", "Configuration", "Coordination", "KafkaProtocol", "KafkaProtocolMore",
                 "Metadata", "Re2Patterns", "Transcripts",
             ], exclude: ["README.md", "Stories"]),
+        tests(
+            "TransactionCoordinator", ["Bytes", "Coordination", "KafkaProtocol", "Transcripts"], exclude: ["Stories"]),
         tests("Records", ["Bytes", "CAllocations", "CSystem"], resources: [.copy("Interop")]),
         .target(name: "CAllocations", path: "Tests/CAllocations"),
         .target(name: "CThreadSanitizer", path: "Tests/CThreadSanitizer"),

@@ -215,6 +215,7 @@ extension BrokerConfiguration.Topics {
         defaults = TopicSettings(settings: settings).defaults()
         internalTopics = [
             "__consumer_offsets": InternalTopic(offsets: settings), "_schemas": InternalTopic(schemas: settings),
+            "__transaction_state": InternalTopic(transactions: settings),
         ]
     }
 }

@@ -1,35 +1,11 @@
 extension BrokerKeys {
     static let coordinators: [ConfigurationKey] = [
         int(
-            "transaction.max.timeout.ms", 900_000, .atLeast(1),
-            about: "Longest transaction timeout in ms that a producer may ask for."),
-        int(
-            "transactional.id.expiration.ms", 604_800_000, .atLeast(1),
-            about: "Milliseconds after which an unused transactional id is forgotten."),
-        int(
-            "transaction.state.log.num.partitions", 50, .atLeast(1),
-            about: "Number of partitions of the internal topic __transaction_state."),
-        short(
-            "transaction.state.log.replication.factor", 3, .atLeast(1),
-            about: "Number of replicas of the internal topic __transaction_state."),
-        int(
-            "transaction.state.log.min.isr", 2, .atLeast(1),
-            about: "Value of min.insync.replicas for the internal topic __transaction_state."),
-        int(
-            "transaction.state.log.segment.bytes", 104_857_600, .atLeast(1),
-            about: "Largest size in bytes of a segment of the internal topic __transaction_state."),
-        int(
             "transaction.state.log.load.buffer.size", 5_242_880, .atLeast(1),
             about: "Bytes that a transaction coordinator reads at a time when it loads transactions from disk."),
         int(
             "transaction.abort.timed.out.transaction.cleanup.interval.ms", 10_000, .atLeast(1),
             about: "Milliseconds between two searches for transactions to abort because they timed out."),
-        int(
-            "transaction.remove.expired.transaction.cleanup.interval.ms", 3_600_000, .atLeast(1),
-            about: "Milliseconds between two searches for transactional ids that have expired."),
-        boolean(
-            "transaction.partition.verification.enable", true, update: .clusterWide,
-            about: "Whether a broker checks that a partition belongs to the transaction before it writes records."),
         boolean(
             "transaction.two.phase.commit.enable", false,
             about: "Whether producers may take part in two-phase commits of an external coordinator."),

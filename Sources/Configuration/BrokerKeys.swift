@@ -9,7 +9,7 @@ public enum BrokerKeys {
     private static let byName: [String: ConfigurationKey] = {
         let tables = [
             identity, log, network, replication, cleaner, groups, shareAndStreamsGroups, coordinators, quorum, tiered,
-            quotas, operations, security, observability, cluster, followers, registry,
+            quotas, operations, security, observability, cluster, followers, registry, transactions,
         ]
         return Dictionary(uniqueKeysWithValues: tables.joined().map { ($0.name, $0) })
     }()

@@ -17,6 +17,19 @@ public struct InternalTopic: Sendable {
         ]
     }
 
+    /// The settings of `__transaction_state`.
+    init(transactions settings: BrokerSettings) {
+        partitionCount = Int32(clamping: settings.number("transaction.state.log.num.partitions"))
+        replicationFactor = settings.written["transaction.state.log.replication.factor"].map {
+            Int16(clamping: $0.value.integer)
+        }
+        self.settings = [
+            "cleanup.policy": "compact", "compression.type": "uncompressed", "unclean.leader.election.enable": "false",
+            "min.insync.replicas": String(settings.number("transaction.state.log.min.isr")),
+            "segment.bytes": String(settings.number("transaction.state.log.segment.bytes")),
+        ]
+    }
+
     /// The settings of `_schemas`.
     init(schemas settings: BrokerSettings) {
         partitionCount = 1

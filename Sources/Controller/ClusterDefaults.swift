@@ -15,6 +15,7 @@ enum ClusterDefaults {
 
     static let internalFactors = [
         "__consumer_offsets": "offsets.topic.replication.factor", "_schemas": "martlet.registry.replication.factor",
+        "__transaction_state": "transaction.state.log.replication.factor",
     ]
 
     static let names = Set(always).union(internalFactors.values)

@@ -7,9 +7,10 @@ public enum FinalizedFeatures {
     static let kraftVersion = "kraft.version"
     static let eligibleLeaderReplicas = "eligible.leader.replicas.version"
     static let group = "group.version"
+    static let transaction = "transaction.version"
 
     public static let initial: [(name: String, level: Int16)] = [
-        (metadataVersion, 30), (kraftVersion, 1), (eligibleLeaderReplicas, 1), (group, 1),
+        (metadataVersion, 30), (kraftVersion, 1), (eligibleLeaderReplicas, 1), (group, 1), (transaction, 2),
     ]
 
     /// The feature levels that this version supports, for a broker's registration and for ApiVersions.
@@ -18,6 +19,7 @@ public enum FinalizedFeatures {
         SupportedFeature(name: kraftVersion, minimum: 0, maximum: 1),
         SupportedFeature(name: eligibleLeaderReplicas, minimum: 0, maximum: 1),
         SupportedFeature(name: group, minimum: 0, maximum: 1),
+        SupportedFeature(name: transaction, minimum: 0, maximum: 2),
     ]
 }
 

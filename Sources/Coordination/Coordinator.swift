@@ -38,8 +38,12 @@ public final class Coordinator<Machine: CoordinatorMachine> {
         @usableFromInline var recordCount = 0
         /// The most bytes that the decision's records can take in a batch.
         @usableFromInline var byteCount = 0
+        @usableFromInline let transaction: TransactionPart?
 
-        @inlinable init(version: StateVersion) { self.version = version }
+        @inlinable init(version: StateVersion, _ transaction: TransactionPart?) {
+            self.version = version
+            self.transaction = transaction
+        }
 
         @inlinable mutating func add(recordCount: Int, byteCount: Int) {
             self.recordCount += recordCount
@@ -70,6 +74,16 @@ public final class Coordinator<Machine: CoordinatorMachine> {
     @inlinable public func load(_ record: Machine.Record) {
         precondition(!isLoaded, "records are loaded before the first command")
         state.apply(record, in: .loaded)
+    }
+
+    /// Applies a batch that was read from the log.
+    @inlinable public func load(_ records: [Machine.Record], as transaction: TransactionPart?) {
+        precondition(!isLoaded, "batches are loaded before the first command")
+        switch transaction {
+        case nil: for record in records { load(record) }
+        case .records(let producer): for record in records { state.apply(record, pendingFor: producer.id, in: .loaded) }
+        case .marker(let marker): state.apply(marker, in: .loaded)
+        }
     }
 
     /// Ends loading, once the whole log has been read. Commands are handled from now on.
@@ -113,9 +127,14 @@ public final class Coordinator<Machine: CoordinatorMachine> {
 
     /// Encodes the records of a decision. Returns false, and keeps none of them, if one of them cannot be stored.
     @inlinable func keep(_ effects: Effects<Machine>) -> Bool {
+        if case .marker = effects.transaction {
+            precondition(effects.records.isEmpty, "a marker is alone in its batch")
+            decided = decided.next
+            untaken.append(Decision(version: decided, effects.transaction))
+        }
         guard !effects.records.isEmpty else { return true }
         let (limits, recordCount, decisionCount) = (limits(), records.count, untaken.count)
-        var decision = Decision(version: decided.next)
+        var decision = Decision(version: decided.next, effects.transaction)
         var separations = effects.separations.makeIterator()
         var end = separations.next() ?? effects.records.count
         for (place, record) in effects.records.enumerated() {
@@ -127,7 +146,7 @@ public final class Coordinator<Machine: CoordinatorMachine> {
             decision.add(recordCount: 1, byteCount: size)
             guard place + 1 == end else { continue }
             untaken.append(decision)
-            decision = Decision(version: decision.version.next)
+            decision = Decision(version: decision.version.next, effects.transaction)
             end = separations.next() ?? effects.records.count
         }
         if let last = untaken.last { decided = last.version }
@@ -159,14 +178,14 @@ public final class Coordinator<Machine: CoordinatorMachine> {
     @inlinable public var hasRecords: Bool { !untaken.isEmpty }
 
     /// Returns the records of the next batch and the version that is committed with them. A decision is never split
-    /// over two batches, since a crash could leave a part of it.
+    /// over two batches, since a crash could leave a part of it. A part of a transaction is alone in its batch.
     ///
     /// - Parameter size: the most bytes of records in the batch; a larger decision is returned alone.
-    @inlinable public func takeRecords(
-        upTo size: Int = .max
-    ) -> (version: StateVersion, records: [(key: [UInt8], value: [UInt8]?)]) {
+    @inlinable public func takeRecords(upTo size: Int = .max) -> DecidedBatch {
         guard var batch = untaken.popFirst() else { preconditionFailure("there are no records to take") }
-        while let next = untaken.first, next.byteCount <= size - batch.byteCount {
+        while batch.transaction == nil, let next = untaken.first, next.transaction == nil,
+            next.byteCount <= size - batch.byteCount
+        {
             _ = untaken.popFirst()
             batch.version = next.version
             batch.add(recordCount: next.recordCount, byteCount: next.byteCount)
@@ -174,10 +193,11 @@ public final class Coordinator<Machine: CoordinatorMachine> {
         underWay.append(batch.version)
         guard batch.recordCount < records.count else {
             defer { records.removeAll() }
-            return (batch.version, records)
+            return DecidedBatch(version: batch.version, records: records, transaction: batch.transaction)
         }
         defer { records.removeFirst(batch.recordCount) }
-        return (batch.version, Array(records.prefix(batch.recordCount)))
+        return DecidedBatch(
+            version: batch.version, records: Array(records.prefix(batch.recordCount)), transaction: batch.transaction)
     }
 
     /// Reports that the records of this version, and of all versions before it, are committed.

@@ -42,6 +42,9 @@ public protocol CoordinatorMachine {
     /// Identifies a write whose outcome the machine is told, by `ended`.
     associatedtype Note
 
+    /// Whether the machine limits the size of its records by itself, because some of them must never be refused.
+    static var boundsItsRecords: Bool { get }
+
     /// Decides on a command. The request is answered exactly once, by this call or a later one.
     mutating func handle(_ command: Command, from token: ReplyToken, _ effects: inout Effects<Self>)
     /// Handles a deadline that has passed.
@@ -52,6 +55,10 @@ public protocol CoordinatorMachine {
 
     /// Applies a record to the hard state.
     mutating func apply(_ record: Record, in version: StateVersion)
+    /// Applies a record that counts only once its producer's transaction commits.
+    mutating func apply(_ record: Record, pendingFor producerID: Int64, in version: StateVersion)
+    /// Makes the pending records of the marker's producer count, or drops them.
+    mutating func apply(_ marker: TransactionMarker, in version: StateVersion)
     /// Reports that all records of the log have been applied. The machine starts its timers.
     mutating func loaded(_ effects: inout Effects<Self>)
 
@@ -61,6 +68,14 @@ public protocol CoordinatorMachine {
     mutating func revert(to version: StateVersion)
     /// Answers the requests in soft state that waited for something that `revert` has just undone.
     mutating func reverted(because failure: CoordinatorFailure, _ effects: inout Effects<Self>)
+}
+
+extension CoordinatorMachine {
+    public static var boundsItsRecords: Bool { false }
+
+    // For machines whose records are never part of a transaction.
+    public mutating func apply(_ record: Record, pendingFor producerID: Int64, in version: StateVersion) {}
+    public mutating func apply(_ marker: TransactionMarker, in version: StateVersion) {}
 }
 
 /// Numbers the decisions that have records, from 1. State that was loaded from the log has version 0. A batch has the
@@ -83,6 +98,8 @@ public struct Effects<Machine: CoordinatorMachine> {
     public let now: CoordinatorTime
     /// The version that the records of this decision will have.
     @inlinable public var version: StateVersion { current }
+    /// Set by a decision whose records are part of a producer's transaction, or that writes a marker and no records.
+    public var transaction: TransactionPart?
     @usableFromInline let ids: () -> UUID
     @usableFromInline let deadline: (Machine.Timer) -> Int64?
 

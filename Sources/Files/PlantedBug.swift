@@ -62,6 +62,14 @@ public enum PlantedBug: CaseIterable, Sendable {
     case offsetCountedBeforeComparison
     case emptiedDirectoryKept
     case uncleanElection
+    // Transactions
+    case markerWrittenTwice
+    case lastStableOffsetPastOpenTransaction
+    case offsetsAppliedBeforeMarker
+    case epochNotRaised
+    case staleEndTxnAccepted
+    case abortForgottenAfterRestart
+    case markersBeforeDecisionIsStored
 }
 
 #if PLANTED_BUGS

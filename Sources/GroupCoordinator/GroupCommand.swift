@@ -1,4 +1,5 @@
 public import Bytes
+public import Coordination
 public import KafkaProtocol
 public import KafkaProtocolMore
 public import Metadata
@@ -29,7 +30,12 @@ public enum GroupCommand: Sendable {
 
     /// The sender has checked that the topics and partitions exist.
     case commitOffsets(OffsetCommitRequest, GroupClient)
-    case fetchOffsets(OffsetFetchRequest.OffsetFetchRequestGroup, GroupClient)
+    /// The same within a transaction, of which the sender has checked that this partition is a part (TxnOffsetCommit).
+    case commitPendingOffsets(OffsetCommitRequest, of: ProducerIDAndEpoch)
+    /// Writes the marker that ends a producer's transaction.
+    case endTransaction(TransactionMarker)
+    /// With `requiresStable`, a partition for which a transaction has an offset is answered UNSTABLE_OFFSET_COMMIT (KIP-447).
+    case fetchOffsets(OffsetFetchRequest.OffsetFetchRequestGroup, requiresStable: Bool)
     case deleteOffsets(OffsetDeleteRequest)
 
     /// One group, as DescribeGroups shows it.
@@ -55,6 +61,7 @@ public enum GroupReply: Sendable {
     case leaveGroup(LeaveGroupResponse)
     case consumerGroupHeartbeat(ConsumerGroupHeartbeatResponse)
     case commitOffsets(OffsetCommitResponse)
+    case endTransaction
     case fetchOffsets(OffsetFetchResponse.OffsetFetchResponseGroup)
     case deleteOffsets(OffsetDeleteResponse)
     case describeGroup(DescribeGroupsResponse.DescribedGroup)

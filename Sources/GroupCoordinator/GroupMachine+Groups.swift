@@ -43,6 +43,7 @@ extension GroupMachine {
         }
         guard group.isEmpty else { return effects.reply(token, .deleteGroup(.nonEmptyGroup)) }
         for (topic, partition) in offsets.partitions(of: name) { deleteOffset(name, topic, partition, &effects) }
+        for key in offsets.pending.keys where key.group == name { write(.offset(key.stored, nil), &effects) }
         remove(name, group, &effects)
         note(
             GroupEvent(time: effects.now.wall, generation: group.generation, kind: .deleted, reason: "on request"),
@@ -105,10 +106,12 @@ extension Group {
     }
 
     /// Checks whether the sender of a request may commit offsets.
-    func checkCommit(_ request: OffsetCommitRequest, version: Int16) -> ErrorCode {
-        switch self {
-        case .classic(let group): group.checkCommit(request)
-        case .consumer(let group): group.checkCommit(request, version: version)
+    func checkCommit(_ request: OffsetCommitRequest, by committer: Committer) -> ErrorCode {
+        // Producers from before KIP-447 cannot name a member.
+        if committer == .producer, !request.namesMember { return .none }
+        return switch self {
+        case .classic(let group): group.checkCommit(request, by: committer)
+        case .consumer(let group): group.checkCommit(request, by: committer)
         }
     }
 

@@ -1,5 +1,6 @@
 public import Bytes
 public import Coordination
+import Files
 import KafkaProtocolMore
 public import Metadata
 
@@ -57,8 +58,17 @@ public struct GroupMachine: CoordinatorMachine {
         case .heartbeat(let request, let client): heartbeat(request, client, token, &effects)
         case .leaveGroup(let request, let client): leave(request, client, token, &effects)
         case .consumerGroupHeartbeat(let request, let client): consumerHeartbeat(request, client, token, &effects)
-        case .commitOffsets(let request, let client): commit(request, client, token, &effects)
-        case .fetchOffsets(let request, let client): fetch(request, client, token, &effects)
+        case .commitOffsets(let request, let client):
+            commit(request, by: .consumer(version: client.version), token, &effects)
+        case .commitPendingOffsets(let request, let producer):
+            effects.transaction = .records(of: producer)
+            commit(request, by: .producer, token, &effects)
+        case .endTransaction(let marker):
+            effects.transaction = .marker(marker)
+            apply(marker, in: effects.version)
+            effects.reply(token, .endTransaction)
+        case .fetchOffsets(let request, let requiresStable):
+            effects.reply(token, .fetchOffsets(fetch(request, requiresStable: requiresStable)))
         case .deleteOffsets(let request): deleteOffsets(request, token, &effects)
         case .describeGroup(let group, let client): effects.reply(token, .describeGroup(describe(Name(group), client)))
         case .describeConsumerGroup(let group):
@@ -129,7 +139,8 @@ public struct GroupMachine: CoordinatorMachine {
     /// Writes a record and applies it.
     mutating func write(_ record: GroupRecord, _ effects: inout Effects<GroupMachine>) {
         effects.write(record)
-        apply(record, in: effects.version)
+        guard case .records(let producer) = effects.transaction else { return apply(record, in: effects.version) }
+        apply(record, pendingFor: producer.id, in: effects.version)
     }
 
     public mutating func apply(_ record: GroupRecord, in version: StateVersion) {
@@ -144,6 +155,17 @@ public struct GroupMachine: CoordinatorMachine {
             .consumerCurrent, .consumerPattern:
             applyConsumer(record, in: version)
         }
+    }
+
+    public mutating func apply(_ record: GroupRecord, pendingFor producerID: Int64, in version: StateVersion) {
+        if PlantedBug.offsetsAppliedBeforeMarker.isOn { return apply(record, in: version) }
+        guard case .offset(let key, let value?) = record else { return }
+        if groups[Name(key.group)] == nil { groups.found(Name(key.group), in: version) }
+        offsets.pending.add(value, for: .init(key), of: producerID, in: version)
+    }
+
+    public mutating func apply(_ marker: TransactionMarker, in version: StateVersion) {
+        for group in offsets.apply(marker, in: version) where groups[group] == nil { groups.found(group, in: version) }
     }
 
     public mutating func commit(upTo version: StateVersion) {

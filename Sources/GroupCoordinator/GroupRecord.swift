@@ -61,18 +61,7 @@ public enum GroupRecord: CoordinatorRecord {
     private func pair<Key: GroupKeyMessage, Value: KafkaMessage>(
         _ key: Key, _ value: Value?, _ version: Int16
     ) throws(EncodeError) -> (key: [UInt8], value: [UInt8]?) {
-        guard let value else { return (try written(key, Key.recordType, as: 0), nil) }
-        return (try written(key, Key.recordType, as: 0), try written(value, version, as: version))
-    }
-
-    /// Encodes a message after a prefix, which is the type of a key or the version of a value.
-    private func written(_ message: some KafkaMessage, _ prefix: Int16, as version: Int16) throws(EncodeError)
-        -> [UInt8]
-    {
-        var writer = ByteWriter()
-        writer.write(prefix)
-        try message.encode(into: &writer, version: version)
-        return writer.bytes
+        (try key.stored(behind: Key.recordType, version: 0), try value?.stored(behind: version, version: version))
     }
 
     // MARK: Reading
@@ -110,9 +99,7 @@ public enum GroupRecord: CoordinatorRecord {
     }
 
     private static func read<Value: KafkaMessage>(_ value: ByteCursor?) throws(DecodeError) -> Value? {
-        guard var value else { return nil }
-        let version = try value.int16()
-        return try Value(from: &value, version: version)
+        try Value(storedValue: value)
     }
 }
 

@@ -35,3 +35,18 @@ extension ConsumerGroupHeartbeatRequest {
     var member: Name { Name(memberId) }
     var instance: Name? { instanceId.map { Name($0) } }
 }
+
+/// Who commits offsets.
+enum Committer: Equatable {
+    /// By OffsetCommit of this version.
+    case consumer(version: Int16)
+    /// By TxnOffsetCommit, on behalf of a member or of none.
+    case producer
+
+    /// Whether the committer knows the errors of KIP-848. Others are told ILLEGAL_GENERATION instead.
+    var knowsMemberEpochs: Bool { if case .consumer(9...) = self { true } else { false } }
+}
+
+extension OffsetCommitRequest {
+    var namesMember: Bool { generationIdOrMemberEpoch >= 0 || !memberId.isEmpty || groupInstanceId != nil }
+}

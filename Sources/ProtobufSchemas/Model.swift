@@ -1,3 +1,5 @@
+import Collections
+
 /// The messages of a schema, and the imported ones that they use. They refer to each other by position in `messages`.
 struct Model {
     let package: String
@@ -116,17 +118,5 @@ enum FieldType: Int {
         case .string: .bytes
         default: self
         }
-    }
-}
-
-extension Array {
-    /// The first index for which `isBehind` holds, or `count`. It must also hold for all later elements.
-    fileprivate func partitionPoint(_ isBehind: (Element) -> Bool) -> Int {
-        var (low, high) = (0, count)
-        while low < high {
-            let middle = (low + high) / 2
-            if isBehind(self[middle]) { high = middle } else { low = middle + 1 }
-        }
-        return low
     }
 }

@@ -118,9 +118,11 @@ extension RecordBatchHeader {
 }
 
 extension BatchBuilder {
-    /// One uncompressed batch with all these records; nil if it would exceed `maximumSize`.
-    public static func batch(of records: [(key: [UInt8], value: [UInt8]?)], timestamp: Int64) -> Buffer? {
-        var options = Options()
+    /// One batch with all these records; nil if it would exceed `maximumSize`.
+    public static func batch(
+        of records: [(key: [UInt8], value: [UInt8]?)], timestamp: Int64, _ options: Options = Options()
+    ) -> Buffer? {
+        var options = options
         options.sizeLimit = maximumSize
         var builder = BatchBuilder(options)
         for (key, value) in records {

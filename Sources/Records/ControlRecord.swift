@@ -56,6 +56,14 @@ public struct EndTransactionMarker: Equatable, Sendable {
         coordinatorEpoch = try cursor.int32()
     }
 
+    /// The marker that a control batch holds; nil for other batches and other control records.
+    public init?(controlBatch batch: RecordBatchView) {
+        guard batch.header.attributes.isControl, !batch.header.attributes.isCompressed else { return nil }
+        var records = RecordIterator(uncompressed: batch)
+        guard let record = try? records.next(), let marker = try? EndTransactionMarker(record) else { return nil }
+        self = marker
+    }
+
     /// The control batch with this marker; `timestamp` is in milliseconds since 1970.
     public func batch(producerId: Int64, producerEpoch: Int16, timestamp: Int64) -> Buffer {
         var key = ByteWriter(capacity: 16)

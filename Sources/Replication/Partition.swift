@@ -189,10 +189,11 @@ public final class Partition {
         guard target > highWatermark else { return }
         precondition(target <= log.logEndOffset, "nothing is durable that was not appended")
         highWatermark = target
-        log.highWatermarkAdvanced(to: target)
+        let hasEndedTransaction = log.highWatermarkAdvanced(to: target)
         let bytes = waiters.committed(upTo: target, into: &acknowledgements)
-        // The sizes of batches that this broker has not appended as a leader are not known.
-        consumers.moved(to: target, bytes: bytes > 0 ? bytes : .max)
+        // The sizes of batches that this broker has not appended as a leader are not known, nor those that a marker
+        // makes stable.
+        consumers.moved(to: target, bytes: bytes > 0 && !hasEndedTransaction ? bytes : .max)
         // Followers hear of it with their next answer, and need not be answered at once.
         followers.moved(to: log.writtenOffset, bytes: 0)
     }

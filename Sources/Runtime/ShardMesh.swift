@@ -103,6 +103,7 @@ public final class GatheredAnswers<Answer> {
         answers = Array(repeating: nil, count: count)
         outstanding = count
         self.then = then
+        if count == 0 { then([]) }
     }
 
     public func put(_ answer: Answer, at place: Int) {

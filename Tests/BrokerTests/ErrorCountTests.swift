@@ -49,6 +49,7 @@ import Testing
         asker.note(.fetch, .fetchSessionIdNotFound)
         try ErrorCountTests.askOfTopics(&asker)
         try ErrorCountTests.askOfGroups(&asker)
+        try ErrorCountTests.askOfTransactions(&asker)
         try ErrorCountTests.askOfTheCluster(&asker)
 
         let after = try ErrorCountTests.counted(broker)
@@ -169,6 +170,23 @@ import Testing
         try asker.ask(OffsetDeleteRequest.self) { $0.groupId = "missing" }
         try asker.ask(ConsumerGroupHeartbeatRequest.self) { $0.groupId = "g" }
         try asker.ask(ConsumerGroupDescribeRequest.self) { $0.groupIds = ["g", "missing"] }
+    }
+
+    private static func askOfTransactions(_ asker: inout Asker) throws {
+        try asker.ask(AddPartitionsToTxnRequest.self)
+        try asker.ask(AddOffsetsToTxnRequest.self)
+        try asker.ask(EndTxnRequest.self)
+        try asker.ask(WriteTxnMarkersRequest.self) { request in
+            request.markers = [.init()]
+            request.markers[0].topics = [.init()]
+            request.markers[0].topics[0].partitionIndexes = [0]
+        }
+        try asker.ask(TxnOffsetCommitRequest.self) { request in
+            request.topics = [.init()]
+            request.topics[0].partitions = [.init()]
+        }
+        try asker.ask(DescribeTransactionsRequest.self) { $0.transactionalIds = ["missing"] }
+        try asker.ask(ListTransactionsRequest.self)
     }
 
     private static func askOfTheCluster(_ asker: inout Asker) throws {

@@ -20,16 +20,16 @@ import Testing
 
     @Test func aClientThatTriesAgainIsOneLineInTenMinutes() {
         var clients = clients()
-        for second in 0..<600 { clients.warn(of: client(.transactions), at: Int64(second) * 1_000) }
+        for second in 0..<600 { clients.warn(of: client(.sasl), at: Int64(second) * 1_000) }
         #expect(
             lines.all == [
-                "WARNING broker: a client asks for transactions, which are not served yet address=10.0.0.7 client=app "
-                    + "software=\"librdkafka 2.3.0\" "
-                    + "advice=\"leave transactional.id unset; enable.idempotence works without it\""
+                "WARNING broker: a client wants to authenticate with SASL, which is not served yet address=10.0.0.7 "
+                    + "client=app software=\"librdkafka 2.3.0\" "
+                    + "advice=\"set security.protocol=PLAINTEXT at the client\""
             ])
-        clients.warn(of: client(.transactions, id: "other"), at: 601_000)
-        clients.warn(of: client(.sasl), at: 601_000)
-        clients.warn(of: client(.transactions), at: 603_000)
+        clients.warn(of: client(.sasl, id: "other"), at: 601_000)
+        clients.warn(of: client(.tls), at: 601_000)
+        clients.warn(of: client(.sasl), at: 603_000)
         #expect(lines.all.count == 4)
     }
 
@@ -70,18 +70,10 @@ extension BrokerLogTests {
         defer { server.stop() }
         let port = try #require(server.endpoints.first).port
 
-        let transactional = try WireClient(port: port, clientID: "vain-transactions")
+        let sasl = try WireClient(port: port, clientID: "vain-sasl")
         var versions = ApiVersionsRequest()
         (versions.clientSoftwareName, versions.clientSoftwareVersion) = ("vain-library", "1.2")
-        _ = try transactional.ask(versions, version: 3)
-        var initProducer = InitProducerIdRequest()
-        initProducer.transactionalId = "t"
-        for _ in 0..<3 { _ = try transactional.ask(initProducer, version: 2) }
-        var find = FindCoordinatorRequest()
-        (find.key, find.keyType) = ("t", 1)
-        _ = try transactional.ask(find, version: 2)
-
-        let sasl = try WireClient(port: port, clientID: "vain-sasl")
+        _ = try sasl.ask(versions, version: 3)
         #expect(try sasl.ask(SaslHandshakeRequest(), version: 1).errorCode == ErrorCode.illegalSaslState.rawValue)
         #expect(try sasl.ask(SaslAuthenticateRequest(), version: 2).errorCode == ErrorCode.illegalSaslState.rawValue)
         #expect(try sasl.ask(ApiVersionsRequest(), version: 0).errorCode == 0, "the connection continues")
@@ -99,15 +91,10 @@ extension BrokerLogTests {
         }
 
         #expect(
-            warnings("vain-transactions") == [
-                "WARNING broker: a client asks for transactions, which are not served yet address=127.0.0.1 "
-                    + "client=vain-transactions software=\"vain-library 1.2\" "
-                    + "advice=\"leave transactional.id unset; enable.idempotence works without it\""
-            ])
-        #expect(
             warnings("vain-sasl") == [
                 "WARNING broker: a client wants to authenticate with SASL, which is not served yet address=127.0.0.1 "
-                    + "client=vain-sasl advice=\"set security.protocol=PLAINTEXT at the client\""
+                    + "client=vain-sasl software=\"vain-library 1.2\" "
+                    + "advice=\"set security.protocol=PLAINTEXT at the client\""
             ])
         #expect(
             warnings("vain-old") == [

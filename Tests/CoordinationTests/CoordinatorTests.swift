@@ -17,7 +17,7 @@ import Testing
     }
 
     private func records(
-        _ write: (version: StateVersion, records: [(key: [UInt8], value: [UInt8]?)])
+        _ write: DecidedBatch
     ) -> [CounterMachine.Record] {
         write.records.map { .init(name: String(decoding: $0.key, as: UTF8.self), value: Int($0.value?.first ?? 0)) }
     }
@@ -134,7 +134,7 @@ import Testing
         ask(.add("c", 1), 3)
         ask(.addToAll(["d", "e", "f"]), 4)
         // Each batch has room for two records.
-        var batches: [(version: StateVersion, records: [(key: [UInt8], value: [UInt8]?)])] = []
+        var batches: [DecidedBatch] = []
         while coordinator.hasRecords { batches.append(coordinator.takeRecords(upTo: 2 * 34)) }
         #expect(batches.map { $0.records.count } == [1, 2, 1, 3])
         coordinator.committed(batches[1].version, at: at(0))

@@ -29,8 +29,7 @@ import Testing
     private func fetch(_ member: String?, _ epoch: Int32) throws -> ErrorCode {
         var request = OffsetFetchRequest.OffsetFetchRequestGroup()
         (request.groupId, request.memberId, request.memberEpoch) = ("g", member, epoch)
-        let client = GroupClient(version: 9, clientID: "client", host: "/127.0.0.1")
-        guard case .fetchOffsets(let response)? = try bench.ask(.fetchOffsets(request, client)) else {
+        guard case .fetchOffsets(let response)? = try bench.ask(.fetchOffsets(request, requiresStable: false)) else {
             throw BenchError.noAnswer
         }
         return ErrorCode(rawValue: response.errorCode)

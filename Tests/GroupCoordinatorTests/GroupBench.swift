@@ -27,7 +27,7 @@ final class GroupBench {
     private let rules: GroupRules
     private let patterns: any TopicPatternCompiler
 
-    private typealias Write = (version: StateVersion, records: [(key: [UInt8], value: [UInt8]?)])
+    private typealias Write = DecidedBatch
 
     init(rules: GroupRules = GroupRules(), patterns: any TopicPatternCompiler = PrefixPatterns()) {
         self.rules = rules

@@ -58,6 +58,9 @@ extension PlantedBug {
             .joiningReplicasCounted, .recordsTakenBackInEpoch, .epochAdoptedFromFetch, .offsetCountedBeforeComparison,
             .emptiedDirectoryKept, .uncleanElection:
             [.cluster]
+        case .markerWrittenTwice, .lastStableOffsetPastOpenTransaction, .offsetsAppliedBeforeMarker, .epochNotRaised,
+            .staleEndTxnAccepted, .abortForgottenAfterRestart, .markersBeforeDecisionIsStored:
+            [.broker]
         }
     }
 }

@@ -14,6 +14,12 @@ public protocol TranscriptAdapter {
     func describe(_ record: Machine.Record) -> TranscriptRecord
     /// The states that a reader wants to follow, by the names of what has them.
     func states(of machine: Machine) -> [String: String]
+    /// What the machine has told its owner since the last call, a line each.
+    func takeNews() -> [String]
+}
+
+extension TranscriptAdapter {
+    public func takeNews() -> [String] { [] }
 }
 
 public struct TranscriptReply {

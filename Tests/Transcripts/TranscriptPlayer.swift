@@ -14,9 +14,9 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
     private var coordinator: Coordinator<Adapter.Machine>
     private let ids = TranscriptIDs()
     private var clock: Int64 = 0
-    private var log: [(key: [UInt8], value: [UInt8]?)] = []
+    private var log: [DecidedBatch] = []
     private var isHolding = false
-    private var held: [(version: StateVersion, records: [(key: [UInt8], value: [UInt8]?)])] = []
+    private var held: [DecidedBatch] = []
     private var tokens: UInt64 = 0
     private var waiting: [ReplyToken: TranscriptRequest] = [:]
     private var states: [String: String] = [:]
@@ -109,11 +109,17 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
     }
 
     private mutating func write() throws {
-        let (version, records) = coordinator.takeRecords()
-        for (key, value) in records {
+        let batch = coordinator.takeRecords()
+        switch batch.transaction {
+        case nil: break
+        case .records(let producer): outputs.add("in the transaction of producer \(producer.id):")
+        case .marker(let marker):
+            outputs.add("write \(marker.isCommit ? "commit" : "abort") marker of producer \(marker.producer.id)")
+        }
+        for (key, value) in batch.records {
             outputs.add(adapter.describe(try Adapter.Machine.Record.decode(key: key, value: value)))
         }
-        held.append((version, records))
+        held.append(batch)
         if !isHolding { try commitHeld() }
     }
 
@@ -124,9 +130,9 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
     }
 
     private mutating func commitHeld() throws {
-        for (version, records) in held {
-            log += records
-            coordinator.committed(version, at: now)
+        for batch in held {
+            log.append(batch)
+            coordinator.committed(batch.version, at: now)
         }
         held = []
     }
@@ -151,6 +157,7 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
     }
 
     private mutating func follow() {
+        for line in adapter.takeNews() { outputs.add(line) }
         let newest = adapter.states(of: coordinator.machine)
         for name in Set(states.keys).union(newest.keys).sorted() where states[name] != newest[name] {
             outputs.add("\(name.isEmpty ? "\"\"" : name) is \(newest[name] ?? "gone")")
@@ -169,7 +176,9 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
         waiting = [:]
         let ids = ids
         coordinator = Coordinator(adapter.makeMachine()) { ids.next() }
-        for (key, value) in log { coordinator.load(try .decode(key: key, value: value)) }
+        for batch in log {
+            coordinator.load(try batch.records.map { try .decode(key: $0, value: $1) }, as: batch.transaction)
+        }
         coordinator.finishLoading(at: now)
     }
 }

@@ -24,8 +24,8 @@ final class ConnectionDesk {
     /// Clients that asked for something that is not served. Used only on the first shard, because a client that
     /// connects again gets to another shard.
     private var unservedClients = UnservedClients(Logger(label: "broker"))
-    /// The shard that got the last connection. Used only on the first shard.
-    private var lastAssigned = 0
+    /// How many connections the broker has accepted. Used only on the first shard.
+    private var accepted: UInt64 = 0
     /// The number of refused connections that wait to be closed. Used only on the first shard.
     private var delayedConnections = 0
     private var admits = true
@@ -101,7 +101,10 @@ final class ConnectionDesk {
     /// Accepts a connection in a broker with one shard, unless a limit refuses it.
     private func acceptHere(_ connection: Connection, _ listener: ListenerInfo) -> (any ConnectionHandler)? {
         guard admits else { return nil }
-        guard let refusal = refuse(connection.peer) else { return accept(connection, listener) }
+        guard let refusal = refuse(connection.peer) else {
+            accepted += 1
+            return accept(connection, listener, ordinal: accepted)
+        }
         guard case .quota = refusal else { return nil }
         let handler = RefusedConnection()
         handler.connection = connection
@@ -113,14 +116,15 @@ final class ConnectionDesk {
     private func handOver(_ handoff: ConnectionHandoff, _ listener: ListenerInfo) {
         // Releasing the last reference to a handoff closes its connection.
         if let refusal = refuse(handoff.peer) { return delay(refusal) { withExtendedLifetime(handoff) {} } }
-        lastAssigned = (lastAssigned + 1) % view.context.shardCount
-        peers.tell(ShardIndex(lastAssigned)) { $0.adopt(handoff, listener) }
+        accepted += 1
+        let shard = ShardIndex(Int(accepted % UInt64(view.context.shardCount)))
+        peers.tell(shard) { [accepted] in $0.adopt(handoff, listener, ordinal: accepted) }
     }
 
-    private func adopt(_ handoff: ConnectionHandoff, _ listener: ListenerInfo) {
+    private func adopt(_ handoff: ConnectionHandoff, _ listener: ListenerInfo, ordinal: UInt64) {
         guard admits else { return connectionEnded(handoff.peer) }
         do {
-            try services.loop.adopt(handoff, options: connectionOptions) { accept($0, listener) }
+            try services.loop.adopt(handoff, options: connectionOptions) { accept($0, listener, ordinal: ordinal) }
         } catch {
             connectionEnded(handoff.peer)
             log.warning(
@@ -129,12 +133,12 @@ final class ConnectionDesk {
         }
     }
 
-    private func accept(_ connection: Connection, _ listener: ListenerInfo) -> any ConnectionHandler {
+    private func accept(_ connection: Connection, _ listener: ListenerInfo, ordinal: UInt64) -> any ConnectionHandler {
         log.debug("connection opened", metadata: ["peer": "\(connection.peer)", "listener": "\(listener.name)"])
         return sessions.open { number in
             ClientSession(
                 services, server, connection: connection,
-                SessionIdentity(number: number, listener: listener, principal: .anonymous))
+                SessionIdentity(number: number, ordinal: ordinal, listener: listener, principal: .anonymous))
         }
     }
 
@@ -168,7 +172,7 @@ final class ConnectionDesk {
 
     // MARK: Produces
 
-    /// Called when another shard has appended or refused a batch that came by a connection of this shard.
+    /// Called when a batch of one of this shard's connections was appended or refused after its request was served.
     func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, isAnswered: Bool) {
         guard let session = sessions[token.session] else { return }
         if isAnswered { return session.changeProduce(token) { $0 = outcome } }

@@ -11,14 +11,14 @@ import Re2Patterns
 import Replication
 import Runtime
 
-/// The coordinators of one shard, by kind and partition. Passes commands to the coordinators of all shards.
+/// The group coordinators of one shard. Passes commands to the coordinators of all shards.
 final class CoordinatorHost {
     private let loop: Shard
     private let view: ClusterView
-    private let host: PartitionHost
     private let peers: Peers<CoordinatorHost>
     let writer: DecisionWriter
     let groups: CoordinatorRegistry<GroupMachine>
+    private(set) var series: GroupSeries
     private let news = GroupNewsLog()
     /// The rules that requests of groups are checked against. Every shard has them, because it checks the requests that
     /// it receives.
@@ -27,16 +27,11 @@ final class CoordinatorHost {
     init(loop: Shard, view: ClusterView, host: PartitionHost, peers: Peers<CoordinatorHost>) {
         self.loop = loop
         self.view = view
-        self.host = host
         self.peers = peers
         groupRules = view.groupRules
         writer = DecisionWriter(loop: loop, pool: view.context.pool, shard: peers.index)
-        let (patterns, news) = (Re2Patterns(), self.news)
-        groups = CoordinatorRegistry(topic: GroupsTopic.name, writer) {
-            GroupMachine(
-                image: view.image, rules: view.groupRules, patterns: patterns,
-                observer: { [unowned loop] in news.tell($0, at: loop.nowMs) })
-        }
+        groups = CoordinatorRegistry(.groups, host, writer)
+        series = GroupSeries(view.context.configuration.observability, shardCount: view.context.shardCount)
         groups.loadEnded = { [unowned self] in tellLoaded() }
         loop.repeat(every: .milliseconds(200)) { [unowned self] in self.news.settle(at: self.loop.nowMs) }
     }
@@ -44,10 +39,18 @@ final class CoordinatorHost {
     // MARK: Partitions
 
     func becameLeader(_ hosted: HostedPartition) {
-        if hosted.id.topic == groups.topic { groups.becameLeader(hosted, count: \.groupCount) }
+        groups.becameLeader(hosted, makeMachine(), count: \.groupCount)
     }
 
-    func closed(_ hosted: HostedPartition) { if hosted.id.topic == groups.topic { groups.closed(hosted) } }
+    private func makeMachine() -> GroupMachine {
+        GroupMachine(
+            image: view.image, rules: view.groupRules, patterns: Re2Patterns(),
+            observer: { [unowned loop, news] in news.tell($0, at: loop.nowMs) })
+    }
+
+    func closed(_ hosted: HostedPartition) { groups.closed(hosted) }
+
+    func report() -> GroupsReport { series.report(groups.running.compactMapValues(\.machine)) }
 
     /// Called when the shard stops: ends all coordinators.
     func end() { groups.end() }
@@ -55,11 +58,11 @@ final class CoordinatorHost {
     /// Logs which coordinators were loaded, once no partition is being opened any more. To be called when partitions
     /// were opened.
     func tellLoaded() {
-        guard host.isSettled, let load = groups.takeFinishedLoad() else { return }
+        guard let load = groups.takeFinishedLoad() else { return }
         news.log.logger.info(
             "loaded coordinators",
             metadata: [
-                "shard": "\(peers.index)", "partitions": .init(load.partitions), "groups": .init(load.groups),
+                "shard": "\(peers.index)", "partitions": .init(load.partitions), "groups": .init(load.keys),
                 "seconds": .seconds(loop.now - load.began),
             ])
     }
@@ -90,18 +93,7 @@ final class CoordinatorHost {
     private func route(
         _ group: String, _ command: GroupCommand, then: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
     ) {
-        guard let entry = host.topics[groups.topic], !entry.partitions.isEmpty else { return then(.failure(.notHere)) }
-        let partition = GroupsTopic.partition(of: group, count: entry.partitions.count)
-        guard let route = entry.route(partition), route.leader == view.nodeID else { return then(.failure(.notHere)) }
-        peers.ask(
-            route.shard,
-            { coordinators, reply in
-                guard let coordinator = coordinators.groups.running[partition] else {
-                    // The partition's log is still being opened.
-                    return reply(.failure(.loading))
-                }
-                coordinator.ask(command, reply)
-            }, then: then)
+        peers.ask(groups.shard(of: group), { $0.groups.ask(group, command, then: $1) }, then: then)
     }
 
     /// Lists groups with the coordinators of all shards. The list of a shard is nil if one of its coordinators is still
@@ -109,16 +101,7 @@ final class CoordinatorHost {
     func list(
         _ request: ListGroupsRequest, then: @escaping ([[ListGroupsResponse.ListedGroup]?]) -> Void
     ) {
-        peers.askAll({ $0.loadedGroups?.flatMap { $0.list(request) } }, then: then)
-    }
-
-    private var loadedGroups: [GroupMachine]? {
-        var machines: [GroupMachine] = []
-        for coordinator in groups.running.values {
-            guard let machine = coordinator.machine else { return nil }
-            machines.append(machine)
-        }
-        return machines
+        peers.askAll({ $0.groups.machines?.flatMap { $0.list(request) } }, then: then)
     }
 }
 
@@ -130,18 +113,5 @@ extension ClusterView {
             own[resource.name] = image.configuration(of: resource)
         }
         return GroupRules(liveSettings, groups: own)
-    }
-}
-
-/// The topic in which groups and their offsets are stored.
-enum GroupsTopic {
-    static let name = "__consumer_offsets"
-
-    /// The partition in which a group is stored. Uses the hash of Java's strings, so that it is the same partition as
-    /// in Kafka.
-    static func partition(of group: String, count: Int) -> Int32 {
-        var hash: Int32 = 0
-        for unit in group.utf16 { hash = hash &* 31 &+ Int32(unit) }
-        return (hash & .max) % Int32(clamping: max(count, 1))
     }
 }

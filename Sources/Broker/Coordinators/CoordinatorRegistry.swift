@@ -5,37 +5,74 @@ import Runtime
 
 /// The coordinators of one kind on one shard: one for each partition of their topic that this broker leads.
 final class CoordinatorRegistry<Machine: CoordinatorMachine> {
-    /// The topic in whose partitions the coordinators keep their state.
-    let topic: String
+    typealias Found = Result<LocalCoordinator<Machine>, CoordinatorFailure>
+
     /// By partition.
     private(set) var running: [Int32: LocalCoordinator<Machine>] = [:]
+    private let topic: CoordinatorTopic
+    private let host: PartitionHost
     private let writer: DecisionWriter
-    /// Makes the state machine of a new coordinator, without any state.
-    private let makeMachine: () -> Machine
-    private(set) var load = CoordinatorLoad()
+    private var load = CoordinatorLoad()
     /// Runs when a coordinator has loaded its state, or has ended before that.
     var loadEnded: () -> Void = {}
 
-    init(topic: String, _ writer: DecisionWriter, _ makeMachine: @escaping () -> Machine) {
+    init(_ topic: CoordinatorTopic, _ host: PartitionHost, _ writer: DecisionWriter) {
         self.topic = topic
+        self.host = host
         self.writer = writer
-        self.makeMachine = makeMachine
     }
 
-    func becameLeader(_ hosted: HostedPartition, count: @escaping (Machine) -> Int) {
+    /// - Parameters:
+    ///   - machine: the state machine of a new coordinator, without any state.
+    ///   - count: how many groups or transactional ids a machine has.
+    func becameLeader(
+        _ hosted: HostedPartition, _ machine: @autoclosure () -> Machine, count: @escaping (Machine) -> Int
+    ) {
+        guard hosted.id.topic == topic.name else { return }
         load.begin(at: writer.loop.now)
-        let coordinator = LocalCoordinator(makeMachine(), hosted, writer) { [unowned self] in
-            load.ended(groups: $0.map(count))
+        let coordinator = LocalCoordinator(machine(), hosted, writer) { [unowned self] in
+            load.ended(keys: $0.map(count))
             loadEnded()
         }
         running[hosted.id.partition] = coordinator
         coordinator.load()
     }
 
-    func closed(_ hosted: HostedPartition) { running.removeValue(forKey: hosted.id.partition)?.end() }
+    func closed(_ hosted: HostedPartition) {
+        if hosted.id.topic == topic.name { running.removeValue(forKey: hosted.id.partition)?.end() }
+    }
 
-    /// What was loaded since the last call; nil while a coordinator is still loading, or if none has loaded.
-    func takeFinishedLoad() -> CoordinatorLoad? { load.takeFinished() }
+    /// The shard with the coordinator of a group or a transactional id; this shard if the broker has no such coordinator.
+    func shard(of key: String) -> ShardIndex { ledHere(key)?.route.shard ?? host.peers.index }
+
+    /// The coordinator of a key, on `shard(of:)`.
+    func coordinator(of key: String) -> Found {
+        guard let partition = ledHere(key)?.partition else { return .failure(.notHere) }
+        // Without a coordinator the partition's log is still being opened.
+        return running[partition].map(Found.success) ?? .failure(.loading)
+    }
+
+    /// Has the coordinator of a key handle a command, on `shard(of:)`.
+    func ask(_ key: String, _ command: Machine.Command, then: @escaping (LocalCoordinator<Machine>.Answer) -> Void) {
+        switch coordinator(of: key) {
+        case .success(let coordinator): coordinator.ask(command, then)
+        case .failure(let failure): then(.failure(failure))
+        }
+    }
+
+    private func ledHere(_ key: String) -> (partition: Int32, route: PartitionRoute)? {
+        topic.locate(key, in: host.topics).flatMap { $0.route.leader == host.topics.nodeID ? $0 : nil }
+    }
+
+    /// The machines of all coordinators; nil if one of them is still loading.
+    var machines: [Machine]? {
+        let loaded = running.values.compactMap(\.machine)
+        return loaded.count == running.count ? loaded : nil
+    }
+
+    /// What was loaded since the last call; nil while a partition is being opened or a coordinator is loading, or if
+    /// none has loaded.
+    func takeFinishedLoad() -> CoordinatorLoad? { host.isSettled ? load.takeFinished() : nil }
 
     /// Ends all coordinators. Waiting requests are answered that the coordinator is not here.
     func end() {
@@ -51,7 +88,7 @@ final class CoordinatorRegistry<Machine: CoordinatorMachine> {
 struct CoordinatorLoad {
     private(set) var began = MonotonicTime.distantFuture
     private(set) var partitions = 0
-    private(set) var groups = 0
+    private(set) var keys = 0
     private var underWay = 0
 
     mutating func begin(at now: MonotonicTime) {
@@ -59,12 +96,12 @@ struct CoordinatorLoad {
         underWay += 1
     }
 
-    /// - Parameter found: how many groups were loaded; nil if the coordinator ended before its state was loaded.
-    mutating func ended(groups found: Int?) {
+    /// - Parameter found: how many groups or transactional ids were loaded; nil if the coordinator ended before its state was loaded.
+    mutating func ended(keys found: Int?) {
         underWay -= 1
         if let found {
             partitions += 1
-            groups += found
+            keys += found
         }
     }
 

@@ -4,16 +4,8 @@ import Partitions
 import Replication
 import Runtime
 
-/// A coordinator of any kind, as `DecisionWriter` sees it.
-protocol DecidingCoordinator: AnyObject {
-    /// Appends the records of the decisions made in this tick.
-    func appendDecisions()
-    /// Called when the oldest batch that was appended is committed or has failed.
-    func acknowledged(_ outcome: Acknowledgement.Outcome)
-}
-
-/// Has the coordinators of one shard append their decisions before the writes of each tick, and tells them when the
-/// decisions are committed or have failed.
+/// Lets the coordinators of one shard append before the writes of a tick, and tells them when their batches are
+/// committed or have failed.
 final class DecisionWriter {
     /// The session number in acknowledgements for coordinators. Sessions of connections have numbers from 1 on.
     private static let coordinators: UInt64 = 0
@@ -23,9 +15,8 @@ final class DecisionWriter {
     let pool: BlockingPool
     let log = Logger(label: "broker")
     private let shard: ShardIndex
-    /// Coordinators with records to append in this tick.
-    private var decided: [any DecidingCoordinator] = []
-    private var running: [UInt64: any DecidingCoordinator] = [:]
+    private var actions: [() -> Void] = []
+    private var waiters: [UInt64: (Acknowledgement.Outcome) -> Void] = [:]
     private var nextNumber: UInt64 = 1
 
     init(loop: Shard, pool: BlockingPool, shard: ShardIndex) {
@@ -34,34 +25,40 @@ final class DecisionWriter {
         self.shard = shard
     }
 
-    /// Registers a coordinator. Returns the token for its batches.
-    func add(_ coordinator: any DecidingCoordinator) -> AcknowledgementToken {
-        defer { nextNumber += 1 }
-        running[nextNumber] = coordinator
-        return AcknowledgementToken(shard: shard, slot: 0, session: DecisionWriter.coordinators, request: nextNumber)
-    }
-
-    func remove(_ token: AcknowledgementToken) { running[token.request] = nil }
-
-    /// Called by a coordinator that has records to append in this tick.
-    func hasDecided(_ coordinator: any DecidingCoordinator) {
-        if !decided.contains(where: { $0 === coordinator }) { decided.append(coordinator) }
+    /// Runs `action` before the next writes. A batch must not be staged behind the writes of a tick, where
+    /// acknowledgements are told, because its memory ends with the tick.
+    func beforeWrites(_ action: @escaping () -> Void) {
+        actions.append(action)
         loop.requestTick()
     }
 
-    /// Appends all decisions. To be called before the writes of a tick.
+    /// To be called before the writes of a tick.
     func appendDecisions() {
-        while !decided.isEmpty {
-            let coordinators = decided
-            decided.removeAll(keepingCapacity: true)
-            for coordinator in coordinators { coordinator.appendDecisions() }
+        while !actions.isEmpty {
+            for action in exchange(&actions, with: []) { action() }
         }
+    }
+
+    /// Stages a batch. Returns false, and `then` never runs, if the partition does not take it.
+    func append(_ batch: Buffer, to hosted: HostedPartition, then: @escaping (Acknowledgement.Outcome) -> Void) -> Bool
+    {
+        let token = token(then)
+        if hosted.appender.append(ownBatch: batch, token) { return true }
+        waiters[token.request] = nil
+        return false
+    }
+
+    /// A token whose one acknowledgement goes to `then`.
+    func token(_ then: @escaping (Acknowledgement.Outcome) -> Void) -> AcknowledgementToken {
+        defer { nextNumber += 1 }
+        waiters[nextNumber] = then
+        return AcknowledgementToken(shard: shard, slot: 0, session: DecisionWriter.coordinators, request: nextNumber)
     }
 
     /// Passes an acknowledgement to its coordinator. Returns false if the acknowledgement is for a connection.
     func take(_ acknowledgement: Acknowledgement) -> Bool {
         guard acknowledgement.token.session == DecisionWriter.coordinators else { return false }
-        running[acknowledgement.token.request]?.acknowledged(acknowledgement.outcome)
+        waiters.removeValue(forKey: acknowledgement.token.request)?(acknowledgement.outcome)
         return true
     }
 }

@@ -10,7 +10,7 @@ struct LoadedRecords<Record: CoordinatorRecord>: Sendable {
     /// How many bytes of the log are read at a time.
     static var windowBytes: Int { 4 << 20 }
 
-    private(set) var records: [Record] = []
+    private(set) var batches: [(records: [Record], transaction: TransactionPart?)] = []
     /// Describes what could not be read; nil if everything could. Records behind it were read if that was possible.
     private(set) var problem: String?
 
@@ -24,13 +24,17 @@ struct LoadedRecords<Record: CoordinatorRecord>: Sendable {
 
     private mutating func decode(_ bytes: UnsafeRawBufferPointer) {
         let scratch = CodecScratch()
-        var batches = RecordBatches(bytes)
+        var stored = RecordBatches(bytes)
         while true {
             do throws(RecordBatchError) {
-                guard let batch = try batches.next() else { return }
-                // Skips transaction markers and batches of transactions. Coordinators do not write any yet.
-                if batch.header.attributes.isControl || batch.header.attributes.isTransactional { continue }
-                decode(batch, scratch)
+                guard let batch = try stored.next() else { return }
+                let header = batch.header
+                if !header.attributes.isControl {
+                    batches.append(([], header.attributes.isTransactional ? .records(of: header.producer) : nil))
+                    decode(batch, scratch)
+                } else if let marker = TransactionMarker(batch) {
+                    batches.append(([], .marker(marker)))
+                }
             } catch {
                 problem = "\(error)"
                 return
@@ -54,7 +58,7 @@ struct LoadedRecords<Record: CoordinatorRecord>: Sendable {
         guard let key = record.key else { return }
         do throws(DecodeError) {
             if let record = try Record.decode(key: ByteCursor(key), value: record.value.map(ByteCursor.init)) {
-                records.append(record)
+                batches[batches.count - 1].records.append(record)
             }
         } catch {
             problem = "offset \(baseOffset + Int64(record.offsetDelta)): \(error)"

@@ -1,5 +1,4 @@
 import Bytes
-import Collections
 import Coordination
 import Files
 import KafkaProtocol
@@ -36,15 +35,13 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
         }
     }
 
-    private let hosted: HostedPartition
+    let hosted: HostedPartition
     private let writer: DecisionWriter
     private let coordinator: Coordinator<Machine>
-    private lazy var token = writer.add(self)
     private var phase = Phase.loading
     private let beginning: MonotonicTime
     private var askers = Askers()
-    /// Versions of the state whose records were appended and are not committed yet, oldest first.
-    private var appended: Deque<StateVersion> = []
+    private var isAppendDue = false
     /// Commands without an answer that arrived while the state was loading, such as changes of the metadata.
     private var untold: [Machine.Command] = []
     /// Failed writes are logged at most every ten seconds.
@@ -66,12 +63,14 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
             limits: {
                 // 128 bytes are left for the batch's header and the record's own fields.
                 CoordinatorLimits(
-                    record: hosted.appender.maximumBatchSize - 128,
+                    record: Machine.boundsItsRecords ? .max : hosted.appender.maximumBatchSize - 128,
                     decision: min(hosted.log.configuration.segmentBytes, BatchBuilder.maximumSize)
                         - RecordBatchHeader.size)
             },
             ids: { UUID.random(using: &random) })
     }
+
+    var isRunning: Bool { phase == .running }
 
     /// The present state, including decisions that are not committed yet. nil unless the coordinator is running.
     var machine: Machine? { phase == .running ? coordinator.machine : nil }
@@ -107,7 +106,10 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
     /// Called after each decision: sends the answers that are ready, has new records appended in this tick, and sets
     /// the timer for the next deadline.
     private func settle() {
-        if coordinator.hasRecords { writer.hasDecided(self) }
+        if coordinator.hasRecords, !isAppendDue {
+            isAppendDue = true
+            writer.beforeWrites(appendDecisions)
+        }
         for answer in coordinator.takeAnswers() {
             askers.waiting.removeValue(forKey: answer.token.number)?(answer.outcome)
         }
@@ -132,7 +134,6 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
     func end() {
         if phase == .loading { loadEnded(nil) }
         phase = .ended
-        writer.remove(token)
         if let alarm { writer.loop.cancel(alarm.token) }
         let waiting = askers.waiting
         askers.waiting.removeAll()
@@ -141,6 +142,31 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
     }
 
     // MARK: Writing
+
+    /// Stages the records of the decisions so far. Only where `DecisionWriter.beforeWrites` allows that.
+    func appendDecisions() {
+        isAppendDue = false
+        // The records of one decision are always one batch, even if it is larger than the topic accepts from clients.
+        let size = hosted.appender.maximumBatchSize - RecordBatchHeader.size
+        while phase == .running, coordinator.hasRecords {
+            let decided = coordinator.takeRecords(upTo: size)
+            let version = decided.version
+            guard let batch = decided.batch(at: writer.loop.wallClockMs),
+                writer.append(batch, to: hosted, then: { [self] in acknowledged(version, $0) })
+            else { return fail(version) }
+            if PlantedBug.decisionAnsweredBeforeSync.isOn { acknowledged(version, .committed) }
+        }
+    }
+
+    private func acknowledged(_ version: StateVersion, _ outcome: Acknowledgement.Outcome) {
+        guard phase == .running else { return }
+        switch outcome {
+        case .committed:
+            coordinator.committed(version, at: now)
+            settle()
+        case .failed: fail(version)
+        }
+    }
 
     private func fail(_ version: StateVersion) {
         if let suppressed = failures.admit(at: now.clock) {
@@ -190,13 +216,14 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
                     "unreadable records of a coordinator were skipped",
                     metadata: ["partition": "\(hosted.id)", "problem": "\(problem)"])
             }
-            for record in loaded.records { coordinator.load(record) }
+            for batch in loaded.batches { coordinator.load(batch.records, as: batch.transaction) }
             load(from: read.nextOffset)
         }
     }
 
     private func runWhenCommitted(upTo offset: Int64) {
         if hosted.replica.highWatermark >= offset { return run() }
+        let token = writer.token { [self] outcome in if phase == .loading, case .committed = outcome { run() } }
         hosted.replica.wait(for: offset, token: token)
     }
 
@@ -213,36 +240,5 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
         settle()
         for command in untold { tell(command) }
         untold.removeAll()
-    }
-}
-
-extension LocalCoordinator: DecidingCoordinator {
-    func appendDecisions() {
-        // The records of one decision are always one batch, even if it is larger than the topic accepts from clients.
-        let size = hosted.appender.maximumBatchSize - RecordBatchHeader.size
-        while phase == .running, coordinator.hasRecords {
-            let (version, records) = coordinator.takeRecords(upTo: size)
-            guard let batch = BatchBuilder.batch(of: records, timestamp: writer.loop.wallClockMs),
-                hosted.appender.append(ownBatch: batch, token)
-            else {
-                return fail(version)
-            }
-            appended.append(version)
-            if PlantedBug.decisionAnsweredBeforeSync.isOn { acknowledged(.committed) }
-        }
-    }
-
-    func acknowledged(_ outcome: Acknowledgement.Outcome) {
-        if phase == .loading {
-            if case .committed = outcome { run() }
-            return
-        }
-        guard let version = appended.popFirst() else { return }
-        switch outcome {
-        case .committed:
-            coordinator.committed(version, at: now)
-            settle()
-        case .failed: fail(version)
-        }
     }
 }

@@ -1,14 +1,17 @@
 import Bytes
+import Coordination
 import KafkaProtocol
 import Partitions
 import Records
 import Replication
 import Runtime
+import TransactionCoordinator
 
 /// Produce, versions 3 to 13. Versions 0 to 2 are advertised, because librdkafka expects them, but they are refused.
 ///
 /// Version 5 added the log start offset; 8 record errors and a message; 9 flexible encoding; 10 current leader and node
-/// endpoints (KIP-951); 13 replaced topic names by IDs.
+/// endpoints (KIP-951); 11 the error TRANSACTION_ABORTABLE. From 12 on a batch adds its partition to its transaction
+/// (KIP-890); 13 replaced topic names by IDs.
 enum ProduceHandler {
     static func handle(_ context: RequestContext) throws {
         let (request, session, desks) = (context.request, context.session, context.desks)
@@ -17,7 +20,7 @@ enum ProduceHandler {
             maximumElements: RequestLimits(desks.topics).partitions)
         let pending = session.beginProduce(request, timeout: patience(reader.timeoutMs))
         try pending.read(&reader, of: request, desks.topics, &session.recentTopics)
-        var validation = Validation.judged
+        var (validation, isStale) = (Validation.judged, false)
         if reader.transactionalId == nil, pending.hasTransactionalBatch {
             pending.fail(.transactionalIdAuthorizationFailed)
         } else if !(-1...1).contains(reader.acks) {
@@ -25,7 +28,11 @@ enum ProduceHandler {
         } else {
             if pending.needsValidation { validation = validate(pending, context) }
             if validation == .undecided { return desks.schemas.validator.whenInformed(session.postpone()) }
-            append(pending, acks: reader.acks, to: desks.partitions, session: session.identity.number)
+            if let id = reader.transactionalId {
+                isStale = !appendToTransaction(id, pending, acks: reader.acks, context)
+            } else {
+                append(pending, acks: reader.acks, to: desks.partitions, session: session.identity.number)
+            }
         }
         if session.usage.meter != nil {
             let throttle = session.usage.countProduce(isAnswered: reader.acks != 0, session.quotas)
@@ -39,6 +46,7 @@ enum ProduceHandler {
         // A log takes any sequence number from a producer that it does not know. So a later batch must not overtake the
         // one that is sent again: the client would take that for a duplicate.
         if validation == .gaveUp { session.close("a batch could not be validated in time") }
+        if isStale { session.close("the producer has a newer connection") }
     }
 
     /// How long a produce request may wait for its batches to be committed. The client's timeout is meant for
@@ -85,15 +93,57 @@ enum ProduceHandler {
         pending.forEachBatch { slot, entry, partition, records in
             let token = AcknowledgementToken(
                 shard: host.peers.index, slot: slot, session: session, request: number)
-            let options = ProduceOptions(version: version, acks: acks, token: token)
+            return append(
+                records, to: partition, of: entry, ProduceOptions(version: version, acks: acks, token: token), host)
+        }
+    }
+
+    @inline(__always)
+    private static func append(
+        _ records: UnsafeMutableRawBufferPointer, to partition: Int32, of entry: TopicEntry, _ options: ProduceOptions,
+        _ host: PartitionHost
+    ) -> ProducedPartition {
+        switch host.topics.destination(entry, partition) {
+        case .here(let hosted): return host.append(records, to: hosted, options, index: partition)
+        case .shard(let owner):
+            host.append(records, to: partition, of: entry.id, on: owner, options)
+            return ProducedPartition(index: partition, isWaiting: options.acks != 0)
+        case .broker: return ProducedPartition(index: partition, error: .notLeaderOrFollower)
+        case .nobody(let error): return ProducedPartition(index: partition, error: error)
+        }
+    }
+
+    /// Appends the batches of a request that has a transactional id. Returns false if its connection is stale.
+    @inline(never)
+    private static func appendToTransaction(
+        _ id: UnsafeRawBufferPointer, _ pending: PendingProduce, acks: Int16, _ context: RequestContext
+    ) -> Bool {
+        let (id, host, desk) = (
+            Name(String(decoding: id, as: UTF8.self)), context.desks.partitions, context.desks.transactions
+        )
+        var isCurrent = true
+        pending.forEachBatch { slot, entry, partition, records in
+            let token = AcknowledgementToken(
+                shard: host.peers.index, slot: slot, session: context.session.identity.number,
+                request: context.request.number)
+            let options = ProduceOptions(version: context.version, acks: acks, token: token)
+            guard let batch = TransactionalAppender.Batch(records, id: id, options) else {
+                return append(records, to: partition, of: entry, options, host)
+            }
+            if batch.claim.version == .one, desk.isStale(batch.claim.producer, .produce, on: context.session) {
+                isCurrent = false
+                return ProducedPartition(index: partition, error: .notEnoughReplicas)
+            }
             switch host.topics.destination(entry, partition) {
-            case .here(let hosted): return host.append(records, to: hosted, options, index: partition)
+            case .here(let hosted): if let outcome = desk.appender.append(records, batch, to: hosted) { return outcome }
             case .shard(let owner):
-                host.append(records, to: partition, of: entry.id, on: owner, options)
-                return ProducedPartition(index: partition, isWaiting: acks != 0)
+                desk.appender.append(
+                    records, batch, to: PartitionKey(topicID: entry.id, partition: partition), on: owner)
             case .broker: return ProducedPartition(index: partition, error: .notLeaderOrFollower)
             case .nobody(let error): return ProducedPartition(index: partition, error: error)
             }
+            return ProducedPartition(index: partition, isWaiting: acks != 0)
         }
+        return isCurrent
     }
 }

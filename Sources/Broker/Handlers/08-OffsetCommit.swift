@@ -31,7 +31,7 @@ enum OffsetCommitHandler {
     }
 
     /// Splits a request: returns the topics and partitions that exist, and an answer with errors for the others.
-    private static func split(
+    static func split(
         _ body: OffsetCommitRequest, _ context: RequestContext
     ) -> ([OffsetCommitRequest.OffsetCommitRequestTopic], OffsetCommitResponse) {
         let (known, missing) = body.topics.split(by: context.topics)

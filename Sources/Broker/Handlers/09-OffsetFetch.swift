@@ -5,8 +5,8 @@ import KafkaProtocolMore
 import Partitions
 
 /// OffsetFetch, versions 1 to 10. Version 2 added requests for all topics of a group, and an error for the whole
-/// answer; 3 the throttle time; 5 leader epochs; 6 flexible encoding; 7 requests for stable offsets only (without
-/// transactions, all offsets are stable); 8 several groups; 9 member epochs (KIP-848). Version 10 replaced topic names
+/// answer; 3 the throttle time; 5 leader epochs; 6 flexible encoding; 7 requests for stable offsets only
+/// (KIP-447); 8 several groups; 9 member epochs (KIP-848). Version 10 replaced topic names
 /// by IDs.
 enum OffsetFetchHandler {
     private typealias Group = OffsetFetchRequest.OffsetFetchRequestGroup
@@ -18,9 +18,11 @@ enum OffsetFetchHandler {
         let version = context.version
         let asked = version >= 8 ? eachOnce(body.groups) : [Group(body)]
         let unknown = asked.map { version >= 10 ? unknownTopics(of: $0, context) : [] }
-        let client = context.client
         let commands = asked.map { group in
-            (group.groupId, GroupCommand.fetchOffsets(named(group, version, context), client))
+            (
+                group.groupId,
+                GroupCommand.fetchOffsets(named(group, version, context), requiresStable: body.requireStable)
+            )
         }
         context.answer(
             byGroups: commands,

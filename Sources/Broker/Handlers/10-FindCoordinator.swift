@@ -8,8 +8,8 @@ import Partitions
 /// FindCoordinator, versions 0 to 6. Version 1 added key types and an error message; 3 flexible encoding; 4 several
 /// keys; 5 the error TRANSACTION_ABORTABLE; 6 share groups.
 ///
-/// The first request for a group's coordinator creates the topic in which groups are stored. There are no coordinators
-/// for transactions and share groups yet.
+/// The first request for a coordinator of groups or of transactions creates the topic with their state. There are no
+/// coordinators for share groups yet.
 enum FindCoordinatorHandler {
     private static let groupType: Int8 = 0
     private static let transactionType: Int8 = 1
@@ -18,7 +18,6 @@ enum FindCoordinatorHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             FindCoordinatorRequest.self, maximumElements: context.limits.topics)
-        if body.keyType == transactionType { context.warn(of: .transactions) }
         var response = FindCoordinatorResponse()
         if context.version < 4 {
             let row = find(body.key, body.keyType, context)
@@ -36,19 +35,21 @@ enum FindCoordinatorHandler {
     private static func find(
         _ key: String, _ type: Int8, _ context: RequestContext
     ) -> FindCoordinatorResponse.Coordinator {
-        guard type == groupType else {
+        guard type == groupType || type == transactionType else {
             // In versions 4 and 5 Kafka sends no message about share groups, which came with version 6.
             let isLater = type == shareType && (context.version == 4 || context.version == 5)
             return row(key, .invalidRequest, isLater ? "" : "There are no coordinators of this type.")
         }
-        guard let entry = context.topics[GroupsTopic.name], !context.desks.proposals.isCreating(GroupsTopic.name) else {
-            context.desks.proposals.create(GroupsTopic.name)
-            return row(key, .coordinatorNotAvailable, "The topic in which groups are stored is being created.")
+        let topic = type == groupType ? CoordinatorTopic.groups : .transactions
+        guard let leader = topic.locate(key, in: context.topics)?.route.leader,
+            !context.desks.proposals.isCreating(topic.name)
+        else {
+            context.desks.proposals.create(topic.name)
+            return row(key, .coordinatorNotAvailable, "The topic \(topic.name) is being created.")
         }
-        let leader = entry.route(GroupsTopic.partition(of: key, count: entry.partitions.count))?.leader
         guard let broker = context.image.brokers(on: context.listener.name).first(where: { $0.id == leader })
         else {
-            return row(key, .coordinatorNotAvailable, "The coordinator of this group is not available.")
+            return row(key, .coordinatorNotAvailable, "The coordinator is not available.")
         }
         var found = FindCoordinatorResponse.Coordinator()
         found.key = key

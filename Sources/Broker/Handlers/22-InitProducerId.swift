@@ -1,29 +1,38 @@
+import Bytes
+import Coordination
 import KafkaProtocol
+import Runtime
+import TransactionCoordinator
 
-/// InitProducerId, versions 0 to 5, for idempotent producers. Version 2 added flexible encoding; 3 the producer's
-/// present ID and epoch; 4 the error PRODUCER_FENCED; 5 the error TRANSACTION_ABORTABLE.
-///
-/// Requests with a transactional ID are refused, because there is no coordinator that could end a transaction.
+/// InitProducerId, versions 0 to 5. Version 2 added flexible encoding; 3 the producer's present ID and epoch (KIP-360);
+/// 4 the error PRODUCER_FENCED; 5 the error TRANSACTION_ABORTABLE.
 enum InitProducerIdHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(InitProducerIdRequest.self)
-        if let id = body.transactionalId {
-            if !id.isEmpty { context.warn(of: .transactions) }
-            return context.answer(refused(id.isEmpty ? .invalidRequest : .unsupportedVersion))
+        guard let id = body.transactionalId else { return handleIdempotent(context) }
+        guard (body.producerId == -1) == (body.producerEpoch == -1) else {
+            return context.answer(response(.refused(.invalidRequest)))
         }
+        let action = TransactionCommand.Action.initialize(
+            expected: body.producerId == -1 ? nil : ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch),
+            timeoutMs: body.transactionTimeoutMs,
+            TransactionClient(id: context.request.clientID, host: context.session.connection.peer.hostText))
+        context.answer(TransactionCommand(Name(id), action), from: nil, knowsFencedFrom: 4, response: response)
+    }
+
+    private static func handleIdempotent(_ context: RequestContext) {
         let answer: (InitProducerIdResponse) -> Void = context.answerLater()
         context.desks.proposals.nextProducerID { id in
-            guard let id else { return answer(refused(.coordinatorNotAvailable)) }
-            var response = InitProducerIdResponse()
-            response.producerId = id
-            answer(response)
+            answer(
+                response(
+                    id.map { .accepted(ProducerIDAndEpoch(id: $0, epoch: 0)) } ?? .refused(.coordinatorNotAvailable)))
         }
     }
 
-    private static func refused(_ error: ErrorCode) -> InitProducerIdResponse {
+    private static func response(_ reply: TransactionReply) -> InitProducerIdResponse {
         var response = InitProducerIdResponse()
-        response.errorCode = error.rawValue
-        response.producerEpoch = -1
+        response.errorCode = reply.error.rawValue
+        (response.producerId, response.producerEpoch) = (reply.producer.id, reply.producer.epoch)
         return response
     }
 }

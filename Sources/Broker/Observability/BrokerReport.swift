@@ -37,6 +37,7 @@ struct BrokerReport: Sendable {
         writeCompaction(to: &writer)
         writeDirectories(to: &writer)
         writeGroups(to: &writer)
+        writeTransactions(to: &writer)
         writeRegistry(to: &writer)
         writeOwn(to: &writer)
         write(process, to: &writer)

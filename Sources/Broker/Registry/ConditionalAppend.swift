@@ -5,7 +5,7 @@ import Replication
 
 /// Appends a decision's batch to `_schemas-0`, on the shard that has the log, but only right behind the records that the
 /// decision was made over, and in the same leader epoch. This alone keeps an id from being given out twice.
-final class ConditionalAppend: DecidingCoordinator {
+final class ConditionalAppend {
     enum Outcome: Sendable {
         case committed
         /// Nothing was appended; the text says why.
@@ -20,7 +20,6 @@ final class ConditionalAppend: DecidingCoordinator {
     private let topics: TopicTable
     private let writer: DecisionWriter
     private let then: (Outcome) -> Void
-    private lazy var token = writer.add(self)
 
     /// The append happens at the end of this tick.
     @discardableResult
@@ -30,29 +29,23 @@ final class ConditionalAppend: DecidingCoordinator {
     ) {
         (self.batch, self.offset, self.term) = (batch, offset, term)
         (self.topics, self.writer, self.then) = (topics, writer, then)
-        writer.hasDecided(self)
+        writer.beforeWrites(append)
     }
 
-    func appendDecisions() {
+    private func append() {
         guard let hosted = try? topics.served(term.topicID, 0).get(), hosted.replica.leaderEpoch == term.epoch else {
-            return finish(.refused("its leader is changing"))
+            return then(.refused("its leader is changing"))
         }
         guard hosted.replica.hasEnoughInSyncReplicas else {
-            return finish(.refused("it has fewer in-sync replicas than min.insync.replicas"))
+            return then(.refused("it has fewer in-sync replicas than min.insync.replicas"))
         }
-        guard hosted.log.logEndOffset == offset else { return finish(.refused("other records keep coming first")) }
-        if !hosted.appender.append(ownBatch: batch, token) { finish(.refused("its disk takes no writes")) }
-    }
-
-    func acknowledged(_ outcome: Acknowledgement.Outcome) {
-        switch outcome {
-        case .committed: finish(.committed)
-        case .failed(let failure): finish(.inDoubt("writing ends with \(failure.errorCode)"))
+        guard hosted.log.logEndOffset == offset else { return then(.refused("other records keep coming first")) }
+        let isTaken = writer.append(batch, to: hosted) { [then] outcome in
+            switch outcome {
+            case .committed: then(.committed)
+            case .failed(let failure): then(.inDoubt("writing ends with \(failure.errorCode)"))
+            }
         }
-    }
-
-    private func finish(_ outcome: Outcome) {
-        writer.remove(token)
-        then(outcome)
+        if !isTaken { then(.refused("its disk takes no writes")) }
     }
 }

@@ -8,6 +8,7 @@ final class Desks {
     let topics: TopicTable
     let fetches: FetchDesk
     let coordinators: CoordinatorHost
+    let transactions: TransactionDesk
     let proposals: Proposals
     let schemas: SchemaDesk
     let services: SessionServices
@@ -16,13 +17,15 @@ final class Desks {
 
     init(
         view: ClusterView, partitions: PartitionHost, fetches: FetchDesk, coordinators: CoordinatorHost,
-        proposals: Proposals, schemas: SchemaDesk, services: SessionServices, dispatch: DispatchTable
+        transactions: TransactionDesk, proposals: Proposals, schemas: SchemaDesk, services: SessionServices,
+        dispatch: DispatchTable
     ) {
         self.view = view
         self.partitions = partitions
         topics = partitions.topics
         self.fetches = fetches
         self.coordinators = coordinators
+        self.transactions = transactions
         self.proposals = proposals
         self.schemas = schemas
         self.services = services

@@ -36,7 +36,6 @@ extension RequestContext {
         row: @escaping (GroupReply) -> Row?, failed: @escaping (String, ErrorCode) -> Row,
         response: @escaping ([Row]) -> Response
     ) {
-        guard !commands.isEmpty else { return answer(response([])) }
         let answer: (Response) -> Void = answerLater()
         let gathered = GatheredAnswers<Row>(count: commands.count) { answer(response($0)) }
         for (place, (group, command)) in commands.enumerated() {

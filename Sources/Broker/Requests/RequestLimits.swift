@@ -9,6 +9,12 @@ struct RequestLimits {
     /// For requests that name topics, which need not exist.
     let topics: Int
 
+    /// For the requests in which another broker collects the partitions of many transactions.
+    var transactions: Int { 2 * partitions + 20_000 }
+
+    /// For requests that name transactional ids or producer ids.
+    static let transactionalIDs = 200_000
+
     /// For requests that create topics, with their settings and assignments. `Controller.maximumPartitionsPerRequest`
     /// is a much lower limit.
     static let newTopics = 100_000

@@ -13,6 +13,8 @@ struct Principal: Hashable, Sendable {
 struct SessionIdentity: Sendable {
     /// The session's number on its shard. Numbers are not reused.
     let number: UInt64
+    /// From 1, in the order in which the broker has accepted the connections of all shards.
+    let ordinal: UInt64
     let listener: ListenerInfo
     let principal: Principal
 }

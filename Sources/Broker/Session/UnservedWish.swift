@@ -3,7 +3,6 @@ import Logging
 
 /// Something that a client asked for and that this broker does not serve.
 enum UnservedWish: Sendable, Equatable {
-    case transactions
     case sasl
     case tls
     case http
@@ -32,7 +31,6 @@ enum UnservedWish: Sendable, Equatable {
     /// The log message: what the client does.
     var message: String {
         switch self {
-        case .transactions: "a client asks for transactions, which are not served yet"
         case .sasl: "a client wants to authenticate with SASL, which is not served yet"
         case .tls: "a client speaks TLS to a listener that is plaintext"
         case .http: "a client speaks HTTP to a listener of Kafka's protocol"
@@ -48,7 +46,6 @@ enum UnservedWish: Sendable, Equatable {
     /// What the user can do about it.
     var advice: String {
         switch self {
-        case .transactions: "leave transactional.id unset; enable.idempotence works without it"
         case .sasl, .tls: "set security.protocol=PLAINTEXT at the client"
         case .http: "metrics and health are served on the addresses in martlet.http.listeners"
         case .version(_, let version, let served) where version < served.lowerBound:
@@ -63,7 +60,7 @@ enum UnservedWish: Sendable, Equatable {
     /// More fields of the log line.
     var details: LogMetadata {
         switch self {
-        case .transactions, .sasl, .tls, .http: [:]
+        case .sasl, .tls, .http: [:]
         case .version(let key, let version, let served):
             [
                 "api": "\(key.name)", "version": LogValue(version),

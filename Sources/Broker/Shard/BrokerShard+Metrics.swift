@@ -28,13 +28,14 @@ extension BrokerShard {
         report.failedDirectories = partitions.failedDirectories
         report.quotas = services.quotas.measures()
         report.compaction = partitions.compaction
-        report.groups = reportGroups()
+        report.groups = coordinators.report()
+        report.transactions = transactions.report()
         for listener in view.context.configuration.listeners { report.connections[listener.name] = 0 }
         for session in connections.sessions.all {
             report.connections[session.identity.listener.name, default: 0] += 1
             report.pendingProduces += session.pendingProduceCount
         }
-        for entry in partitions.topics.entries { report.add(entry, withOtherLogs: groupSeries.isEnabled) }
+        for entry in partitions.topics.entries { report.add(entry, withOtherLogs: coordinators.series.isEnabled) }
         return report
     }
 

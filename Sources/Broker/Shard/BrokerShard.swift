@@ -17,13 +17,13 @@ final class BrokerShard {
     let view: ClusterView
     let partitions: PartitionHost
     let coordinators: CoordinatorHost
+    let transactions: TransactionDesk
     let fetches: FetchDesk
     let followers: FollowerDesk
     let connections: ConnectionDesk
     let proposals: Proposals
     let schemas: SchemaDesk
     let services: SessionServices
-    private(set) var groupSeries: GroupSeries
 
     init(index: ShardIndex, loop: Shard, context: BrokerContext, keepers: [DirectoryKeeper], dispatch: DispatchTable) {
         self.loop = loop
@@ -46,10 +46,11 @@ final class BrokerShard {
         followers = FollowerDesk(loop: loop, context: context)
         proposals = Proposals(loop: loop, autoCreatesTopics: configuration.topics.autoCreates)
         schemas = SchemaDesk(view, partitions, coordinators.writer, proposals, mesh.peers { $0.schemas })
-        groupSeries = GroupSeries(configuration.observability, shardCount: context.shardCount)
+        transactions = TransactionDesk(view, partitions, coordinators, proposals, mesh.peers { $0.transactions })
         let dispatcher = RequestDispatcher(
             Desks(
-                view: view, partitions: partitions, fetches: fetches, coordinators: coordinators, proposals: proposals,
+                view: view, partitions: partitions, fetches: fetches, coordinators: coordinators,
+                transactions: transactions, proposals: proposals,
                 schemas: schemas, services: services, dispatch: dispatch))
         connections = ConnectionDesk(view, services, dispatcher, mesh.peers { $0.connections })
         partitions.events = self
@@ -69,10 +70,6 @@ final class BrokerShard {
         if mesh.index == 0 { loop.logClockJumps() }
         loop.repeat(every: .seconds(600)) { [unowned self] in services.quotas.expire() }
         loop.repeat(every: .seconds(5)) { [unowned self] in releaseMemory() }
-    }
-
-    func reportGroups() -> GroupsReport {
-        groupSeries.report(coordinators.groups.running.compactMapValues(\.machine))
     }
 
     /// Returns memory that requests and connections have freed from the allocator to the kernel. A few megabytes are
@@ -119,8 +116,10 @@ final class BrokerShard {
             proposals.control?.post(.applied(update: update.number))
             partitions.resumeMoves()
             coordinators.tellLoaded()
+            transactions.host.tellLoaded()
         }
         coordinators.update(delta)
+        transactions.update(delta)
         schemas.metadataChanged()
     }
 
@@ -128,6 +127,7 @@ final class BrokerShard {
 
     /// Ends this shard's connections. `then` is called when none is left.
     func endConnections(within timeout: Interval, then: @escaping @Sendable () -> Void) {
+        transactions.end()
         coordinators.end()
         followers.end()
         schemas.end()
@@ -139,10 +139,12 @@ extension BrokerShard: PartitionEvents {
     func becameLeader(_ partition: HostedPartition) {
         followers.becameLeader(partition.follower)
         coordinators.becameLeader(partition)
+        transactions.host.becameLeader(partition)
     }
 
     func becameFollower(_ partition: HostedPartition, of leader: NodeID) {
         coordinators.closed(partition)
+        transactions.host.coordinators.closed(partition)
         followers.becameFollower(partition.follower, of: leader)
     }
 
@@ -152,6 +154,7 @@ extension BrokerShard: PartitionEvents {
 
     func closed(_ partition: HostedPartition) {
         coordinators.closed(partition)
+        transactions.host.coordinators.closed(partition)
         followers.closed(partition.follower)
     }
 

@@ -190,15 +190,13 @@ final class ClassicGroup {
         return members[member] == nil ? .unknownMemberId : .none
     }
 
-    func checkCommit(_ request: OffsetCommitRequest) -> ErrorCode {
+    func checkCommit(_ request: OffsetCommitRequest, by committer: Committer) -> ErrorCode {
         if request.generationIdOrMemberEpoch < 0, state == .empty { return .none }
-        guard
-            request.generationIdOrMemberEpoch >= 0 || !request.memberId.isEmpty || request.groupInstanceId != nil
-        else { return .unknownMemberId }
+        guard request.namesMember else { return .unknownMemberId }
         let error = check(request.member, request.instance)
         if error != .none { return error }
         if request.generationIdOrMemberEpoch != generation { return .illegalGeneration }
-        return state == .completing ? .rebalanceInProgress : .none
+        return state == .completing && committer != .producer ? .rebalanceInProgress : .none
     }
 
     // MARK: Protocols

@@ -6,12 +6,12 @@ import KafkaProtocolMore
 /// Checks of requests that commit and fetch offsets.
 extension ConsumerGroup {
     /// Accepts older epochs of the member: those are checked for each partition later.
-    func checkCommit(_ request: OffsetCommitRequest, version: Int16) -> ErrorCode {
+    func checkCommit(_ request: OffsetCommitRequest, by committer: Committer) -> ErrorCode {
         if request.generationIdOrMemberEpoch < 0, members.isEmpty { return .none }
         guard let member = members[request.member] else { return .unknownMemberId }
-        if !member.isClassic, version < 9 { return .unsupportedVersion }
+        if !member.isClassic, case .consumer(..<9) = committer { return .unsupportedVersion }
         if request.generationIdOrMemberEpoch <= member.current.epoch { return .none }
-        return member.isClassic ? .illegalGeneration : .staleMemberEpoch
+        return member.isClassic || !committer.knowsMemberEpochs ? .illegalGeneration : .staleMemberEpoch
     }
 
     func checkFetch(member: Name?, epoch: Int32) -> ErrorCode {

@@ -7,16 +7,20 @@ extension GroupMachine {
     /// since all of them together may be too many for one batch.
     mutating func expireOffsets(_ effects: inout Effects<GroupMachine>) {
         effects.schedule(.offsetExpiry, after: rules.offsetExpiryInterval)
+        let inTransactions = Set(offsets.pending.keys.map(\.group))
         for (name, group) in groups.current {
             for (topic, partitions) in offsets.groups[name] ?? [:] {
                 if group.isSubscribed(to: topic), !group.isEmpty { continue }
                 for (partition, offset) in partitions where isExpired(offset, of: group, at: effects.now.wall) {
+                    if offsets.pending.contains(.init(group: name, topic: topic, partition: partition)) { continue }
                     effects.separate()
                     deleteOffset(name, topic, partition, &effects)
                 }
             }
             effects.separate()
-            if group.isEmpty, !offsets.has(name), isDisposable(group) { remove(name, group, &effects) }
+            if group.isEmpty, !offsets.has(name), !inTransactions.contains(name), isDisposable(group) {
+                remove(name, group, &effects)
+            }
         }
     }
 

@@ -9,10 +9,10 @@ extension GroupMachine {
     // MARK: Commit
 
     mutating func commit(
-        _ request: OffsetCommitRequest, _ client: GroupClient, _ token: ReplyToken,
+        _ request: OffsetCommitRequest, by committer: Committer, _ token: ReplyToken,
         _ effects: inout Effects<GroupMachine>
     ) {
-        let error = checkCommit(request, client, &effects)
+        let error = checkCommit(request, by: committer, &effects)
         let late = groups[request.group]?.lateMember(of: request)
         var response = OffsetCommitResponse()
         response.topics = request.topics.map { topic in
@@ -23,7 +23,9 @@ extension GroupMachine {
                 var answer = OffsetCommitResponse.OffsetCommitResponsePartition()
                 answer.partitionIndex = partition.partitionIndex
                 var error = error
-                if error == .none, let late { error = checkCommit(partition, of: topic, in: request, by: late) }
+                if error == .none, let late, !mayCommit(partition, of: topic, in: request, by: late) {
+                    error = late.isClassic || !committer.knowsMemberEpochs ? .illegalGeneration : .staleMemberEpoch
+                }
                 if error == .none { error = commit(partition, of: topic, in: request, &effects) }
                 answer.errorCode = error.rawValue
                 return answer
@@ -36,16 +38,16 @@ extension GroupMachine {
     /// Checks whether the sender may commit. A sender without a generation may commit to a group that does not exist:
     /// its offsets create the group.
     private mutating func checkCommit(
-        _ request: OffsetCommitRequest, _ client: GroupClient, _ effects: inout Effects<GroupMachine>
+        _ request: OffsetCommitRequest, by committer: Committer, _ effects: inout Effects<GroupMachine>
     ) -> ErrorCode {
         guard let group = groups[request.group] else {
             guard request.generationIdOrMemberEpoch < 0 else {
-                return client.version >= 9 ? .groupIdNotFound : .illegalGeneration
+                return committer.knowsMemberEpochs ? .groupIdNotFound : .illegalGeneration
             }
             return .none
         }
-        let error = group.checkCommit(request, version: client.version)
-        if error == .none, case .classic(let group) = group, !request.memberId.isEmpty {
+        let error = group.checkCommit(request, by: committer)
+        if error == .none, committer != .producer, case .classic(let group) = group, !request.memberId.isEmpty {
             heardOf(request.member, of: group, named: request.group, &effects)
         }
         return error
@@ -53,15 +55,14 @@ extension GroupMachine {
 
     /// A member that does not know its newest epoch yet may commit offsets of the partitions that it already had in the
     /// epoch that it knows.
-    private func checkCommit(
+    private func mayCommit(
         _ partition: OffsetCommitRequest.OffsetCommitRequestPartition,
         of topic: OffsetCommitRequest.OffsetCommitRequestTopic, in request: OffsetCommitRequest,
         by late: ConsumerMember
-    ) -> ErrorCode {
+    ) -> Bool {
         let id = topic.topicId.isZero ? image.topics.id(of: topic.name) ?? .zero : topic.topicId
         let given = late.epoch(of: TopicIDPartition(topic: id, partition: partition.partitionIndex))
-        if let given, given <= request.generationIdOrMemberEpoch { return .none }
-        return late.isClassic ? .illegalGeneration : .staleMemberEpoch
+        return given.map { $0 <= request.generationIdOrMemberEpoch } ?? false
     }
 
     private mutating func commit(
@@ -91,9 +92,8 @@ extension GroupMachine {
     // MARK: Fetch
 
     func fetch(
-        _ request: OffsetFetchRequest.OffsetFetchRequestGroup, _ client: GroupClient, _ token: ReplyToken,
-        _ effects: inout Effects<GroupMachine>
-    ) {
+        _ request: OffsetFetchRequest.OffsetFetchRequestGroup, requiresStable: Bool
+    ) -> OffsetFetchResponse.OffsetFetchResponseGroup {
         var response = OffsetFetchResponse.OffsetFetchResponseGroup()
         response.groupId = request.groupId
         // A group that does not exist is answered like one without offsets.
@@ -107,19 +107,21 @@ extension GroupMachine {
             response.topics = topics.map { topic in
                 let name = Name(topic.name)
                 let partitions = topic.partitionIndexes.filter { seen.insert(.init(topic: name, index: $0)).inserted }
-                return row(topic.name, topic.topicId, partitions, of: group)
+                return row(topic.name, topic.topicId, partitions, of: group, requiresStable)
             }
         } else {
             let all = offsets.groups[group] ?? [:]
             response.topics = all.sorted { $0.key < $1.key }.map { topic, partitions in
-                row(topic.text, image.topics.id(of: topic.text) ?? .zero, partitions.keys.sorted(), of: group)
+                row(
+                    topic.text, image.topics.id(of: topic.text) ?? .zero, partitions.keys.sorted(), of: group,
+                    requiresStable)
             }
         }
-        effects.reply(token, .fetchOffsets(response))
+        return response
     }
 
     private func row(
-        _ topic: String, _ id: UUID, _ partitions: [Int32], of group: Name
+        _ topic: String, _ id: UUID, _ partitions: [Int32], of group: Name, _ requiresStable: Bool
     ) -> OffsetFetchResponse.OffsetFetchResponseTopics {
         let current = id.isZero ? image.topics.id(of: topic) ?? .zero : id
         var row = OffsetFetchResponse.OffsetFetchResponseTopics()
@@ -128,8 +130,12 @@ extension GroupMachine {
         row.partitions = partitions.map { partition in
             var answer = OffsetFetchResponse.OffsetFetchResponsePartitions()
             answer.partitionIndex = partition
+            answer.committedOffset = -1
+            if requiresStable, offsets.pending.contains(.init(group: group, topic: Name(topic), partition: partition)) {
+                answer.errorCode = ErrorCode.unstableOffsetCommit.rawValue
+                return answer
+            }
             guard let committed = offsets[group, Name(topic), partition], !committed.isOfAnother(than: current) else {
-                answer.committedOffset = -1
                 return answer
             }
             answer.committedOffset = committed.offset
@@ -177,16 +183,19 @@ extension GroupMachine {
     mutating func deleteOffset(
         _ group: Name, _ topic: Name, _ partition: Int32, _ effects: inout Effects<GroupMachine>
     ) {
-        guard offsets[group, topic, partition] != nil else { return }
-        var key = OffsetCommitKey()
-        (key.group, key.topic, key.partition) = (group.text, topic.text, partition)
-        write(.offset(key, nil), &effects)
+        let key = PendingOffsets.Key(group: group, topic: topic, partition: partition)
+        guard offsets[group, topic, partition] != nil || offsets.pending.contains(key) else { return }
+        write(.offset(key.stored, nil), &effects)
     }
 
     /// Deletes the offsets of deleted topics, since they mean nothing for new topics of the same names. Each deletion
     /// is a decision of its own, as when offsets expire.
     mutating func forgetOffsets(of topics: Set<Name>, _ effects: inout Effects<GroupMachine>) {
         guard !topics.isEmpty else { return }
+        for key in offsets.pending.keys where topics.contains(key.topic) {
+            effects.separate()
+            write(.offset(key.stored, nil), &effects)
+        }
         for (group, byTopic) in offsets.groups {
             for topic in topics {
                 guard let partitions = byTopic[topic] else { continue }

@@ -35,6 +35,7 @@ struct OffsetsTable {
     private(set) var groups: [Name: [Name: Partitions]] = [:]
     private var journal = UndoJournal<Change>()
     private(set) var count = 0
+    var pending = PendingOffsets()
 
     private struct Change {
         let key: OffsetCommitKey
@@ -53,13 +54,30 @@ struct OffsetsTable {
     }
 
     mutating func apply(_ key: OffsetCommitKey, _ value: OffsetCommitValue?, in version: StateVersion) {
+        if value == nil { pending.remove(.init(key), in: version) } else { pending.supersede(.init(key), in: version) }
+        store(key, value, in: version)
+    }
+
+    /// Ends a transaction. Returns the groups that got offsets.
+    mutating func apply(_ marker: TransactionMarker, in version: StateVersion) -> [Name] {
+        pending.end(by: marker, in: version).map { key, value in
+            store(key.stored, value, in: version)
+            return key.group
+        }
+    }
+
+    private mutating func store(_ key: OffsetCommitKey, _ value: OffsetCommitValue?, in version: StateVersion) {
         let previous = set(key, value.map(CommittedOffset.init))
         journal.append(Change(key: key, previous: previous), in: version)
     }
 
-    mutating func commit(upTo version: StateVersion) { journal.commit(upTo: version) }
+    mutating func commit(upTo version: StateVersion) {
+        journal.commit(upTo: version)
+        pending.commit(upTo: version)
+    }
 
     mutating func revert(to version: StateVersion) {
+        pending.revert(to: version)
         var undone: [Change] = []
         journal.revert(to: version) { undone.append($0) }
         for change in undone { set(change.key, change.previous) }

@@ -33,6 +33,7 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
         public var topics: [WritableTxnMarkerTopic] = []
         public var coordinatorEpoch: Int32 = 0
         public var transactionVersion: Int8 = 0
+        public var decisionOffset: Int64 = -1
         public init() {}
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -42,7 +43,13 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
             topics = try cursor.array(compact: true, version: version)
             coordinatorEpoch = try cursor.int32()
             if version >= 2 { transactionVersion = try cursor.int8() }
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 10000: decisionOffset = try field.int64()
+                default: return false
+                }
+                return true
+            }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -52,7 +59,13 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
             try writer.writeArray(topics, compact: true, version: version)
             writer.write(coordinatorEpoch)
             if version >= 2 { writer.write(transactionVersion) }
-            writer.writeUnsignedVarint(0)
+            let hasDecisionOffset = decisionOffset != -1
+            writer.writeTagCount(hasDecisionOffset)
+            if hasDecisionOffset {
+                let start = writer.beginTaggedField(10000)
+                writer.write(decisionOffset)
+                writer.insertSize(at: start)
+            }
         }
 
         package static func minimumSize(version: Int16) -> Int { version >= 2 ? 18 : 17 }
@@ -61,18 +74,31 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
     public struct WritableTxnMarkerTopic: KafkaStructure {
         public var name = ""
         public var partitionIndexes: [Int32] = []
+        public var leaderEpochs: [Int32] = []
         public init() {}
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             partitionIndexes = try cursor.array(compact: true)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 10000: leaderEpochs = try field.array(compact: true)
+                default: return false
+                }
+                return true
+            }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.writeArray(partitionIndexes, compact: true)
-            writer.writeUnsignedVarint(0)
+            let hasLeaderEpochs = !leaderEpochs.isEmpty
+            writer.writeTagCount(hasLeaderEpochs)
+            if hasLeaderEpochs {
+                let start = writer.beginTaggedField(10000)
+                try writer.writeArray(leaderEpochs, compact: true)
+                writer.insertSize(at: start)
+            }
         }
 
         package static func minimumSize(version: Int16) -> Int { 3 }

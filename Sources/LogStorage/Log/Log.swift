@@ -1,4 +1,5 @@
 import Bytes
+import Collections
 import Files
 import Records
 
@@ -139,14 +140,19 @@ extension Log {
     }
 
     /// All producers that the log knows, by id.
-    public var activeProducers: [Producer] {
-        producers.entries.map { id, entry in
+    public var activeProducers: [Producer] { producers.entries.keys.sorted().compactMap(producer) }
+
+    public func producer(_ id: Int64) -> Producer? {
+        producers.entries[id].map { entry in
             Producer(
                 id: id, epoch: entry.epoch, lastSequence: entry.batches.last?.lastSequence ?? -1,
                 lastTimestamp: entry.lastTimestamp, coordinatorEpoch: entry.coordinatorEpoch,
                 transactionStart: entry.transactionStart)
-        }.sorted { $0.id < $1.id }
+        }
     }
+
+    /// The producer whose open transaction began first.
+    public var oldestOpenTransaction: Producer? { producers.openTransactions.first.flatMap { producer($0.producerID) } }
 
     /// How many producers the log knows.
     public var producerCount: Int { producers.entries.count }
@@ -156,22 +162,31 @@ extension Log {
 
     /// The end of what read_committed consumers may see, given the high watermark.
     public func lastStableOffset(highWatermark: Int64) -> Int64 {
-        min(producers.firstUnstableOffset ?? highWatermark, highWatermark)
+        guard let unstable = producers.firstUnstableOffset, !PlantedBug.lastStableOffsetPastOpenTransaction.isOn else {
+            return highWatermark
+        }
+        return min(max(unstable, logStartOffset), highWatermark)
     }
 
     /// All records below `highWatermark` are replicated: the transactions that ended there are settled.
-    public func highWatermarkAdvanced(to highWatermark: Int64) { producers.highWatermarkAdvanced(to: highWatermark) }
+    ///
+    /// - Returns: whether there were any.
+    @discardableResult
+    public func highWatermarkAdvanced(to highWatermark: Int64) -> Bool {
+        producers.highWatermarkAdvanced(to: highWatermark)
+    }
 
-    /// The aborted transactions that may have records in this range, by first offset.
+    /// The aborted transactions that may have records in this range, in the order of their markers, as in Kafka.
     public func abortedTransactions(from offset: Int64, to bound: Int64) -> [AbortedTransaction] {
         var found: [AbortedTransaction] = []
         search: for segment in segments.segments[segments.index(containing: offset)...] {
-            for transaction in segment.abortedTransactions {
-                if transaction.lastOffset >= offset, transaction.firstOffset < bound { found.append(transaction) }
+            let aborted = segment.abortedTransactions
+            for transaction in aborted[aborted.partitionPoint { $0.lastOffset >= offset }...] {
+                if transaction.firstOffset < bound { found.append(transaction) }
                 if transaction.lastStableOffset >= bound { break search }
             }
         }
-        return found.sorted { $0.firstOffset < $1.firstOffset }
+        return found
     }
 }
 

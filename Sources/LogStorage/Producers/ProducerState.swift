@@ -111,9 +111,12 @@ struct ProducerState: Sendable {
         return first
     }
 
-    mutating func highWatermarkAdvanced(to highWatermark: Int64) {
-        if completedTransactions.isEmpty { return }
+    /// - Returns: whether a transaction became stable.
+    @discardableResult
+    mutating func highWatermarkAdvanced(to highWatermark: Int64) -> Bool {
+        guard let first = completedTransactions.first, first.lastOffset < highWatermark else { return false }
         completedTransactions.removeAll { $0.lastOffset < highWatermark }
+        return true
     }
 
     /// Forgets producers that have been silent for `limit` milliseconds and have no transaction open.

@@ -14,7 +14,7 @@ public protocol PartitionEvents: AnyObject {
     func foundDamage(in partition: HostedPartition)
     /// The partition is not here any more.
     func closed(_ partition: HostedPartition)
-    /// Another shard has looked at a batch of this shard's connection, and staged or refused it. Where it was staged,
+    /// A batch of this shard's connection was staged or refused later, or by another shard. Where it was staged,
     /// `acknowledged` follows.
     ///
     /// - Parameter isAnswered: whether the request has an answer in which the outcome can be told.

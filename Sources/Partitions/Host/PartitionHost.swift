@@ -105,22 +105,29 @@ public final class PartitionHost {
         on shard: ShardIndex,
         _ options: ProduceOptions
     ) {
-        let (parcel, home) = (BufferParcel(copying: UnsafeRawBufferPointer(records)), peers.index)
+        let parcel = BufferParcel(copying: UnsafeRawBufferPointer(records))
         peers.tell(shard) { host in
-            let outcome: ProducedPartition
             switch host.topics.served(topicID, partition) {
-            case .success(let hosted):
-                outcome = host.append(
-                    host.resources.outcomes.keep(parcel), to: hosted, options, index: partition)
-            case .failure(let refused):
-                outcome = ProducedPartition(index: partition, error: refused.error)
-            }
-            if options.acks != 0 || outcome.error != .none {
-                host.peers.tell(home) {
-                    $0.events?.appended(options.token, outcome, isAnswered: options.acks != 0)
-                }
+            case .success(let hosted): host.report(host.append(parcel, to: hosted, options), options)
+            case .failure(let refused): host.report(ProducedPartition(index: partition, error: refused.error), options)
             }
         }
+    }
+
+    /// Checks and stages a batch that was copied out of its request.
+    public func append(_ parcel: BufferParcel, to hosted: HostedPartition, _ options: ProduceOptions)
+        -> ProducedPartition
+    {
+        append(resources.outcomes.keep(parcel), to: hosted, options, index: hosted.id.partition)
+    }
+
+    /// Tells `events` on the shard of a request what came of a batch that was not appended while the request was served.
+    public func report(_ outcome: ProducedPartition, _ options: ProduceOptions) {
+        guard options.acks != 0 || outcome.error != .none else { return }
+        let tell = { @Sendable (host: PartitionHost) -> Void in
+            host.events?.appended(options.token, outcome, isAnswered: options.acks != 0)
+        }
+        if options.token.shard == peers.index { tell(self) } else { peers.tell(options.token.shard, tell) }
     }
 
     /// Asks `question` where the partition is, also where its log is not open there, and runs `then` here with what it replies, at

@@ -1,7 +1,7 @@
 import Bytes
 import DiskScheduler
 import Files
-import KafkaProtocol
+public import KafkaProtocol
 import LogStorage
 import Logging
 import Records
@@ -54,8 +54,6 @@ public struct PartitionAppender {
             hosted.metrics.rejected(ErrorCode(rawValue: error.errorCode), bytes: records.count)
             return rejected(error, index: index)
         }
-        // Until transactions are served none may be opened, since none could be ended.
-        if facts.header.attributes.isTransactional { return ProducedPartition(index: index, error: .invalidTxnState) }
         guard let batch = prepare(records, facts) else {
             return ProducedPartition(index: index, error: .corruptMessage)
         }
@@ -154,10 +152,15 @@ public struct PartitionAppender {
     /// The largest batch that a client may append, in bytes.
     public var maximumBatchSize: Int { hosted.rules.verification.maximumBatchSize }
 
-    /// Stages a batch of the coordinator that keeps its state in this partition; `token` is told when it is committed or has
-    /// failed. False where the partition takes none.
+    /// Why the partition takes no batch now that all in-sync replicas must have.
+    public var refusal: ErrorCode? {
+        hosted.refusal(resources) ?? (hosted.replica.hasEnoughInSyncReplicas ? nil : .notEnoughReplicas)
+    }
+
+    /// Stages a coordinator's records or marker; `token` is told when the batch is committed or has failed. False where the
+    /// partition takes none.
     public func append(ownBatch batch: Buffer, _ token: AcknowledgementToken) -> Bool {
-        guard hosted.refusal(resources) == nil, hosted.replica.hasEnoughInSyncReplicas else { return false }
+        guard refusal == nil else { return false }
         let memory = resources.outcomes.allocate(batch.count)
         batch.withUnsafeBytes { memory.copyMemory(from: $0) }
         let outcome = hosted.log.append(

@@ -218,7 +218,8 @@ public struct PartitionReader {
         if follower != nil { ReplicationThrottle(hosted: hosted).sent(records.byteCount) }
         guard options.readsCommitted else { return FetchedPartition(marks, records, upTo: end) }
         var marks = marks
-        marks.abortedTransactions = log.abortedTransactions(from: wanted.fetchOffset, to: bound(marks))
+        let readEnd = if case .file(let read) = records { read.nextOffset } else { bound(marks) }
+        marks.abortedTransactions = log.abortedTransactions(from: wanted.fetchOffset, to: readEnd)
             .map { .init(producerId: $0.producerID, firstOffset: $0.firstOffset) }
         return FetchedPartition(marks, records, upTo: end)
     }

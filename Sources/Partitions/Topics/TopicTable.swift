@@ -5,7 +5,7 @@ import Replication
 
 /// The topics of one shard, by name and by id, and where their partitions are served.
 public final class TopicTable {
-    private let nodeID: NodeID
+    public let nodeID: NodeID
     private let shard: ShardIndex
     private var byName: [Name: TopicEntry] = [:]
     private var byID: [UUID: TopicEntry] = [:]

@@ -67,6 +67,7 @@ enum GroupText {
         case .heartbeat(let response): described(response.errorCode, response)
         case .leaveGroup(let response): described(response.errorCode, response)
         case .commitOffsets(let response): described(0, response)
+        case .endTransaction: TranscriptReply()
         case .fetchOffsets(let response): described(response.errorCode, response)
         case .deleteOffsets(let response): described(response.errorCode, response)
         case .describeGroup(let row): described(row.errorCode, row)

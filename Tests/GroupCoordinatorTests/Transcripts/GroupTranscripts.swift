@@ -64,7 +64,14 @@ struct GroupTranscripts: TranscriptAdapter {
             return .heartbeat(request, sender)
         case "leave": return .leaveGroup(leave(&line, group, version, client), sender)
         case "commit": return .commitOffsets(try commit(&line, group, client), sender)
-        case "fetch": return .fetchOffsets(try fetch(&line, group), sender)
+        case "txn-commit":
+            return .commitPendingOffsets(
+                try commit(&line, group, client), of: .init(id: try line.number("producer", 1), epoch: 0))
+        case "marker":
+            let producer = ProducerIDAndEpoch(id: try line.number("producer", 1), epoch: 0)
+            return .endTransaction(
+                .init(producer: producer, isCommit: line.takeWords() == ["commit"], coordinatorEpoch: 0))
+        case "fetch": return .fetchOffsets(try fetch(&line, group), requiresStable: line.takeWords() == ["stable"])
         case "delete-offsets":
             var request = OffsetDeleteRequest()
             request.groupId = group

@@ -21,7 +21,21 @@ struct KafkaAnswer: Sendable {
         (self.verb, self.error, self.situation, self.place) = (verb, error, situation, place)
     }
 
-    static let all = join + sync + heartbeat + leave + consume + commit + offsets + groups + sessions
+    static let all = join + sync + heartbeat + leave + consume + commit + offsets + groups + sessions + transactions
+
+    private static let transactions = [
+        KafkaAnswer("txn-commit", .none, "no member is named", .chapter("Offsets count from the marker on")),
+        KafkaAnswer("txn-commit", .unknownMemberId, "no member", .chapter("A producer speaks for a classic member")),
+        KafkaAnswer(
+            "txn-commit", .illegalGeneration, "an old generation", .chapter("A producer speaks for a classic member")),
+        KafkaAnswer(
+            "txn-commit", .fencedInstanceId, "a replaced instance", .chapter("A producer speaks for a classic member")),
+        KafkaAnswer("txn-commit", .illegalGeneration, "another epoch", .chapter("A producer speaks for a consumer")),
+        KafkaAnswer(
+            "txn-commit", .coordinatorNotAvailable, "the write failed", .chapter("The log refuses a transaction")),
+        KafkaAnswer("marker", .none, "commit, abort", .chapter("Offsets count from the marker on")),
+        KafkaAnswer("marker", .coordinatorNotAvailable, "the write failed", .chapter("The log refuses a transaction")),
+    ]
 
     // MARK: Members
 
@@ -185,7 +199,8 @@ struct KafkaAnswer: Sendable {
             "fetch", .none, "there, not there, all", .chapter("A group that is nothing but a place for offsets")),
         KafkaAnswer("fetch", .none, "no such group", .chapter("A group that is nothing but a place for offsets")),
         KafkaAnswer("fetch", .coordinatorNotAvailable, "a write before failed", .chapter("An offset cannot be stored")),
-        KafkaAnswer("fetch", .unstableOffsetCommit, "a transaction is open", .elsewhere("transactions")),
+        KafkaAnswer(
+            "fetch", .unstableOffsetCommit, "a transaction is open", .chapter("Offsets count from the marker on")),
         KafkaAnswer("fetch", .unknownMemberId, "no consumer", .chapter("Offsets of consumers")),
         KafkaAnswer("fetch", .staleMemberEpoch, "another epoch", .chapter("Offsets of consumers")),
         KafkaAnswer(

@@ -1,0 +1,61 @@
+import Bytes
+import Coordination
+import KafkaProtocol
+import KafkaProtocolMore
+import Runtime
+import TransactionCoordinator
+
+/// AddPartitionsToTxn, versions 0 to 5. Version 2 added the error PRODUCER_FENCED; 3 flexible encoding. From version 4
+/// on the leaders of partitions ask, for several transactions at a time, and may only want to verify (KIP-890).
+enum AddPartitionsToTxnHandler {
+    private typealias Response = AddPartitionsToTxnResponse
+
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(AddPartitionsToTxnRequest.self, maximumElements: context.limits.transactions)
+        guard context.version < 4 else { return handleLeader(body, context) }
+        let producer = ProducerIDAndEpoch(id: body.v3AndBelowProducerId, epoch: body.v3AndBelowProducerEpoch)
+        let partitions = PartitionSet(body.v3AndBelowTopics.map { ($0.name, $0.partitions) })
+        let command = TransactionCommand(Name(body.v3AndBelowTransactionalId), .add(partitions, producer))
+        context.answer(command, from: producer, knowsFencedFrom: 2) { reply in
+            var response = Response()
+            response.resultsByTopicV3AndBelow = results(body.v3AndBelowTopics, reply)
+            return response
+        }
+    }
+
+    private static func handleLeader(_ body: AddPartitionsToTxnRequest, _ context: RequestContext) {
+        let answer: (Response) -> Void = context.answerLater()
+        let gathered = GatheredAnswers<Response.AddPartitionsToTxnResult>(count: body.transactions.count) { results in
+            var response = Response()
+            response.resultsByTransaction = results
+            answer(response)
+        }
+        for (place, row) in body.transactions.enumerated() {
+            let producer = ProducerIDAndEpoch(id: row.producerId, epoch: row.producerEpoch)
+            let partitions = PartitionSet(row.topics.map { ($0.name, $0.partitions) })
+            let command = TransactionCommand(
+                Name(row.transactionalId), row.verifyOnly ? .verify(partitions, producer) : .add(partitions, producer))
+            context.desks.transactions.host.ask(command) { reply in
+                var result = Response.AddPartitionsToTxnResult()
+                (result.transactionalId, result.topicResults) = (row.transactionalId, results(row.topics, reply))
+                gathered.put(result, at: place)
+            }
+        }
+    }
+
+    private static func results(
+        _ topics: [AddPartitionsToTxnRequest.AddPartitionsToTxnTopic], _ reply: TransactionReply
+    ) -> [Response.AddPartitionsToTxnTopicResult] {
+        topics.map { topic in
+            var result = Response.AddPartitionsToTxnTopicResult()
+            result.name = topic.name
+            result.resultsByPartition = topic.partitions.map { index in
+                var row = Response.AddPartitionsToTxnPartitionResult()
+                row.partitionIndex = index
+                row.partitionErrorCode = reply.error(of: TopicPartition(topic: topic.name, partition: index)).rawValue
+                return row
+            }
+            return result
+        }
+    }
+}

@@ -1,0 +1,20 @@
+public import Bytes
+public import KafkaProtocol
+
+/// Keys and values as Kafka's coordinators store them: a message behind 16 bits, which are the type of a key or the
+/// version of a value.
+extension KafkaMessage {
+    @inlinable public func stored(behind prefix: Int16, version: Int16) throws(EncodeError) -> [UInt8] {
+        var writer = ByteWriter()
+        writer.write(prefix)
+        try encode(into: &writer, version: version)
+        return writer.bytes
+    }
+
+    /// Reads a value; nil for a record without one.
+    @inlinable public init?(storedValue value: ByteCursor?) throws(DecodeError) {
+        guard var value else { return nil }
+        let version = try value.int16()
+        try self.init(from: &value, version: version)
+    }
+}

@@ -1,0 +1,213 @@
+public import Bytes
+public import Coordination
+import Files
+import KafkaProtocol
+
+/// The transactional ids of one partition of `__transaction_state`.
+public struct TransactionMachine: CoordinatorMachine {
+    public typealias Command = TransactionCommand
+    public typealias Reply = TransactionReply
+    public typealias Record = TransactionRecord
+    public typealias Note = TransactionNews
+
+    public enum Timer: Hashable, Sendable {
+        /// An ongoing transaction has to end by this deadline.
+        case timeout(Name)
+        /// The requests that wait for a transaction's markers are answered by this deadline.
+        case patience(Name)
+        /// The markers of a transaction are written, but the log has refused the record that says so.
+        case completion(Name)
+        case idExpiry
+    }
+
+    public static let boundsItsRecords = true
+    /// How many requests may wait for the markers of one transaction.
+    private static let maximumWaiting = 256
+
+    public private(set) var transactions = TransactionTable()
+    /// Requests that wait for the markers of a prepared transaction, oldest first. Kafka has the client ask again
+    /// instead, which costs a producer 20 ms and more between two transactions.
+    private var waiting: [Name: [(command: TransactionCommand, token: ReplyToken)]] = [:]
+    /// Ids that a revert has changed back, until `reverted` sets their deadlines.
+    private var restored: Set<Name> = []
+    private let rules: TransactionRules
+    private let exists: (TopicPartition) -> Bool
+    private let observer: (TransactionNews) -> Void
+
+    /// - Parameter exists: whether the metadata has a partition.
+    public init(
+        rules: TransactionRules, exists: @escaping (TopicPartition) -> Bool,
+        observer: @escaping (TransactionNews) -> Void
+    ) {
+        self.rules = rules
+        self.exists = exists
+        self.observer = observer
+    }
+
+    // MARK: Requests
+
+    public mutating func handle(_ command: TransactionCommand, from token: ReplyToken, _ effects: inout Effects<Self>) {
+        if case .markersWritten = command.action { return complete(command.id, &effects) }
+        switch judge(command, at: effects.now.wall) {
+        case .reply(let reply): effects.reply(token, reply)
+        case .wait: wait(command, token, &effects)
+        case .change(let transaction, let reply):
+            guard hasRoom(for: command.id, transaction) else {
+                observer(.full(command.id))
+                return effects.reply(token, .refused(.policyViolation))
+            }
+            change(command.id, to: transaction, &effects)
+            effects.reply(token, reply)
+        }
+    }
+
+    private func judge(_ command: TransactionCommand, at now: Int64) -> Verdict {
+        if let error = command.refusal(by: rules) { return .refuse(error) }
+        let unusedID = command.unusedProducerID
+        if case .add(let partitions, _) = command.action {
+            let unknown = partitions.all.filter { !exists($0) }
+            guard unknown.isEmpty else {
+                return .reply(
+                    .refusedPartitions(PartitionSet(unknown), .unknownTopicOrPartition, others: .operationNotAttempted))
+            }
+        }
+        switch (command.action, transactions[command.id]) {
+        case (.initialize(_, let timeout, let client), nil):
+            guard let unusedID else { return .reply(.needsProducerID) }
+            return .accept(Transaction(producer: .init(id: unusedID, epoch: 0), timeoutMs: timeout, client: client))
+        case (.initialize(let expected, let timeout, let client), let known?):
+            return known.initialize(expected: expected, timeoutMs: timeout, client, unusedID: unusedID, at: now)
+        case (.add(let partitions, let sender), let known?): return known.add(partitions, by: sender, at: now)
+        case (.verify(let partitions, let sender), let known?): return .reply(known.verify(partitions, by: sender))
+        case (.end(let isCommit, let sender, let version), let known?):
+            return known.end(isCommit: isCommit, by: sender, version, unusedID: unusedID, at: now)
+        case (.add, nil), (.verify, nil), (.end, nil): return .refuse(.invalidProducerIdMapping)
+        case (.describe, let known): return .reply(known.map(Reply.described) ?? .refused(.transactionalIdNotFound))
+        case (.markersWritten, _): preconditionFailure("only requests are judged")
+        }
+    }
+
+    /// New ids leave a quarter of the memory to the transactions of the others. Every transaction can end.
+    private func hasRoom(for id: Name, _ transaction: Transaction) -> Bool {
+        if transaction.state == .ongoing { return transactions.byteCount < rules.maximumBytes }
+        return transactions.byteCount < rules.maximumBytes / 4 * 3 || transactions[id] != nil
+    }
+
+    /// Only the first moments after the decision are waited for, since a request keeps its connection busy, and that
+    /// may be another broker's.
+    private mutating func wait(_ command: TransactionCommand, _ token: ReplyToken, _ effects: inout Effects<Self>) {
+        let age = effects.now.wall - (transactions[command.id]?.updateTime ?? 0)
+        guard (0..<TransactionRules.markerPatience).contains(age),
+            waiting[command.id]?.count ?? 0 < TransactionMachine.maximumWaiting
+        else { return effects.reply(token, .refused(.concurrentTransactions)) }
+        waiting[command.id, default: []].append((command, token))
+        effects.schedule(.patience(command.id), after: TransactionRules.markerPatience - age)
+    }
+
+    // MARK: Transitions
+
+    private mutating func change(_ id: Name, to transaction: Transaction, _ effects: inout Effects<Self>) {
+        if transaction.state == .ongoing, transactions[id]?.state != .ongoing {
+            effects.schedule(.timeout(id), after: Int64(transaction.timeoutMs))
+        }
+        write(id, transaction, &effects)
+        guard transaction.state.isPrepared else { return }
+        effects.cancel(.timeout(id))
+        if PlantedBug.markersBeforeDecisionIsStored.isOn { return observer(.markersDue(id, transaction)) }
+        effects.note(.markersDue(id, transaction))
+    }
+
+    private mutating func complete(_ id: Name, _ effects: inout Effects<Self>) {
+        guard var transaction = transactions[id], transaction.state.isPrepared else { return }
+        transaction.complete()
+        write(id, transaction, &effects)
+        guard let requests = waiting.removeValue(forKey: id) else { return }
+        effects.cancel(.patience(id))
+        for (command, token) in requests {
+            effects.separate()
+            handle(command, from: token, &effects)
+        }
+    }
+
+    private mutating func write(_ id: Name, _ transaction: consuming Transaction?, _ effects: inout Effects<Self>) {
+        transaction?.updateTime = effects.now.wall
+        let record = TransactionRecord(id: id, transaction: transaction)
+        effects.write(record)
+        apply(record, in: effects.version)
+    }
+
+    public mutating func ended(_ news: TransactionNews, failure: CoordinatorFailure?, _ effects: inout Effects<Self>) {
+        if failure == nil { observer(news) }
+    }
+
+    // MARK: Time
+
+    public mutating func expired(_ timer: Timer, _ effects: inout Effects<Self>) {
+        switch timer {
+        case .timeout(let id):
+            guard let transaction = transactions[id], transaction.state == .ongoing else { return }
+            change(id, to: transaction.fenced(at: effects.now.wall), &effects)
+            effects.note(.timedOut(id, transaction))
+        case .patience(let id): dismissWaiting(for: id, &effects)
+        case .completion(let id): complete(id, &effects)
+        case .idExpiry:
+            effects.schedule(.idExpiry, after: rules.idExpiryInterval)
+            let limit = effects.now.wall - rules.idExpiration
+            for id in transactions.filter({ !$1.state.isOpen && $1.updateTime <= limit }).map(\.key).sorted() {
+                effects.separate()
+                write(id, nil, &effects)
+            }
+        }
+    }
+
+    private mutating func dismissWaiting(for id: Name, _ effects: inout Effects<Self>) {
+        for request in waiting.removeValue(forKey: id) ?? [] {
+            effects.reply(request.token, .refused(.concurrentTransactions))
+        }
+    }
+
+    /// Milliseconds until an ongoing transaction times out; never more than its timeout, whatever the clocks say.
+    private func timeLeft(_ transaction: Transaction, at now: Int64) -> Int64 {
+        Int64(transaction.timeoutMs) - max(now - transaction.startTime, 0)
+    }
+
+    // MARK: Hard state
+
+    public mutating func apply(_ record: TransactionRecord, in version: StateVersion) {
+        transactions.set(record.id, record.transaction, in: version)
+    }
+
+    /// Goes on where the coordinator before this one was.
+    public mutating func loaded(_ effects: inout Effects<Self>) {
+        effects.schedule(.idExpiry, after: rules.idExpiryInterval)
+        for id in transactions.open.sorted() {
+            guard let transaction = transactions[id] else { continue }
+            if transaction.state == .ongoing {
+                effects.schedule(.timeout(id), after: timeLeft(transaction, at: effects.now.wall))
+            } else if PlantedBug.abortForgottenAfterRestart.isOn, transaction.state == .prepareAbort {
+                complete(id, &effects)
+            } else {
+                observer(.markersDue(id, transaction))
+            }
+        }
+    }
+
+    public mutating func commit(upTo version: StateVersion) { transactions.commit(upTo: version) }
+
+    public mutating func revert(to version: StateVersion) { restored.formUnion(transactions.revert(to: version)) }
+
+    public mutating func reverted(because failure: CoordinatorFailure, _ effects: inout Effects<Self>) {
+        for id in restored.sorted() {
+            dismissWaiting(for: id, &effects)
+            guard let transaction = transactions[id] else { continue }
+            if transaction.state == .ongoing {
+                let wait = max(timeLeft(transaction, at: effects.now.wall), TransactionRules.writeBackoff)
+                effects.schedule(.timeout(id), after: wait)
+            } else if transaction.state.isPrepared {
+                // Only completion leads out of a prepared state, so the markers are written.
+                effects.schedule(.completion(id), after: TransactionRules.writeBackoff)
+            }
+        }
+        restored.removeAll()
+    }
+}

@@ -1,0 +1,43 @@
+public import Bytes
+import Coordination
+
+/// The transactional ids of one coordinator. Changes can be reverted until they are committed.
+public struct TransactionTable: Sequence {
+    private var transactions = RevertibleDictionary<Name, Transaction>()
+    /// The ids whose state is open.
+    public private(set) var open: Set<Name> = []
+    /// About the memory that the ids take.
+    public private(set) var byteCount = 0
+
+    public var count: Int { transactions.current.count }
+
+    public subscript(id: Name) -> Transaction? { transactions[id] }
+
+    public func makeIterator() -> [Name: Transaction].Iterator { transactions.current.makeIterator() }
+
+    mutating func set(_ id: Name, _ transaction: Transaction?, in version: StateVersion) {
+        changed(id, from: transactions.set(id, transaction, in: version), to: transaction)
+    }
+
+    mutating func commit(upTo version: StateVersion) { transactions.commit(upTo: version) }
+
+    /// - Returns: the ids that were changed back.
+    mutating func revert(to version: StateVersion) -> [Name] {
+        var changes: [(id: Name, undone: Transaction?, restored: Transaction?)] = []
+        transactions.revert(to: version) { changes.append(($0, $1, $2)) }
+        for change in changes { changed(change.id, from: change.undone, to: change.restored) }
+        return changes.map(\.id)
+    }
+
+    private mutating func changed(_ id: Name, from old: Transaction?, to new: Transaction?) {
+        byteCount += TransactionTable.size(id, new) - TransactionTable.size(id, old)
+        if new?.state.isOpen == true { open.insert(id) } else { open.remove(id) }
+    }
+
+    private static func size(_ id: Name, _ transaction: Transaction?) -> Int {
+        guard let transaction else { return 0 }
+        let (fixed, perTopic) = (400, 100)
+        return fixed + id.text.utf8.count + transaction.client.id.utf8.count + transaction.partitions.byteCount
+            + perTopic * transaction.partitions.topics.count
+    }
+}

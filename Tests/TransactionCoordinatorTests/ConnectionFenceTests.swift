@@ -1,0 +1,39 @@
+import Coordination
+import Testing
+import TransactionCoordinator
+
+@Suite struct ConnectionFenceTests {
+    private let producer = ProducerIDAndEpoch(id: 1, epoch: 0)
+
+    private func verdicts(_ requests: (ConnectionFence.Purpose, UInt64)...) -> [ConnectionFence.Verdict] {
+        var fence = ConnectionFence()
+        return requests.map { fence.judge(producer, $0, on: $1) }
+    }
+
+    @Test func aClientMayHaveAConnectionForEachPurpose() {
+        #expect(
+            verdicts((.coordinator, 3), (.produce, 1), (.offsets, 2), (.produce, 1)) == [
+                .newest, .newest, .newest, .known,
+            ])
+    }
+
+    @Test func aReplacedConnectionIsStaleForEveryPurpose() {
+        let found = verdicts((.coordinator, 1), (.produce, 1), (.coordinator, 2), (.produce, 1), (.produce, 2))
+        #expect(found.suffix(2) == [.stale, .newest])
+    }
+
+    @Test func aToolDoesNotFenceTheProducer() {
+        #expect(
+            verdicts((.produce, 2), (.marker, 1), (.marker, 3), (.produce, 2)) == [.newest, .stale, .newest, .known])
+    }
+
+    @Test func aCrowdDisplacesOnlySilentProducers() {
+        var fence = ConnectionFence()
+        let silent = ProducerIDAndEpoch(id: 1, epoch: 1)
+        _ = fence.judge(silent, .produce, on: 2)
+        for id in Int64(0)..<120_000 {
+            _ = fence.judge(id % 40_000 == 0 ? producer : .init(id: id, epoch: 9), .produce, on: 2)
+        }
+        #expect([producer, silent].map { fence.judge($0, .produce, on: 1) } == [.stale, .newest])
+    }
+}
