@@ -16,6 +16,7 @@ LAG = f'kafka_consumergroup_lag_sum{{{GROUP},topic="orders"}}'
 SECONDS = f"kafka_consumergroup_lag_seconds{{{PARTITION}}}"
 UNCOMMITTED = f"martlet_consumergroup_uncommitted_records{{{PARTITION}}}"
 END = 'kafka_log_log_logendoffset{topic="orders",partition="0"}'
+HELD = 'martlet_last_stable_offset_held_seconds{topic="orders"}'
 DIRECTORY = 'logDirectory="/data"'
 SIZE, USABLE = (f"martlet_log_directory_{kind}_bytes{{{DIRECTORY}}}" for kind in ("size", "usable"))
 CORRUPT = f"martlet_log_corrupt_partitions{{{DIRECTORY}}}"
@@ -63,6 +64,10 @@ STORIES = {
         12, {}),
     "etcd is down": (
         "EtcdUnavailable", {'martlet_etcd_problem{problem="unavailable"}': "0x5 1x5"}, 8, {"problem": "unavailable"}),
+    "a transaction stays open": ("TransactionHoldsPartition", {HELD: "0+60x10"}, 8, {"topic": "orders"}),
+    "transactions of three minutes follow one another": ("TransactionHoldsPartition", {HELD: "0+60x3 0+60x3 0+60x3"}, 11, None),
+    "a transaction hangs": (
+        "TransactionHangs", {"kafka_server_replicamanager_partitionswithlatetransactionscount": "0x5 1x5"}, 8, {}),
     "etcd is full": ("EtcdFull", {'martlet_etcd_problem{problem="full"}': "0x5 1x5"}, 7, {}),
     "there was nothing new to commit": ("GroupNeverCommits", {UNCOMMITTED: "50x120", END: "50x120"}, 60, None),
 }

@@ -122,3 +122,13 @@ groups:
         for: 30m
         labels: {severity: ticket}
         annotations: {summary: 'members read partitions that records come to, and commit nothing'}
+      - alert: TransactionHoldsPartition
+        expr: 'martlet_last_stable_offset_held_seconds > 300'
+        for: 1m
+        labels: {severity: ticket}
+        annotations: {summary: 'readers of committed records have waited five minutes for one transaction: see martlet txn list'}
+      - alert: TransactionHangs
+        expr: 'kafka_server_replicamanager_partitionswithlatetransactionscount > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'a transaction has outlived every timeout: see martlet txn find-hanging'}

@@ -72,7 +72,7 @@ final class RegistryReader {
     }
 
     /// The broker stops.
-    func end() { (leader.take() as? RemoteSchemasLeader)?.shut() }
+    func end() { leader.take()?.shut() }
 
     private func enter(_ next: SchemasTerm?, _ makeLeader: @autoclosure () -> (any SchemasLeader)?) {
         guard next != term else { return }

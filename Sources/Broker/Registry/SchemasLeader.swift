@@ -40,6 +40,8 @@ protocol SchemasLeader: AnyObject {
     /// Finds where the log starts. Fails while the leader's high watermark may be below that of an earlier leader.
     func findStart(then: @escaping (ErrorCode, _ offset: Int64) -> Void)
     func fetch(_ wanted: FetchPartition, then: @escaping (FetchedSchemas) -> Void)
+    /// Fails the requests that wait for another broker.
+    func shut()
 }
 
 /// The leader is this broker, on any of its shards.
@@ -68,6 +70,8 @@ final class LocalSchemasLeader: SchemasLeader {
             if let fetched = reader.read() { answer(fetched) } else { reader.readFromDisk(then: answer) }
         }
     }
+
+    func shut() {}
 
     private func ask<Answer: Sendable>(
         failed: @escaping @Sendable (ErrorCode) -> Answer, then: @escaping (Answer) -> Void,
@@ -103,7 +107,6 @@ final class RemoteSchemasLeader: SchemasLeader {
         writing = BrokerConnection(endpoint: address, loop: loop, configuration: configuration, seed: 1)
     }
 
-    /// Fails all requests that wait.
     func shut() {
         reading.shut()
         writing.shut()

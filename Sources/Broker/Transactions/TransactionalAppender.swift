@@ -45,7 +45,7 @@ final class TransactionalAppender {
 
     // MARK: Batches
 
-    /// Returns what came of the batch; nil if `PartitionHost.report` will tell.
+    /// Returns what came of the batch; nil if `ProduceOptions.report` will tell.
     func append(_ records: UnsafeMutableRawBufferPointer, _ batch: Batch, to hosted: HostedPartition)
         -> ProducedPartition?
     {
@@ -56,16 +56,16 @@ final class TransactionalAppender {
         return nil
     }
 
-    /// Has another shard append the batch. `PartitionHost.report` tells what came of it.
+    /// Has another shard append the batch. `ProduceOptions.report` tells what came of it.
     func append(_ records: UnsafeMutableRawBufferPointer, _ batch: Batch, to key: PartitionKey, on shard: ShardIndex) {
         let parcel = BufferParcel(copying: UnsafeRawBufferPointer(records))
         peers.tell(shard) { appender in
             let host = appender.host
             switch host.topics.served(key.topicID, key.partition) {
             case .failure(let refused):
-                host.report(ProducedPartition(index: key.partition, error: refused.error), batch.options)
+                batch.options.report(ProducedPartition(index: key.partition, error: refused.error), from: host)
             case .success(let hosted) where appender.gate.isOpen(hosted, for: batch.claim.producer):
-                host.report(host.append(parcel, to: hosted, batch.options), batch.options)
+                batch.options.report(hosted.appender.append(parcel, batch.options), from: host)
             case .success(let hosted): appender.hold(parcel, batch, for: hosted)
             }
         }
@@ -82,13 +82,13 @@ final class TransactionalAppender {
             } else if batch.sequence > highest {
                 (outcome.error, outcome.logStartOffset) = (.outOfOrderSequenceNumber, hosted.log.logStartOffset)
             } else {
-                outcome = host.append(parcel, to: hosted, batch.options)
+                outcome = hosted.appender.append(parcel, batch.options)
             }
             if isUnknown, batch.claim.version == .one {
                 if outcome.error.isRetriable { awaitedSequences.set(key, min(batch.sequence, highest)) }
                 if outcome.error == .none { awaitedSequences.remove(key) }
             }
-            host.report(outcome, batch.options)
+            batch.options.report(outcome, from: host)
         }
     }
 

@@ -108,26 +108,11 @@ public final class PartitionHost {
         let parcel = BufferParcel(copying: UnsafeRawBufferPointer(records))
         peers.tell(shard) { host in
             switch host.topics.served(topicID, partition) {
-            case .success(let hosted): host.report(host.append(parcel, to: hosted, options), options)
-            case .failure(let refused): host.report(ProducedPartition(index: partition, error: refused.error), options)
+            case .success(let hosted): options.report(hosted.appender.append(parcel, options), from: host)
+            case .failure(let refused):
+                options.report(ProducedPartition(index: partition, error: refused.error), from: host)
             }
         }
-    }
-
-    /// Checks and stages a batch that was copied out of its request.
-    public func append(_ parcel: BufferParcel, to hosted: HostedPartition, _ options: ProduceOptions)
-        -> ProducedPartition
-    {
-        append(resources.outcomes.keep(parcel), to: hosted, options, index: hosted.id.partition)
-    }
-
-    /// Tells `events` on the shard of a request what came of a batch that was not appended while the request was served.
-    public func report(_ outcome: ProducedPartition, _ options: ProduceOptions) {
-        guard options.acks != 0 || outcome.error != .none else { return }
-        let tell = { @Sendable (host: PartitionHost) -> Void in
-            host.events?.appended(options.token, outcome, isAnswered: options.acks != 0)
-        }
-        if options.token.shard == peers.index { tell(self) } else { peers.tell(options.token.shard, tell) }
     }
 
     /// Asks `question` where the partition is, also where its log is not open there, and runs `then` here with what it replies, at
@@ -155,4 +140,15 @@ public final class PartitionHost {
     public var compaction: CompactionReport { compactor.report() }
     /// Whether no log is being opened, moved or removed.
     public var isSettled: Bool { roster.isSettled }
+}
+
+extension ProduceOptions {
+    /// Tells the shard of the request what came of a batch that was not appended while the request was served.
+    public func report(_ outcome: ProducedPartition, from host: PartitionHost) {
+        guard acks != 0 || outcome.error != .none else { return }
+        let tell = { @Sendable (home: PartitionHost) -> Void in
+            home.events?.appended(token, outcome, isAnswered: acks != 0)
+        }
+        if token.shard == host.peers.index { tell(host) } else { host.peers.tell(token.shard, tell) }
+    }
 }

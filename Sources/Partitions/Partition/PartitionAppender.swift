@@ -60,6 +60,11 @@ public struct PartitionAppender {
         return stage(batch, options, index: index, now: now)
     }
 
+    /// The same for a batch that was copied out of its request.
+    public func append(_ parcel: BufferParcel, _ options: ProduceOptions) -> ProducedPartition {
+        append(resources.outcomes.keep(parcel), options, index: hosted.id.partition)
+    }
+
     /// The batch in the form in which it is stored: in place where that is possible.
     @inline(__always)
     private func prepare(_ records: UnsafeMutableRawBufferPointer, _ facts: BatchFacts) -> StorableBatch? {

@@ -1,0 +1,154 @@
+"""Transactions at their limits, on a full disk, and as an operator sees them."""
+import re
+import urllib.request
+
+import pytest
+
+import brokers
+import clients
+import group_protocol
+import transaction_protocol as protocol
+import transactions
+from hostile import MIB, Memory, Peer
+from transaction_protocol import Producer, Request
+
+pytestmark = pytest.mark.martlet
+UNSYNCED = {"log.flush.interval.messages": 1 << 60}
+
+
+def initialize(name):
+    return Request("InitProducerId", 0, transactionalId=name, transactionTimeoutMs=60_000)
+
+
+def listed(broker):
+    return Request("ListTransactions", 0).done(Peer(broker))["transactionStates"]
+
+
+def test_a_hundred_thousand_ids_take_little_memory_and_are_loaded_again(make_broker):
+    broker = make_broker(settings=UNSYNCED | {"transaction.state.log.num.partitions": 1}).start()
+    Producer(broker)
+    peers, pattern = [Peer(broker) for _ in range(50)], initialize("checkout-service-######").frame
+    with Memory(broker, "100,000 transactional ids") as memory:
+        for first in range(0, 100_000, len(peers)):
+            for number, peer in enumerate(peers, first):
+                peer.send(pattern.replace(b"######", b"%06d" % number))
+            assert all(peer.answer()[8:10] == b"\0\0" for peer in peers)
+    assert memory.growth < 100 * MIB
+    broker.restart_after_kill()
+    # A coordinator that answered before it has loaded the last id would take it for a new one.
+    last, peer = initialize("checkout-service-099999"), Peer(broker)
+    while (answer := last.ask(peer))["errorCode"] == group_protocol.LOADING:
+        pass
+    assert (answer["errorCode"], answer["producerEpoch"]) == (0, 1)
+    assert len(listed(broker)) == 100_001
+
+
+def test_new_ids_are_refused_when_their_memory_is_used_up(make_broker):
+    broker = make_broker(settings={
+        "martlet.transaction.state.max.bytes": 100_000, "transaction.state.log.num.partitions": 1}).start()
+    clients.create_topic(broker, "t")
+    producer = Producer(broker)
+    answers = [initialize(letter * 20_000).errors(producer.peer) for letter in "abcde"]
+    assert answers == [set()] * 4 + [{protocol.POLICY_VIOLATION}]
+    clients.wait_until(lambda: "raise martlet.transaction.state.max.bytes" in broker.log_text())
+    producer.write("a")
+    producer.finish(commit=True)
+    assert transactions.read_settled(broker, "t") == ["a"]
+
+
+def test_a_transaction_over_ten_thousand_partitions_ends_although_the_broker_is_killed(make_broker, small_disk):
+    # The record with all partitions is larger than what the broker takes from clients.
+    broker = make_broker(small_disk(1_024) / "broker", settings={"martlet.shards": 2, "message.max.bytes": 10_000}).start()
+    clients.create_topic(broker, "t", 10_000)
+    producer = Producer(broker, version=2)
+    producer.write("a", range(10_000))
+    assert set(transactions.ends([broker], "t", 10_000, stable=True)) == {0}
+    producer.finish(commit=True)
+    broker.restart_after_kill()
+    transactions.wait_for_state(broker, "shop", "CompleteCommit")
+    # A partition that had its marker before the kill may get a second one.
+    assert set(transactions.settled_ends([broker], "t", 10_000)) <= {2, 3}
+    assert transactions.read(broker, "t") == [["a"]]
+
+
+def test_a_producer_goes_on_when_its_epochs_are_used_up(make_broker):
+    broker = make_broker(settings=UNSYNCED).start()
+    clients.create_topic(broker, "t")
+    first, again = Producer(broker), initialize("shop").frame
+    for _ in range(32_764):
+        first.peer.ask(again)
+    producer = Producer(broker, version=2)
+    for value in "abc":
+        producer.write(value)
+        producer.finish(commit=True)
+    assert producer.id != first.id and producer.epoch == 1
+    assert transactions.read_settled(broker, "t") == list("abc")
+
+
+def test_a_transaction_ends_when_a_full_disk_has_room_again(make_broker, small_disk):
+    disk = small_disk(64)
+    broker = make_broker(disk / "broker", settings=transactions.SETTINGS).start()
+    clients.create_topic(broker, "t", 2)
+    producer = Producer(broker)
+    producer.write("a")
+    # The marker is the first batch of this partition, so it needs a new block.
+    producer.add_partitions([1]).done(producer.peer)
+    with pytest.raises(OSError):
+        (disk / "ballast").write_bytes(bytes(64 * MIB))
+    producer.finish(commit=True)
+    assert producer.add_partitions().errors(producer.peer) == {protocol.CONCURRENT}
+    (disk / "ballast").unlink()
+    producer.write("b")
+    producer.finish(commit=True)
+    assert transactions.read_settled(broker, "t") == ["a", "b"]
+
+
+def test_a_batch_does_not_overtake_one_that_could_not_be_verified(make_broker):
+    producer = Producer(make_broker("elsewhere").start())
+    broker = make_broker().start()
+    clients.create_topic(broker, "t")
+    peer, first = Peer(broker), producer.produce("first")
+    assert first.errors(peer) == {protocol.NOT_ENOUGH_REPLICAS}, "this broker has no coordinators yet"
+    here = Producer(broker)
+    assert here.id == producer.id
+    here.add_partitions().done(here.peer)
+    here.sequences[0] = 1
+    second = here.produce("second")
+    assert [request.errors(peer) for request in (second, first, second)] == [{protocol.OUT_OF_ORDER}, set(), set()]
+
+
+def test_a_marker_wakes_a_reader_that_waits_for_many_bytes(broker):
+    clients.create_topic(broker, "t")
+    producer, reader = Producer(broker), Peer(broker)
+    producer.write("x" * 10_000)
+    fetch = Request(
+        "Fetch", 11, replicaId=-1, maxWaitMs=600_000, minBytes=5_000, maxBytes=MIB, isolationLevel=1,
+        topics=[{"topic": "t", "partitions": [{"partitionMaxBytes": MIB}]}])
+    reader.send(fetch.frame)
+    producer.finish(commit=True)
+    assert len(fetch.answer(reader)["responses"][0]["partitions"][0]["records"]) > 10_000
+
+
+def test_metrics_and_the_log_say_who_holds_a_partition_back(make_broker):
+    http = f"127.0.0.1:{brokers.free_ports(1)[0]}"
+    broker = make_broker(settings={"martlet.http.listeners": http, "martlet.shards": 2}).start()
+
+    def shows(*series):
+        with urllib.request.urlopen(f"http://{http}/metrics") as answer:
+            text = answer.read().decode()
+        return [f"\n{each}" in text for each in series]
+
+    clients.create_topic(broker, "t", 2)
+    slow, dead = Producer(broker), Producer(broker, name="dead", timeout=1)
+    slow.write("a", [1])
+    dead.add_partitions([0, 1]).done(dead.peer)
+    held = (
+        f'martlet_last_stable_offset_held_seconds{{topic="t",partition="1",producer_id="{slow.id}"}}',
+        f'martlet_transaction_open_seconds{{transactional_id="shop",producer_id="{slow.id}",client_id="till",client_host="127.0.0.1"}}',
+        'martlet_transactions_open{state="Ongoing"} 1')
+    clients.wait_until(lambda: all(shows(*held, "martlet_transaction_timeouts_total 1", "martlet_transactional_ids 2")))
+    assert re.findall("aborted a transaction that timed out (.*)", broker.log_text()) == [
+        f"id=dead producer={dead.id} client=till host=127.0.0.1 timeout_ms=1 partitions=t-0,t-1"]
+    slow.finish(commit=True)
+    clients.wait_until(lambda: not any(shows(*held)))
+    assert shows('martlet_transactions_total{outcome="commit"} 1') == [True]
