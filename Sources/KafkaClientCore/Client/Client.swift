@@ -33,8 +33,8 @@ public final class Client {
     private var isClosed = false
     private var metadataState: MetadataState
     private var observers: [() -> Void] = []
-    /// Where groups were last found, by their names.
-    var coordinators: [Name: Int32] = [:]
+    /// Where coordinators were last found.
+    var coordinators: [CoordinatorKey: Int32] = [:]
     /// Told what becomes of connections. What is asked is tried again all the same, so this is for people to read.
     public var onConnectionChange: ((ConnectionChange) -> Void)?
 

@@ -67,7 +67,7 @@ extension Client {
         request.groups = [name]
         request.includeHistory = true
         sendToCoordinator(
-            of: name, request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) },
+            of: .group(name), request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) },
             completion: { result in
                 completion(
                     result.flatMap { response in

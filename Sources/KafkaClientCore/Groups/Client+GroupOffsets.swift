@@ -28,7 +28,7 @@ extension Client {
         request.requireStable = true
         sendToCoordinator(
             // Version 10 names topics by id only; a group may have offsets of topics that this client knows nothing of.
-            of: group, request, versions: (partitions == nil ? 2 : 1)...9,
+            of: .group(group), request, versions: (partitions == nil ? 2 : 1)...9,
             adapt: { (request, version) in
                 if version < 7 { request.requireStable = false }
                 if version >= 8 {
@@ -71,7 +71,7 @@ extension Client {
         var request = OffsetCommitRequest(offsets)
         request.groupId = group
         sendToCoordinator(
-            of: group, request, versions: OffsetCommitRequest.byName,
+            of: .group(group), request, versions: OffsetCommitRequest.byName,
             refusal: { $0.firstRetriable }, completion: { completion($0.map { $0.outcomes(of: group) }) })
     }
 
@@ -94,7 +94,7 @@ extension Client {
             }
             return row
         }
-        sendToCoordinator(of: group, request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
+        sendToCoordinator(of: .group(group), request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
             completion(
                 result.flatMap { response in
                     guard response.errorCode == 0 else {

@@ -40,7 +40,7 @@ extension Client {
         request.groupIds = [name]
         let what = "describing group \(name)"
         sendToCoordinator(
-            of: name, request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) }
+            of: .group(name), request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) }
         ) { [weak self] result in
             guard let self else { return }
             switch result {
@@ -51,7 +51,7 @@ extension Client {
                 guard let row = response.groups.first else { return completion(.failure(.leftOut(name))) }
                 switch ErrorCode(rawValue: row.errorCode) {
                 case .none:
-                    completion(.success(GroupDescription(row, coordinator: coordinators[Name(name)] ?? -1)))
+                    completion(.success(GroupDescription(row, coordinator: coordinators[.group(name)] ?? -1)))
                 case .groupIdNotFound, .unsupportedVersion: describeClassicGroup(name, completion: completion)
                 case let error: completion(.failure(ClientError(error.rawValue, row.errorMessage, doing: what)))
                 }
@@ -65,7 +65,7 @@ extension Client {
         var request = DescribeGroupsRequest()
         request.groups = [name]
         sendToCoordinator(
-            of: name, request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) }
+            of: .group(name), request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) }
         ) { [weak self] result in
             completion(
                 result.flatMap { response in
@@ -76,7 +76,7 @@ extension Client {
                         // Brokers say the name again, and no more than the code.
                         return .failure(ClientError(code, doing: "describing group \(name)"))
                     }
-                    return .success(GroupDescription(row, coordinator: self?.coordinators[Name(name)] ?? -1))
+                    return .success(GroupDescription(row, coordinator: self?.coordinators[.group(name)] ?? -1))
                 })
         }
     }
@@ -86,7 +86,7 @@ extension Client {
         var request = DeleteGroupsRequest()
         request.groupsNames = [name]
         sendToCoordinator(
-            of: name, request, refusal: { ErrorCode(rawValue: $0.results.first?.errorCode ?? 0) }
+            of: .group(name), request, refusal: { ErrorCode(rawValue: $0.results.first?.errorCode ?? 0) }
         ) { result in
             completion(
                 result.flatMap { response in

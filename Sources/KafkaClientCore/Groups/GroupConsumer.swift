@@ -104,7 +104,7 @@ extension GroupConsumer {
             switch step {
             case .join: join()
             case .joinLater(let isElsewhere):
-                if isElsewhere { client.forgetCoordinator(of: configuration.group) }
+                if isElsewhere { client.forgetCoordinator(of: .group(configuration.group)) }
                 let wait = joinBackoff.next(using: &client.generator)
                 _ = client.loop.schedule(after: wait) { [weak self] in
                     guard let self, !isClosed, membership.state == .joining else { return }
@@ -123,7 +123,7 @@ extension GroupConsumer {
             case .abandon:
                 stopReading()
                 commits.forget()
-            case .findCoordinator: client.forgetCoordinator(of: configuration.group)
+            case .findCoordinator: client.forgetCoordinator(of: .group(configuration.group))
             case .fail(let error):
                 stopReading()
                 fail(ClientError(error.rawValue, doing: "reading in group \(configuration.group)"))
@@ -146,7 +146,8 @@ extension GroupConsumer {
         completion: @escaping (Result<Request.Response, ClientError>) -> Void
     ) {
         client.askCoordinator(
-            of: configuration.group, request, timeout: timeout, versions: versions, purpose: purpose, adapt: adapt,
+            of: .group(configuration.group), request, timeout: timeout, versions: versions, purpose: purpose,
+            adapt: adapt,
             completion: completion)
     }
 

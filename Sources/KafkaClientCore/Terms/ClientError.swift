@@ -83,7 +83,7 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         case .inconsistentGroupProtocol: "its members share no way to assign partitions"
         case .fencedInstanceId: "another member has the same instance id"
         case .groupAuthorizationFailed: "it is not allowed"
-        case .coordinatorNotAvailable: "the group has no coordinator now"
+        case .coordinatorNotAvailable: "it has no coordinator now"
         case .coordinatorLoadInProgress: "the coordinator is still reading its log"
         default: nil
         }

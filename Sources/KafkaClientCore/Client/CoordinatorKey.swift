@@ -1,0 +1,19 @@
+import Bytes
+
+/// What has a coordinator: a group or a transactional id.
+struct CoordinatorKey: Hashable, CustomStringConvertible {
+    /// Numbered as in FindCoordinator.
+    enum Kind: Int8 {
+        case group = 0
+        case transaction = 1
+    }
+
+    let kind: Kind
+    let name: Name
+
+    static func group(_ name: String) -> CoordinatorKey { CoordinatorKey(kind: .group, name: Name(name)) }
+
+    static func transaction(_ id: String) -> CoordinatorKey { CoordinatorKey(kind: .transaction, name: Name(id)) }
+
+    var description: String { "\(kind == .group ? "group" : "transactional id") \(name.text)" }
+}
