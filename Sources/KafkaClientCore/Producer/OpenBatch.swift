@@ -8,6 +8,7 @@ struct BatchPacking {
     /// Nil is the codec's default.
     let level: Int?
     let scratch: CodecScratch
+    var isTransactional = false
 }
 
 /// What a producer keeps of a record beside the bytes in its batch.
@@ -33,6 +34,7 @@ final class OpenBatch {
         var options = BatchBuilder.Options()
         options.compression = packing.compression
         options.level = packing.level
+        options.isTransactional = packing.isTransactional
         // Its owner closes a batch by its own measure.
         options.sizeLimit = .max
         builder = BatchBuilder(options)

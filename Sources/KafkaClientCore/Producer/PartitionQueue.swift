@@ -3,12 +3,6 @@ import KafkaProtocol
 import Records
 import Runtime
 
-/// The id under which brokers recognise a producer's batches.
-struct ProducerIdentity: Equatable {
-    let id: Int64
-    var epoch: Int16
-}
-
 /// The batches of one partition, in order, and what becomes of them.
 ///
 /// A pure machine. Batches go out in order, up to `maximumInFlight` at a time. When one fails and may be retried, nothing
@@ -17,6 +11,7 @@ struct ProducerIdentity: Equatable {
 struct PartitionQueue {
     private let maximumInFlight: Int
     private let isIdempotent: Bool
+    private let isTransactional: Bool
     private var waiting = Deque<ProducerBatch>()
     private(set) var inFlight: [ProducerBatch] = []
     /// Failed batches, in order; empty unless recovering.
@@ -30,10 +25,11 @@ struct PartitionQueue {
     /// batch could overtake.
     private var isKnownToBroker = false
 
-    init(maximumInFlight: Int, isIdempotent: Bool) {
+    init(maximumInFlight: Int, isIdempotent: Bool, isTransactional: Bool = false) {
         // Brokers recognise the last five batches of a producer.
         self.maximumInFlight = isIdempotent ? min(maximumInFlight, 5) : 1
         self.isIdempotent = isIdempotent
+        self.isTransactional = isTransactional
     }
 
     var isEmpty: Bool { waiting.isEmpty && inFlight.isEmpty && retrying.isEmpty }
@@ -179,6 +175,8 @@ struct PartitionQueue {
         guard inFlight.isEmpty, let first = retrying.first else { return }
         for batch in retrying.reversed() { waiting.prepend(batch) }
         retrying = []
+        // Only its coordinator gives a transactional producer another epoch.
+        guard !isTransactional else { return }
         // A gap before the first of all unanswered batches: what came before it is lost, or was given up. The broker has
         // none of them under this epoch, so they can start anew under the next.
         switch first.lastFailure {

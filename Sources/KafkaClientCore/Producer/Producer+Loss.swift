@@ -7,7 +7,7 @@ extension Producer {
     static let abandoned = ClientError(.abandoned, "an earlier record could not be written")
 
     func noteLoss(of ordinal: Int) {
-        guard configuration.stopsAtFirstLoss, ordinal < firstLoss ?? .max else { return }
+        guard configuration.stopsAtFirstLoss || packing.isTransactional, ordinal < firstLoss ?? .max else { return }
         firstLoss = ordinal
         scheduleDrain()
     }

@@ -90,7 +90,8 @@ extension Producer {
             partitions.removeValue(forKey: partition)
             ?? PartitionState(
                 queue: PartitionQueue(
-                    maximumInFlight: configuration.maximumInFlight, isIdempotent: configuration.isIdempotent),
+                    maximumInFlight: configuration.maximumInFlight, isIdempotent: configuration.isIdempotent,
+                    isTransactional: packing.isTransactional),
                 backoff: Backoff(
                     initial: client.configuration.retryBackoff, maximum: client.configuration.retryBackoffMaximum))
         if let open = state.open, open.size + entry.record.sizeEstimate > limit { seal(&state) }

@@ -26,7 +26,7 @@ extension Producer {
             guard let state = partitions[partition] else { continue }
             if let next = state.queue.nextAttempt, next > now { wakeUp(at: next) }
             if let oldest = state.queue.oldestWaiting { wakeUp(at: oldest + configuration.deliveryTimeout) }
-            guard state.queue.canTake(now) else { continue }
+            guard state.queue.canTake(now), transaction?.admit(partition) ?? true else { continue }
             if let leader = client.metadata.leader(of: partition) {
                 ready[leader.nodeId, default: []].append(partition)
             } else {
@@ -42,6 +42,7 @@ extension Producer {
                 transmit(batches, to: node)
             }
         }
+        advanceTransaction()
     }
 
     private func missingLeader(_ partition: TopicPartition) -> ClientError {
@@ -105,13 +106,16 @@ extension Producer {
         let byTopic = Dictionary(grouping: batches, by: \.partition.topic)
         // Version 13 names topics by id only.
         let hasIds = batches.allSatisfy { !$0.topicId.isZero }
-        let versions = ProduceRequestReader.versions
+        let known = ProduceRequestReader.versions
+        let versions = transaction?.version.produceVersions.clamped(to: known) ?? known
+        let transactionalId = configuration.transactionalId
         let request = OutgoingRequest(
-            apiKey: .produce, versions: hasIds ? versions : versions.lowerBound...12,
+            apiKey: .produce, versions: hasIds ? versions : versions.clamped(to: 0...12),
             expectsResponse: acks != .none, deadline: client.loop.now + timeout,
             encode: { (writer, version) throws(EncodeError) in
                 var request = try ProduceRequestWriter(
-                    version: version, acks: acks.rawValue, timeoutMs: timeoutMs, topicCount: byTopic.count,
+                    version: version, transactionalId: transactionalId, acks: acks.rawValue, timeoutMs: timeoutMs,
+                    topicCount: byTopic.count,
                     into: &writer)
                 for (topic, batches) in byTopic {
                     try request.beginTopic(
@@ -208,7 +212,7 @@ extension Producer {
             var state = partitions.removeValue(forKey: sent.partition)
         else { return }
         var rejected: ProducerBatch?
-        if let code = retriableCode(of: error) {
+        if let code = retriableCode(of: error, batch) {
             let wait = state.backoff.next(using: &client.generator)
             state.queue.failed(sent.batchId, code, isInDoubt: error.isInDoubt, retryAt: client.loop.now + wait)
         } else if batch.records.count > 1, case .broker(let code) = error.code, blamesContent(code) {
@@ -235,12 +239,13 @@ extension Producer {
     }
 
     /// What to note of an error that is worth another attempt; nil for one that is not.
-    private func retriableCode(of error: ClientError) -> ErrorCode? {
+    private func retriableCode(of error: ClientError, _ batch: ProducerBatch) -> ErrorCode? {
         switch error.code {
         case .broker(let code):
             switch code {
+            case .outOfOrderSequenceNumber where batch.wasSentBehindAnother: return code
             case .outOfOrderSequenceNumber, .unknownProducerId, .invalidProducerEpoch, .invalidProducerIdMapping:
-                return configuration.isIdempotent ? code : nil
+                return configuration.isIdempotent && !packing.isTransactional ? code : nil
             default: return code.isRetriable ? code : nil
             }
         default: return error.isRetriable ? .networkException : nil
@@ -302,7 +307,11 @@ extension Producer {
 
     /// Reports every batch that cannot be sent for lack of an identity.
     private func rejectWaiting(_ error: ClientError) {
-        for partition in partitions.keys where partitions[partition]?.queue.needsIdentity == true {
+        rejectBatches(of: partitions.filter(\.value.queue.needsIdentity).map(\.key), error)
+    }
+
+    func rejectBatches(of refused: [TopicPartition], _ error: ClientError) {
+        for partition in refused {
             let batches = partitions[partition]?.queue.removeAll() ?? []
             for batch in batches { report(batch, partition, .failure(error)) }
         }

@@ -34,6 +34,10 @@ public final class Producer {
     /// The identity that partitions without one get.
     var identity: ProducerIdentity?
     var isIdentityRequested = false
+    /// Nil until transactions are initialized.
+    var transaction: TransactionMachine?
+    /// Who waits for a commit or an abort.
+    var onTransactionEnd: ((Result<Void, ClientError>) -> Void)?
     var isClosed = false
     private var isDrainScheduled = false
     private var wakeUp: (timer: ClientTimer, at: MonotonicTime)?
@@ -58,10 +62,14 @@ public final class Producer {
     public init(client: Client, configuration: ProducerConfiguration = ProducerConfiguration()) {
         precondition(
             !configuration.isIdempotent || configuration.acks == .all, "an idempotent producer waits for all replicas")
+        precondition(
+            configuration.transactionalId == nil || configuration.isIdempotent, "a transactional producer is idempotent"
+        )
         self.client = client
         self.configuration = configuration
         packing = BatchPacking(
-            compression: configuration.compression, level: configuration.compressionLevel, scratch: CodecScratch())
+            compression: configuration.compression, level: configuration.compressionLevel, scratch: CodecScratch(),
+            isTransactional: configuration.transactionalId != nil)
         partitioner = Partitioner(stickyBytes: configuration.batchSize)
         client.observeMetadata { [weak self] in self?.metadataArrived() }
     }
@@ -74,6 +82,10 @@ public final class Producer {
         let size = record.sizeEstimate
         guard !isClosed else {
             delivery?(.failure(ClientError(.closed, "the producer is closed")))
+            return
+        }
+        if let transactionRefusal {
+            delivery?(.failure(transactionRefusal))
             return
         }
         let ordinal = nextOrdinal
@@ -118,9 +130,10 @@ public final class Producer {
             for batch in batches { report(batch, partition, .failure(error)) }
         }
         partitions = [:]
+        onTransactionEnd.take()?(.failure(transaction?.isCommitting == true ? error.inDoubt : error))
     }
 
-    var isFlushing: Bool { !flushes.isEmpty }
+    var isFlushing: Bool { !flushes.isEmpty || onTransactionEnd != nil }
 
     func scheduleDrain() {
         guard !isDrainScheduled, !isClosed else { return }

@@ -40,5 +40,10 @@ public struct ProducerConfiguration: Sendable {
     /// written. Behind it nothing is written to its partition, and to others only what was on its way already.
     public var stopsAtFirstLoss = false
 
+    /// With an id all records are written in transactions; see `Producer.initTransactions`. Needs `isIdempotent`.
+    public var transactionalId: String?
+    /// How long a transaction may be open before its coordinator aborts it.
+    public var transactionTimeout = Interval.seconds(60)
+
     public init() {}
 }

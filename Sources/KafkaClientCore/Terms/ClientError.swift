@@ -22,6 +22,8 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         case closed
         /// The record was not sent, since an earlier one could not be written.
         case abandoned
+        /// The producer has not initialized transactions yet, or is ending one.
+        case invalidState
     }
 
     public let code: Code
@@ -82,9 +84,13 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         case .groupMaxSizeReached: "it has as many members as it may have"
         case .inconsistentGroupProtocol: "its members share no way to assign partitions"
         case .fencedInstanceId: "another member has the same instance id"
-        case .groupAuthorizationFailed: "it is not allowed"
+        case .groupAuthorizationFailed, .transactionalIdAuthorizationFailed: "it is not allowed"
         case .coordinatorNotAvailable: "it has no coordinator now"
         case .coordinatorLoadInProgress: "the coordinator is still reading its log"
+        case .producerFenced, .invalidProducerEpoch: "the producer was fenced"
+        case .invalidTxnState: "the transaction is not open"
+        case .invalidTransactionTimeout: "the timeout is longer than the broker's transaction.max.timeout.ms"
+        case .transactionalIdNotFound: "there is no such id"
         default: nil
         }
     }
@@ -94,7 +100,7 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         switch code {
         case .broker(let error): error.isRetriable
         case .disconnected, .timedOut, .leaderUnavailable: true
-        case .unsupportedVersion, .malformedResponse, .recordTooLarge, .closed, .abandoned: false
+        case .unsupportedVersion, .malformedResponse, .recordTooLarge, .closed, .abandoned, .invalidState: false
         }
     }
 

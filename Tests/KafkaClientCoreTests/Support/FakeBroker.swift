@@ -50,6 +50,7 @@ final class FakeBroker: ScriptedBroker {
     /// Where Metadata says that partitions are led; by default here.
     var leaders: [TopicPartition: (node: Int32, epoch: Int32)] = [:]
     var otherNodes: [Int32: BrokerAddress] = [:]
+    var transactions = FakeTransactionCoordinator()
     /// Requests as they came, but for ApiVersions.
     private(set) var received: [(key: ApiKey, version: Int16)] = []
     private var nextProducerId: Int64 = 1_000
@@ -111,6 +112,14 @@ final class FakeBroker: ScriptedBroker {
         case .apiVersions: try writeVersions(version, into: &writer)
         case .metadata:
             try metadata(try MetadataRequest(from: &cursor, version: version)).encode(into: &writer, version: version)
+        case .findCoordinator:
+            try transactions.find(.init(from: &cursor, version: version)).encode(into: &writer, version: version)
+        case .addPartitionsToTxn:
+            try transactions.add(.init(from: &cursor, version: version), code).encode(into: &writer, version: version)
+        case .endTxn:
+            try transactions.end(.init(from: &cursor, version: version), code).encode(into: &writer, version: version)
+        case .initProducerId where try InitProducerIdRequest(from: &cursor, version: version).transactionalId != nil:
+            try transactions.initialize(code).encode(into: &writer, version: version)
         case .initProducerId:
             var response = InitProducerIdResponse()
             response.errorCode = code.rawValue
@@ -137,6 +146,9 @@ final class FakeBroker: ScriptedBroker {
             response.apiKeys = [range]
             return try response.encode(into: &writer, version: 0)
         }
+        var feature = ApiVersionsResponse.FinalizedFeatureKey()
+        (feature.name, feature.maxVersionLevel) = ("transaction.version", transactions.version)
+        response.finalizedFeatures = [feature]
         response.apiKeys = ApiVersionTable.all.map { row in
             var range = ApiVersionsResponse.ApiVersion()
             range.apiKey = row.key.rawValue
@@ -206,7 +218,7 @@ final class FakeBroker: ScriptedBroker {
         }
     }
 
-    private func headers(_ log: Log?) -> [RecordBatchHeader] {
+    func headers(_ log: Log?) -> [RecordBatchHeader] {
         (log?.batches ?? []).compactMap { batch in batch.withUnsafeBytes { try? RecordBatchHeader($0) } }
     }
 
