@@ -30,6 +30,7 @@ struct ConsumeCommand: ParsableCommand {
                     "records since a time, one JSON object per line",
                     "martlet consume orders --from 2026-11-25T20:45:00Z --json"),
                 Example("Avro, Protobuf and JSON Schema records, readable", "martlet consume orders --decode"),
+                Example("only what is committed", "martlet consume orders --isolation read_committed"),
                 Example("share the partitions with other members of a group", "martlet consume orders --group billing"),
                 Example(
                     "only the records that the group has not read yet",
@@ -66,8 +67,10 @@ struct ConsumeCommand: ParsableCommand {
     var keySeparator: EscapedText?
     @Option(valueName: "TEXT", help: "The text for a key or value that is null.")
     var null = ""
-    @Flag(help: "Skip records of transactions that are not committed.")
-    var readCommitted = false
+    @Option(
+        name: .customLong("isolation", aliases: ["isolation-level"]), valueName: "LEVEL",
+        help: "With read_committed, aborted records are skipped, and a partition ends at its first open transaction.")
+    var isolation: IsolationArgument = .readUncommitted
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
@@ -123,7 +126,12 @@ struct ConsumeCommand: ParsableCommand {
 
     private var configuration: ConsumerConfiguration {
         var configuration = ConsumerConfiguration()
-        configuration.isolationLevel = readCommitted ? .readCommitted : .readUncommitted
+        configuration.isolationLevel = isolation == .readCommitted ? .readCommitted : .readUncommitted
         return configuration
     }
+}
+
+enum IsolationArgument: String, CaseIterable, ExpressibleByArgument {
+    case readCommitted = "read_committed"
+    case readUncommitted = "read_uncommitted"
 }

@@ -16,6 +16,8 @@ final class GroupConsumeRun: GroupConsumerDelegate {
     private let member: GroupConsumer
     /// The offset after the last record that was added to the output but not printed yet, by partition.
     private var unwritten: [TopicPartition: Int64] = [:]
+    /// How far each partition was read.
+    private var positions: [TopicPartition: Int64] = [:]
     /// The partitions whose end was not reached yet.
     private var open: Set<TopicPartition> = []
     private var count = 0
@@ -64,6 +66,7 @@ final class GroupConsumeRun: GroupConsumerDelegate {
         let shown = partitions.isEmpty ? "nothing" : partitions.map(\.description).joined(separator: ", ")
         session.terminal.writeError("group \(consumer.configuration.group): reading \(shown)\n")
         open = Set(partitions)
+        positions = [:]
         endIfAllIsRead()
     }
 
@@ -85,6 +88,8 @@ final class GroupConsumeRun: GroupConsumerDelegate {
         _ consumer: GroupConsumer, reached position: Int64, end: Int64, of partition: TopicPartition
     ) {
         guard !hasEnded else { return }
+        // Markers and aborted records count as read, or the group would keep a lag with nothing to read.
+        if positions.updateValue(position, forKey: partition) != position { unwritten[partition] = position }
         guard write() else { return self.end(.success) }
         if position >= end {
             open.remove(partition)
