@@ -19,10 +19,8 @@ struct Martlet: ParsableCommand {
             ],
             subcommands: [
                 ServerCommand.self, TopicCommand.self, ConfigCommand.self, ProduceCommand.self, ConsumeCommand.self,
-                GroupCommand.self, SchemaCommand.self, ClusterCommand.self, QuotaCommand.self, LogCommand.self,
-                DoctorCommand.self,
-                BenchCommand.self,
-                CompletionCommand.self, ManualCommand.self,
+                GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, QuotaCommand.self,
+                LogCommand.self, DoctorCommand.self, BenchCommand.self, CompletionCommand.self, ManualCommand.self,
             ],
             version: Version.text)
     }

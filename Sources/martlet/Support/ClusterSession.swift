@@ -98,6 +98,16 @@ final class ClusterSession {
         finish(.failure)
     }
 
+    /// Returns a completion that continues with `body`, or fails the command.
+    func orFail<Value>(_ body: @escaping (Value) -> Void) -> (Result<Value, ClientError>) -> Void {
+        { result in
+            switch result {
+            case .success(let value): body(value)
+            case .failure(let error): self.fail(error)
+            }
+        }
+    }
+
     /// Prints an error with advice.
     ///
     /// - Parameter remark: printed directly after the error.
@@ -142,6 +152,13 @@ final class ClusterSession {
             return "Start elsewhere: --from beginning, --from end, or a time."
         case .broker(.groupIdNotFound):
             return "'\(hint("martlet group list"))' shows the existing groups."
+        case .broker(.transactionalIdNotFound):
+            return "'\(hint("martlet txn list --all"))' shows the existing ids."
+        case .broker(.producerFenced), .broker(.invalidProducerEpoch), .broker(.invalidTxnState):
+            return """
+                The transaction took longer than its timeout (--transaction-timeout), another producer uses the same \
+                transactional id, or 'martlet txn abort' ended it.
+                """
         case .broker(.nonEmptyGroup), .broker(.groupSubscribedToTopic):
             return "Stop its members first; '\(hint("martlet group describe"))' shows them."
         case .broker(.invalidReplicationFactor):

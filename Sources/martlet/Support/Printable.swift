@@ -11,4 +11,13 @@ extension StringProtocol {
         }
         return text
     }
+
+    /// The text as one word of a suggested command. Names come from other clients, and must not run when they are pasted.
+    var shellWord: String {
+        let scalars = printable.unicodeScalars
+        let isPlain = scalars.allSatisfy {
+            $0.properties.isAlphabetic || "0123456789-_.:/@".unicodeScalars.contains($0)
+        }
+        return isPlain ? String(self) : "'\(scalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined())'"
+    }
 }
