@@ -24,7 +24,8 @@ struct CommandLineTests {
         ["quota", "set", "-h"], ["quota", "unset", "-h"], ["log", "-h"], ["log", "dump", "-h"],
         ["log", "verify", "-h"], ["doctor", "-h"], ["bench", "-h"], ["bench", "produce", "-h"],
         ["bench", "consume", "-h"], ["bench", "latency", "-h"],
-        ["help", "completion"], ["help", "manual"],
+        ["txn", "-h"], ["txn", "list", "-h"], ["txn", "describe", "-h"], ["txn", "abort", "-h"],
+        ["txn", "find-hanging", "-h"], ["help", "completion"], ["help", "manual"],
     ])
     func helpTeaches(arguments: [String]) throws {
         let outcome = try Program.run(arguments)
@@ -42,6 +43,11 @@ struct CommandLineTests {
         (["produce", "t", "--codec", "rar"], "must be one of none, gzip, snappy, lz4, zstd"),
         (["produce", "t", "-z", "gzip", "--level", "12"], "It has 1 to 9."),
         (["topic", "list", "--bootstrap", "a:b:c:"], "--bootstrap"),
+        (["produce", "t", "--commit-every", "5"], "need --transactional-id"),
+        (["produce", "t", "--transactional-id", "a", "--acks", "1"], "needs --acks all"),
+        (["produce", "t", "--transactional-id", "a", "--transaction-timeout", "9999999999"], "must be from 1 to"),
+        (["txn", "describe"], "give either"), (["txn", "abort", "a", "--topic", "t"], "give either"),
+        (["txn", "find-hanging", "--partition", "0"], "needs --topic"),
         (["cluster", "move", "orders"], "--to is missing"),
         (["cluster", "move", "t", "--to", "1,1"], "names a broker twice"),
         (["cluster", "move", "t", "--to", "b1"], "must be ids of brokers such as 1,2,3"),

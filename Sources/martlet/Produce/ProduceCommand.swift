@@ -18,6 +18,9 @@ struct ProduceCommand: ParsableCommand {
                 A JSON line is an object with "value", and optionally "key", "partition", "timestamp" and "headers", \
                 as printed by 'martlet consume --json'. Bytes that are not text are given as "valueBase64" and \
                 "keyBase64". A value that is not a string is written as its JSON text.
+                With --transactional-id all input is one transaction: it is committed when the input ends, and aborted \
+                after an error or Ctrl-C. The input also ends when a program that writes to the pipe fails. Status 3 \
+                means that no broker confirmed the commit, so that it may or may not have happened.
                 """,
             examples: [
                 Example("one record", "echo hello | martlet produce greetings"),
@@ -32,7 +35,8 @@ struct ProduceCommand: ParsableCommand {
                 Example(
                     "copy all records of one topic to another",
                     "martlet consume a --from beginning --until-end --json | martlet produce b --json --repartition"),
-            ], seeAlso: ["martlet consume", "martlet topic create"])
+                Example("all lines or none", "martlet produce orders --transactional-id import < orders.txt"),
+            ], seeAlso: ["martlet consume", "martlet topic create", "martlet txn"])
     }
 
     @Argument(valueName: "TOPIC", help: "The topic to write to.")
@@ -85,6 +89,7 @@ struct ProduceCommand: ParsableCommand {
     var deliveryTimeout: Int = 120
     @Flag(name: .long(short: "q"), help: "Do not print a summary at the end.")
     var quiet = false
+    @OptionGroup(title: "Transaction options") var transaction: TransactionOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
@@ -93,6 +98,9 @@ struct ProduceCommand: ParsableCommand {
         if json, key != nil { throw ValidationError("--json and --key exclude each other") }
         if key != nil, keySeparator != nil { throw ValidationError("--key and --key-separator exclude each other") }
         if message != nil, schema == nil { throw ValidationError("--message needs --schema") }
+        if transaction.transactionalId != nil, !idempotent || acks != .all {
+            throw ValidationError("--transactional-id needs --acks all and --idempotent")
+        }
         if let partition, partition < 0 { throw ValidationError("--partition must be 0 or more") }
         guard (1_024...Int(Int32.max)).contains(maxRequestSize) else {
             throw ValidationError("--max-request-size must be from 1024 to \(Int32.max)")
@@ -117,7 +125,10 @@ struct ProduceCommand: ParsableCommand {
             parser.encoders[.value] = try schema.map { try SchemaEncoder($0, message: message, client) }
         }
         try ClusterSession.run(connection, createsTopics: true) { session in
-            ProduceRun(session: session, parser: parser, configuration: producerConfiguration, isQuiet: quiet).start()
+            ProduceRun(
+                session: session, parser: parser, configuration: producerConfiguration,
+                commitEvery: transaction.commitEvery, isQuiet: quiet
+            ).start()
         }
     }
 
@@ -143,6 +154,8 @@ struct ProduceCommand: ParsableCommand {
         configuration.stopsAtFirstLoss = true
         configuration.deliveryTimeout = .seconds(Int64(deliveryTimeout))
         configuration.metadataTimeout = .seconds(Int64(connection.timeout))
+        configuration.transactionalId = transaction.transactionalId
+        if let seconds = transaction.transactionTimeout { configuration.transactionTimeout = .seconds(Int64(seconds)) }
         return configuration
     }
 }

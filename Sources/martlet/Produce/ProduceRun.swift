@@ -30,8 +30,12 @@ final class ProduceRun {
     private var isReportScheduled = false
     private let progress: ProgressLine
     private let retries: RetryNotice
+    private let transactions: LineTransactions?
 
-    init(session: ClusterSession, parser: RecordParser, configuration: ProducerConfiguration, isQuiet: Bool) {
+    init(
+        session: ClusterSession, parser: RecordParser, configuration: ProducerConfiguration, commitEvery: Int?,
+        isQuiet: Bool
+    ) {
         self.session = session
         self.parser = parser
         self.isQuiet = isQuiet
@@ -39,24 +43,32 @@ final class ProduceRun {
         let progress = ProgressLine(session: session, verb: "written")
         self.progress = progress
         retries = RetryNotice(session, giveUpAfter: configuration.deliveryTimeout, clear: progress.clear)
+        transactions = LineTransactions(producer, session, commitEvery: commitEvery, clear: progress.clear)
     }
 
     func start() {
-        session.onInterrupt = { self.interrupted() }
         producer.onRoom = { self.continueReading() }
         producer.onRetry = { self.retries.failed($0, $1) }
         // Checks the connection first, so that the user learns of an unreachable broker before typing records.
         session.client.describeCluster(topics: [parser.topic]) { result in
             if case .failure(let error) = result { return self.session.fail(error) }
-            if self.session.terminal.isInputInteractive, !self.isQuiet {
-                self.session.terminal.writeError("Type one record per line; Ctrl-D ends.\n")
-            }
-            self.continueReading()
+            guard self.transactions != nil else { return self.beginReading() }
+            self.producer.initTransactions(completion: self.session.orFail { self.beginReading() })
         }
     }
 
+    private func beginReading() {
+        session.onInterrupt = { self.interrupted() }
+        if session.terminal.isInputInteractive, !isQuiet {
+            session.terminal.writeError("Type one record per line; Ctrl-D ends.\n")
+        }
+        continueReading()
+    }
+
+    private var isCommitDue: Bool { transactions?.isCommitDue(after: lineNumber) ?? false }
+
     private func continueReading() {
-        guard !isReading, !hasInputEnded, !producer.isFull else { return }
+        guard !isReading, !hasInputEnded, !producer.isFull, !isCommitDue else { return }
         isReading = true
         do throws(BlockingPool.Refused) {
             try session.shard.run(on: session.pool, job: { readPiece(ProduceRun.pieceSize) }) { self.inputArrived($0) }
@@ -78,9 +90,14 @@ final class ProduceRun {
             endInput()
         case .success(let bytes):
             input.append(bytes)
-            while !hasInputEnded, let line = input.next() { send(line) }
-            if !hasInputEnded { continueReading() }
+            sendLines()
         }
+    }
+
+    private func sendLines() {
+        while !hasInputEnded, !isCommitDue, let line = input.next() { send(line) }
+        guard !hasInputEnded else { return }
+        if isCommitDue { producer.flush { self.conclude() } } else { continueReading() }
     }
 
     private func send(_ line: [UInt8]) {
@@ -99,7 +116,7 @@ final class ProduceRun {
 
     private func endInput() {
         hasInputEnded = true
-        producer.flush { self.end() }
+        producer.flush { self.conclude() }
     }
 
     private func delivered(_ line: Int, _ result: Result<RecordMetadata, ClientError>) {
@@ -111,6 +128,9 @@ final class ProduceRun {
             lines.written(line)
             retries.written(metadata.partition)
             progress.count(lines.writtenCount)
+        case .failure where transactions?.isEnding == true:
+            // An abort gives up the lines that were not sent yet.
+            break
         case .failure(let error):
             hasInputEnded = true
             guard lines.lost(line, isInDoubt: error.isInDoubt), !isGivenUp else { return }
@@ -127,7 +147,7 @@ final class ProduceRun {
             self.isReportScheduled = false
             self.reportLoss()
         }
-        producer.flush { self.end() }
+        producer.flush { self.conclude() }
     }
 
     private func reportLoss() {
@@ -146,9 +166,29 @@ final class ProduceRun {
         }
         isInterrupted = true
         progress.clear()
+        if transactions != nil {
+            session.terminal.writeError("\nWaiting until the transaction has ended; press Ctrl-C again to give up.\n")
+            return conclude()
+        }
         session.terminal.writeError(
             "\nWaiting until all lines that were read are written; press Ctrl-C again to give up.\n")
-        producer.flush { self.end() }
+        producer.flush { self.conclude() }
+    }
+
+    /// Ends the transaction, if there is one, and then the command, unless there is more to read.
+    private func conclude() {
+        guard let transactions else { return end() }
+        guard !transactions.isEnding, !hasEnded else { return }
+        if isInterrupted || hasInputFailed || lines.firstLost != nil {
+            reportLoss()
+            return transactions.abort { self.end() }
+        }
+        let isLast = hasInputEnded
+        transactions.commit(through: lineNumber) {
+            // An interrupt during the last commit came too late to change anything.
+            if isLast { self.isInterrupted = false }
+            if self.hasInputEnded || transactions.failure != nil { self.end() } else { self.sendLines() }
+        }
     }
 
     private func end() {
@@ -156,10 +196,12 @@ final class ProduceRun {
         hasEnded = true
         progress.clear()
         reportLoss()
-        if !isQuiet { session.terminal.writeError("\(summary)\n") }
-        if let conclusion = lines.conclusion { session.terminal.writeError("\(conclusion)\n") }
+        if !isQuiet, transactions?.conclusion == nil { session.terminal.writeError("\(summary)\n") }
+        if let conclusion = transactions?.conclusion ?? lines.conclusion {
+            session.terminal.writeError("\(conclusion)\n")
+        }
         let isFailure = hasInputFailed || lines.firstLost != nil && !isGivenUp
-        session.finish(isFailure ? .failure : isInterrupted ? .interrupted : .success)
+        session.finish(transactions?.failure ?? (isFailure ? .failure : isInterrupted ? .interrupted : .success))
     }
 
     private var summary: String {
@@ -170,6 +212,7 @@ final class ProduceRun {
             return "partition \(partition): \(offsets)"
         }
         if !places.isEmpty, places.count <= 8 { text += " (\(places.joined(separator: ", ")))" }
+        if let transactions { text += ", committed in \(counted(transactions.committedCount, "transaction"))" }
         if isInterrupted, lines.firstLost == nil { text += "; line \(lineNumber) was the last one read" }
         return text
     }
