@@ -93,9 +93,9 @@ class Progress:
         return self.outstanding < MAXIMUM_OUTSTANDING
 
 
-def create_topic(broker, name, partitions=1, **settings):
+def create_topic(broker, name, partitions=1, replicas=1, **settings):
     admin = AdminClient({"bootstrap.servers": broker.address})
-    topic = NewTopic(name, num_partitions=partitions, replication_factor=1, config=settings)
+    topic = NewTopic(name, num_partitions=partitions, replication_factor=replicas, config=settings)
     admin.create_topics([topic])[name].result(30)
 
 

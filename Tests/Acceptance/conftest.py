@@ -1,5 +1,7 @@
 import os
+import shutil
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -63,6 +65,20 @@ def registry(make_broker):
 def kafka_tools(broker):
     """The command-line tools of Apache Kafka, talking to the broker."""
     return Tools(need("KAFKA_HOME"), broker)
+
+
+@pytest.fixture(scope="session")
+def java_classes(tmp_path_factory):
+    """The class path with the compiled programs of the folder `java`."""
+    home, compiler = need("KAFKA_HOME"), shutil.which("javac")
+    if not compiler:
+        pytest.skip("there is no javac")
+    place = tmp_path_factory.mktemp("java")
+    done = subprocess.run(
+        [compiler, "-J-XX:TieredStopAtLevel=1", "-proc:none", "-Xlint:all,-classfile,-path", "-Werror", "-cp", f"{home}/libs/*",
+         "-d", place, *Path(__file__).parent.glob("java/*.java")], capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return place
 
 
 def need(variable):

@@ -7,9 +7,9 @@ import threading
 class Program:
     """A process whose output, standard error included, is kept and can be waited for."""
 
-    def __init__(self, *command, **options):
+    def __init__(self, *command, stdin=subprocess.DEVNULL, **options):
         self.process = subprocess.Popen(
-            [str(each) for each in command], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+            [str(each) for each in command], stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
             text=True, errors="replace", **options)
         self.changed = threading.Condition()
         self.lines = []

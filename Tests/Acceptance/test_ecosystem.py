@@ -1,9 +1,7 @@
 """Kafka Connect and Kafka Streams against the broker, over restarts of the broker and of themselves."""
 import shutil
-import subprocess
 import time
 from collections import Counter
-from pathlib import Path
 
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
@@ -11,7 +9,6 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 import brokers
 import clients
 import groups
-from programs import Program
 
 PATIENCE_SECONDS = 120
 
@@ -33,31 +30,26 @@ class Connect:
     """A standalone worker that copies the lines of a file through a topic into another file."""
 
     def __init__(self, tools, directory):
-        self.tools, self.directory = tools, directory
+        self.tools = tools
         self.source, self.sink = directory / "source.txt", directory / "sink.txt"
         self.sink.touch()
         rest, = brokers.free_ports(1)
         self.files = [
-            self.write("worker", {
+            tools.properties("worker", {
                 "bootstrap.servers": tools.broker.address, "listeners": f"http://127.0.0.1:{rest}",
                 "key.converter": "org.apache.kafka.connect.storage.StringConverter",
                 "value.converter": "org.apache.kafka.connect.storage.StringConverter",
                 "offset.storage.file.filename": directory / "source.offsets", "offset.flush.interval.ms": 500,
                 "plugin.discovery": "service_load"}),
-            self.write("source", {
+            tools.properties("source", {
                 "name": "source", "connector.class": "FileStreamSource", "tasks.max": 1, "file": self.source,
                 "topic": "copied"}),
-            self.write("sink", {
+            tools.properties("sink", {
                 "name": "sink", "connector.class": "FileStreamSink", "tasks.max": 1, "file": self.sink,
                 "topics": "copied"})]
 
-    def write(self, name, settings):
-        path = self.directory / f"{name}.properties"
-        path.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-        return path
-
     def start(self):
-        return Program(f"{self.tools.home}/bin/connect-standalone.sh", *self.files, env=self.tools.environment())
+        return self.tools.start("connect-standalone", *self.files)
 
     def append(self, lines):
         with self.source.open("a") as file:
@@ -104,23 +96,6 @@ def lag(broker):
         consumer.close()
 
 
-@pytest.fixture(scope="module")
-def word_count(tmp_path_factory):
-    """The class path with the compiled application."""
-    from conftest import need
-
-    home, compiler = need("KAFKA_HOME"), shutil.which("javac")
-    if not compiler:
-        pytest.skip("there is no javac")
-    place = tmp_path_factory.mktemp("streams")
-    source = Path(__file__).parent / "streams/WordCount.java"
-    done = subprocess.run(
-        [compiler, "-Xlint:all,-processing,-classfile,-path", "-Werror", "-cp", f"{home}/libs/*", "-d", place, source],
-        capture_output=True, text=True)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return place
-
-
 class Counts:
     """The newest count of every word in the output topic."""
 
@@ -155,15 +130,13 @@ def counts(numbers):
     return Counter(WORDS[(number + each) % len(WORDS)] for number in numbers for each in range(3))
 
 
-def test_streams_counts_words_over_restarts_of_the_broker_and_its_own(kafka_tools, broker, word_count, tmp_path):
+def test_streams_counts_words_over_restarts_of_the_broker_and_its_own(kafka_tools, broker, java_classes, tmp_path):
     clients.create_topic(broker, "lines", 2)
     clients.create_topic(broker, "counts", 2)
     found = Counts(broker, 2)
 
     def application():
-        return Program(
-            f"{kafka_tools.home}/bin/kafka-run-class.sh", "WordCount", broker.address, tmp_path / "state",
-            env={**kafka_tools.environment(), "CLASSPATH": str(word_count)})
+        return kafka_tools.start_class(java_classes, "WordCount", broker.address, tmp_path / "state", "at_least_once")
 
     send_lines(broker, range(2000))
     with application() as running:

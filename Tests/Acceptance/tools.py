@@ -4,6 +4,7 @@ import os
 import subprocess
 
 import brokers
+from programs import Program
 
 # The classes of the tools in a form that a Java machine maps into its memory, which halves the time that a tool takes to start.
 CLASSES = brokers.ROOT / ".build/kafka-tools.jsa"
@@ -21,10 +22,26 @@ class Tools:
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=self.environment())
         return done.stdout
 
+    def start(self, tool, *arguments):
+        return Program(f"{self.home}/bin/{tool}.sh", *arguments, env=self.environment())
+
+    def start_class(self, classes, name, *arguments, **options):
+        """Starts one of the programs in the folder `java`."""
+        return Program(
+            f"{self.home}/bin/kafka-run-class.sh", name, *arguments, env=self.environment() | {"CLASSPATH": str(classes)},
+            **options)
+
+    def properties(self, name, settings):
+        """A file with these settings."""
+        path = self.broker.directory / f"{name}.properties"
+        path.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
+        return path
+
     def environment(self):
         """A tool lives for a second, which is not worth an optimizing compiler's time; it logs as tools do."""
         self.make_classes()
-        return self.environment_with(f"-XX:TieredStopAtLevel=1 -XX:SharedArchiveFile={CLASSES} -Xlog:disable")
+        return self.environment_with(
+            f"-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC -XX:SharedArchiveFile={CLASSES} -Xlog:disable")
 
     def environment_with(self, options):
         inherited = {name: value for name, value in os.environ.items() if name != "KAFKA_LOG4J"}

@@ -11,13 +11,15 @@ import org.apache.kafka.streams.kstream.Grouped;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.Produced;
 
-/** Counts the words of the topic "lines" into the topic "counts", at least once: WordCount BOOTSTRAP STATE-DIRECTORY. */
+/** Counts the words of the topic "lines" into the topic "counts": WordCount BOOTSTRAP STATE-DIRECTORY GUARANTEE. */
 public final class WordCount {
     public static void main(String[] arguments) throws InterruptedException {
         Properties settings = new Properties();
         settings.put(StreamsConfig.APPLICATION_ID_CONFIG, "word-count");
         settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, arguments[0]);
         settings.put(StreamsConfig.STATE_DIR_CONFIG, arguments[1]);
+        settings.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, arguments[2]);
+        settings.put(StreamsConfig.producerPrefix("transaction.timeout.ms"), 60_000);
         settings.put(StreamsConfig.NUM_STREAM_THREADS_CONFIG, 2);
         settings.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, 200);
         // A static member: who starts again does not wait until the group has given up who it was before.
