@@ -169,9 +169,9 @@ let package = Package(
         .target(
             name: "Simulator",
             dependencies: [
-                "Broker", "Bytes", "Configuration", "DiskScheduler", "EmbeddedStore", "EtcdStore", "Files",
-                "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Metadata", "Records", "Replication",
-                "Runtime",
+                "Broker", "Bytes", "Configuration", "Coordination", "DiskScheduler", "EmbeddedStore", "EtcdStore",
+                "Files", "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Metadata", "Records",
+                "Replication", "Runtime", "TransactionCoordinator",
             ],
             path: "Tests/Simulator", exclude: ["README.md"], swiftSettings: strict),
         .executableTarget(

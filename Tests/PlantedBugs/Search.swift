@@ -59,8 +59,9 @@ extension PlantedBug {
             .emptiedDirectoryKept, .uncleanElection:
             [.cluster]
         case .markerWrittenTwice, .lastStableOffsetPastOpenTransaction, .offsetsAppliedBeforeMarker, .epochNotRaised,
-            .staleEndTxnAccepted, .abortForgottenAfterRestart, .markersBeforeDecisionIsStored:
-            [.broker]
+            .staleEndTxnAccepted, .abortForgottenAfterRestart:
+            [.transactions]
+        case .markersBeforeDecisionIsStored: [.crashPoints]
         }
     }
 }

@@ -12,6 +12,9 @@ package enum Model: String, CaseIterable {
     case broker
     case cluster
     case growth
+    case transactions
+    case clusterTransactions
+    case crashPoints
 
     /// The first failure of the run with this seed, after how many lives it was met, and what had been done.
     package func failure(of seed: UInt64) throws -> Failure? { try outcome(of: seed).failure }
@@ -28,6 +31,9 @@ package enum Model: String, CaseIterable {
         case .broker: try outcome(in: BrokerModelRun(seed: seed))
         case .cluster: try outcome(in: ClusterModelRun(seed: seed))
         case .growth: try outcome(in: GrowthModelRun(seed: seed))
+        case .transactions: try outcome(in: BrokerModelRun(seed: seed, etcd: nil, hasTransactions: true))
+        case .clusterTransactions: try outcome(in: ClusterModelRun.withTransactions(seed: seed))
+        case .crashPoints: try outcome(in: CrashPointRun(seed: seed))
         }
     }
 

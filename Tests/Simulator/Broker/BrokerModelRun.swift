@@ -20,6 +20,7 @@ package struct BrokerModelRun: ModelRun {
     private let etcd: SimulatedEtcd?
     private var generator: SeededGenerator
     private var disk: SimulatedFileSystem
+    private var workload: TransactionWorkload?
     private var life = 0
     /// A write or a sync fails in this life.
     private var isDiskBroken = false
@@ -36,24 +37,32 @@ package struct BrokerModelRun: ModelRun {
 
     package init(seed: UInt64) throws { try self.init(seed: seed, etcd: nil) }
 
-    init(seed: UInt64, etcd: SimulatedEtcd?) throws {
+    init(seed: UInt64, etcd: SimulatedEtcd?, hasTransactions: Bool = false) throws {
         self.etcd = etcd
         generator = SeededGenerator(seed: seed)
         simulation = Simulation(seed: generator.next())
         disk = SimulatedFileSystem(seed: generator.next())
         address = try BrokerModelRun.address(1)
-        configuration = try BrokerModelRun.configuration(using: &generator)
-        try startClients()
+        configuration = try BrokerModelRun.configuration(hasTransactions: hasTransactions, using: &generator)
+        try start(TopicCreator(count: Int.random(in: 1...4, using: &generator), seed: generator.next()), machine: 2)
+        if hasTransactions { try startTransactions() } else { try startClients() }
     }
 
-    private static func configuration(using generator: inout SeededGenerator) throws -> BrokerConfiguration {
+    private static func configuration(hasTransactions: Bool, using generator: inout SeededGenerator) throws
+        -> BrokerConfiguration
+    {
         var input = ConfigurationInput()
         let directories = directories.prefix(Int.random(in: 1...2, using: &generator))
-        let settings = [
+        var settings = [
             ("listeners", "PLAINTEXT://10.0.0.1:9092"), ("log.dirs", directories.joined(separator: ",")),
             ("martlet.shards", "2"), ("offsets.topic.num.partitions", "2"),
             ("group.initial.rebalance.delay.ms", generator.chance(0.5) ? "0" : "500"),
         ]
+        if hasTransactions {
+            settings.append(("transaction.state.log.num.partitions", "2"))
+            // The topics of the coordinators are compacted within a run.
+            if generator.chance(0.5) { settings += [("log.roll.ms", "300"), ("log.cleaner.backoff.ms", "200")] }
+        }
         input.arguments = settings.map { .init(key: $0.0, value: $0.1) }
         return try BrokerConfiguration(input)
     }
@@ -65,8 +74,16 @@ package struct BrokerModelRun: ModelRun {
         return address
     }
 
+    private mutating func startTransactions() throws {
+        try start(ConsumerMachine(readsCommitted: true, seed: generator.next()), machine: 3)
+        workload = try TransactionWorkload(
+            at: BrokerModelRun.address(4), of: [address], offsetsPartitions: 2, world, in: simulation,
+            seed: generator.next())
+        try workload?.startRandomProducers()
+        try workload?.startInspectors()
+    }
+
     private mutating func startClients() throws {
-        try start(TopicCreator(count: Int.random(in: 1...4, using: &generator), seed: generator.next()), machine: 2)
         try start(ProducerMachine(seed: generator.next()), machine: 3)
         try start(IdempotentProducerMachine(seed: generator.next()), machine: 4)
         try start(ConsumerMachine(seed: generator.next()), machine: 5)
@@ -90,11 +107,14 @@ package struct BrokerModelRun: ModelRun {
     package mutating func live() throws {
         life += 1
         note("life \(life) begins")
-        injectFaults()
+        isDiskBroken = false
+        let settles = workload != nil && (life == BrokerModelRun.lives || generator.chance(0.15))
+        if !settles { injectFaults() }
         do {
             let broker = try SimulatedBroker(configuration, at: address, on: disk, in: simulation, etcd: etcd)
-            if try serves(broker), try !isInterrupted(afterSteps: Int.random(in: 0..<1_500, using: &generator)) {
-                try readEverything()
+            if !settles, generator.chance(0.1) {
+                try interrupt(in: "the start")
+            } else if try serves(broker), try works(settling: settles) {
                 if generator.chance(0.4), try stops(broker) { return }
             }
             end(broker)
@@ -106,8 +126,24 @@ package struct BrokerModelRun: ModelRun {
         }
     }
 
+    /// Lets the clients work for a while. False where the power is cut meanwhile.
+    private mutating func works(settling: Bool) throws -> Bool {
+        if settling { try workload?.settle { try step(atMost: .seconds(60), until: $0) } }
+        if try isInterrupted(afterSteps: Int.random(in: 0..<1_500, using: &generator)) { return false }
+        guard workload != nil else {
+            try readEverything()
+            return true
+        }
+        if !isDiskBroken, generator.chance(0.3) {
+            isDiskBroken = true
+            let count = Int.random(in: 1...5, using: &generator)
+            note("\(count) writes find no room")
+            disk.withFaults { $0.script(.write, .full, times: count) }
+        }
+        return try !isInterrupted(afterSteps: Int.random(in: 0..<2_500, using: &generator))
+    }
+
     private mutating func injectFaults() {
-        isDiskBroken = false
         if generator.chance(0.2) {
             let changes = Int.random(in: 0..<Int.random(in: 1..<1_000, using: &generator), using: &generator)
             note("power is cut after \(changes) changes")
@@ -122,11 +158,7 @@ package struct BrokerModelRun: ModelRun {
     }
 
     /// Waits until the broker serves. False where it ends before.
-    private mutating func serves(_ broker: SimulatedBroker) throws -> Bool {
-        if generator.chance(0.1) {
-            try interrupt(in: "the start")
-            return false
-        }
+    private func serves(_ broker: SimulatedBroker) throws -> Bool {
         try step(atMost: .seconds(60)) { broker.started != nil }
         if isPowerCut { return false }
         if let etcd, !etcd.isAway, hasGrown, etcd.image(of: "test").brokers[1]?.isFenced != false {

@@ -24,15 +24,9 @@ final class ClientProcess<Machine: ClientMachine> {
         _ machine: Machine, named name: String, at address: SocketAddress, of brokers: [SocketAddress],
         _ world: SharedModel, in simulation: Simulation, seed: UInt64
     ) throws -> SimulatedProcess {
-        var options = ShardOptions()
-        options.scratchBytes = 1 << 16
-        let process = simulation.makeProcess(name, address: address)
-        try simulation.run(in: process) {
-            _ = try Shard.start(name: name, options: options) { loop in
-                ClientProcess(machine, loop, brokers, world, SeededGenerator(seed: seed)).connect()
-            }
+        try simulation.startClient(named: name, at: address) { loop in
+            ClientProcess(machine, loop, brokers, world, SeededGenerator(seed: seed)).connect()
         }
-        return process
     }
 
     private init(
@@ -92,6 +86,19 @@ final class ClientProcess<Machine: ClientMachine> {
             isPausing = false
             goOn()
         }
+    }
+}
+
+extension Simulation {
+    /// Starts a process with one loop.
+    func startClient(
+        named name: String, at address: SocketAddress, _ body: @escaping @Sendable (Shard) -> Void
+    ) throws -> SimulatedProcess {
+        var options = ShardOptions()
+        options.scratchBytes = 1 << 16
+        let process = makeProcess(name, address: address)
+        try run(in: process) { _ = try Shard.start(name: name, options: options) { body($0) } }
+        return process
     }
 }
 

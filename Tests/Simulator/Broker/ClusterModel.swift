@@ -50,6 +50,9 @@ struct ClusterModel {
     private var batches: [SentBatch] = []
     /// What the groups have committed.
     var offsets: [String: CommittedOffset] = [:]
+    var transactions = TransactionHistory()
+    /// Whether the wall clock of some broker was wrong. A transaction may time out early then.
+    var hasClockJumped = false
     /// Up to where each consumer has read on its connection.
     var readEnds: [Int: [Place: Int64]] = [:]
     /// The broker whose answer is looked at.
@@ -92,12 +95,13 @@ struct ClusterModel {
     /// Makes a batch that is different from all others.
     mutating func makeBatch(
         for place: Place, count: Int, valueSize: Int, producer: (id: Int64, epoch: Int16, sequence: Int32)? = nil,
-        isDamaged: Bool = false
+        isDamaged: Bool = false, transaction: Int? = nil
     ) -> Int {
         let number = batches.count
         let batch = Batch(
             count: count, timestamp: ClusterModel.firstTimestamp + Int64(number), step: 0, valueSize: valueSize,
-            fill: UInt8(truncatingIfNeeded: number), producer: producer)
+            fill: UInt8(truncatingIfNeeded: number), producer: producer, isTransactional: transaction != nil)
+        transactions.owners[number] = transaction
         var bytes = batch.bytes
         if isDamaged { bytes[bytes.count - 1] ^= 1 }
         batches.append(
@@ -154,11 +158,19 @@ struct ClusterModel {
 
     /// A consumer has read this batch.
     ///
-    /// - Parameter expected: where the consumer's last batch ended.
-    mutating func read(_ view: RecordBatchView, from place: Place, expected: Int64) throws {
+    /// - Parameters:
+    ///   - expected: where the consumer's last batch ended.
+    ///   - isAborted: whether the consumer skips the batch; nil if it reads uncommitted records too.
+    mutating func read(_ view: RecordBatchView, from place: Place, expected: Int64, isAborted: Bool?) throws {
         let offset = view.header.baseOffset
         guard offset == expected else {
             throw ModelFailure("\(describe(place)): a hole: offset \(offset) follows \(expected - 1)")
+        }
+        if let marker = EndTransactionMarker(controlBatch: view) {
+            transactions.coordinatorEpochs.merge(
+                [view.header.producerId: marker.coordinatorEpoch], uniquingKeysWith: max)
+            // A marker counts as a batch with a negative number.
+            return try check(place) { try $0.found(-1 - Int(offset), at: offset, count: 1) }
         }
         let number = Int(view.header.baseTimestamp - ClusterModel.firstTimestamp)
         guard batches.indices.contains(number), batches[number].place == place else {
@@ -168,6 +180,7 @@ struct ClusterModel {
             throw ModelFailure("\(describe(place)): batch \(number) at \(offset) is not what was sent")
         }
         try found(number, at: offset)
+        if let isAborted { try transactions.read(batch: number, isAborted: isAborted) }
         try check(place) {
             try $0.stored(number, at: offset, LeaderEpoch(view.header.partitionLeaderEpoch))
         }

@@ -16,10 +16,12 @@ struct ConsumerMachine: ClientMachine {
     /// Which consumer it is.
     private let id: Int
     private let version: Int16
+    private let readsCommitted: Bool
     private var generator: SeededGenerator
 
-    init(_ id: Int = 0, readsFollowers: Bool = false, seed: UInt64) {
+    init(_ id: Int = 0, readsFollowers: Bool = false, readsCommitted: Bool = false, seed: UInt64) {
         self.id = id
+        self.readsCommitted = readsCommitted
         generator = SeededGenerator(seed: seed)
         version = Int16.random(in: (readsFollowers ? 11 : 4)...12, using: &generator)
     }
@@ -52,6 +54,7 @@ struct ConsumerMachine: ClientMachine {
 
     private mutating func fetch(_ model: ClusterModel) throws -> ClientRequest<Purpose> {
         var parameters = FetchParameters()
+        parameters.isolationLevel = readsCommitted ? 1 : 0
         parameters.maxWaitMs = Int32.random(in: 0...300, using: &generator)
         parameters.minBytes = generator.chance(0.9) ? 1 : 10_000
         parameters.maxBytes = generator.chance(0.8) ? 1 << 20 : 5_000
@@ -123,8 +126,11 @@ struct ConsumerMachine: ClientMachine {
         guard let records = answer.records else { return }
         var batches = RecordBatches(records)
         var offset = asked.offset
+        var aborted = answer.header.abortedTransactions ?? []
         while let batch = try batches.next() {
-            try model.read(batch, from: place, expected: offset)
+            let index = aborted.firstIndex { $0.producerId == batch.header.producerId && $0.firstOffset <= offset }
+            try model.read(batch, from: place, expected: offset, isAborted: readsCommitted ? index != nil : nil)
+            if let index, EndTransactionMarker(controlBatch: batch)?.outcome == .abort { aborted.remove(at: index) }
             offset = batch.header.nextOffset
         }
         model.readEnds[id, default: [:]][place] = offset

@@ -53,12 +53,18 @@ extension ClientRequest<[Int]> {
     static func produce(
         _ numbers: [Int], acks: Int16, version: Int16, _ model: inout ClusterModel
     ) throws -> ClientRequest {
-        let topics = Dictionary(grouping: numbers) { model.batch($0).place.topic }.sorted { $0.key < $1.key }
         for number in numbers { model.sent(number, acks: acks) }
-        let known = model
+        return try produce(numbers, transactionalID: nil, acks: acks, version: version, known: model)
+    }
+
+    static func produce(
+        _ numbers: [Int], transactionalID: String?, acks: Int16, version: Int16, known: ClusterModel
+    ) throws -> ClientRequest {
+        let topics = Dictionary(grouping: numbers) { known.batch($0).place.topic }.sorted { $0.key < $1.key }
         var request = try ClientRequest(.produce, version: version, topics.flatMap(\.value)) { writer in
             var produce = try ProduceRequestWriter(
-                version: version, acks: acks, timeoutMs: 10_000, topicCount: topics.count, into: &writer)
+                version: version, transactionalId: transactionalID, acks: acks, timeoutMs: 10_000,
+                topicCount: topics.count, into: &writer)
             for (topic, numbers) in topics {
                 try produce.beginTopic(
                     name: known.topics[topic].name, topicId: .zero, partitionCount: numbers.count, into: &writer)

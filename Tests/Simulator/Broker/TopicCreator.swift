@@ -11,11 +11,12 @@ struct TopicCreator: ClientMachine {
     private var isInDoubt = false
     private var partitions: Int
 
-    init(count: Int, replicas: Int16 = 1, seed: UInt64) {
+    /// - Parameter partitions: of the first topic.
+    init(count: Int, replicas: Int16 = 1, partitions: Int? = nil, seed: UInt64) {
         self.count = count
         self.replicas = replicas
         generator = SeededGenerator(seed: seed)
-        partitions = Int.random(in: 1...4, using: &generator)
+        self.partitions = partitions ?? Int.random(in: 1...4, using: &generator)
     }
 
     mutating func next(unanswered: Int, _ model: inout ClusterModel) throws -> ClientRequest<String>? {

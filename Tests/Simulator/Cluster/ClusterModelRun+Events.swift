@@ -62,6 +62,7 @@ extension ClusterModelRun {
         case .diskFails: trouble(member, .failing)
         case .clockJumps:
             guard member.hasStarted else { return }
+            world.change { $0.hasClockJumped = true }
             member.broker?.setClockError(.seconds(generator.chance(0.5) ? -1_800 : 30 * 86_400))
         }
     }
@@ -90,6 +91,21 @@ extension ClusterModelRun {
         }
         // The new file has its name a moment before that is durable.
         try pass(.milliseconds(200))
+        try heal()
+    }
+
+    /// Only clients reach a leader, so it does not learn that others take over.
+    mutating func deposeLeader() throws {
+        guard let member = leader() else { return }
+        note("deposeLeader \(member.id)")
+        member.setCutOff(true)
+        simulation.withNetworkFaults { faults in
+            for other in members where other !== member {
+                faults.cut(from: member.address, to: other.address)
+                faults.cut(from: other.address, to: member.address)
+            }
+        }
+        for _ in 0..<8 { try pass(.seconds(2)) }
         try heal()
     }
 

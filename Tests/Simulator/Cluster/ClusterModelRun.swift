@@ -13,7 +13,7 @@ package struct ClusterModelRun: ModelRun {
     static let patience = Interval.seconds(60)
 
     let simulation: Simulation
-    private let world = SharedModel(isReplicated: true)
+    let world = SharedModel(isReplicated: true)
     let etcd = SimulatedEtcd()
     let metadata: CurrentMetadata
     let audit = ReplicaAudit()
@@ -21,6 +21,7 @@ package struct ClusterModelRun: ModelRun {
     var generator: SeededGenerator
     /// What may go wrong.
     let disturbances: [Disturbance]
+    private var workload: TransactionWorkload?
     private var life = 0
     private var clients: [SimulatedProcess] = []
 
@@ -31,19 +32,29 @@ package struct ClusterModelRun: ModelRun {
     package var steps: Int { simulation.steps }
     package var duration: Interval { simulation.duration }
 
-    package init(seed: UInt64) throws {
+    package init(seed: UInt64) throws { try self.init(seed: seed, size: nil, []) }
+
+    /// A run whose producers use transactions.
+    static func withTransactions(seed: UInt64) throws -> ClusterModelRun {
+        var run = try ClusterModelRun(seed: seed, size: nil, [("transaction.state.log.num.partitions", "2")])
+        run.workload = try run.makeWorkload()
+        return run
+    }
+
+    /// - Parameter size: the number of brokers; nil leaves it to the seed.
+    init(seed: UInt64, size: Int?, _ moreSettings: [(String, String)]) throws {
         var generator = SeededGenerator(seed: seed)
         simulation = Simulation(seed: generator.next())
         metadata = CurrentMetadata(of: "test", in: etcd)
         let settings = [
             ("martlet.shards", "\(Int.random(in: 1...2, using: &generator))"), ("min.insync.replicas", "2"),
-            ("offsets.topic.num.partitions", "1"), ("offsets.topic.replication.factor", "3"),
+            ("offsets.topic.num.partitions", "1"), ("offsets.topic.replication.factor", "\(min(size ?? 3, 3))"),
             ("group.initial.rebalance.delay.ms", "0"),
             ("replica.lag.time.max.ms", generator.chance(0.5) ? "30000" : "2000"),
             ("unclean.leader.election.enable", PlantedBug.uncleanElection.isOn ? "true" : "false"),
         ]
-        members = try (1...(generator.chance(0.2) ? 5 : 3)).map { [simulation, etcd, audit] id in
-            try ClusterMember(id, settings: settings, in: simulation, etcd, audit, using: &generator)
+        members = try (1...(size ?? (generator.chance(0.2) ? 5 : 3))).map { [simulation, etcd, audit] id in
+            try ClusterMember(id, settings: settings + moreSettings, in: simulation, etcd, audit, using: &generator)
         }
         // Each run has its own mixture, so that what is frequent does not hide what needs peace.
         let mixture = Disturbance.allCases.filter { _ in generator.chance(0.4) }
@@ -56,15 +67,27 @@ package struct ClusterModelRun: ModelRun {
     private mutating func startClients() throws {
         let topics = Int.random(in: 1...2, using: &generator)
         try start(TopicCreator(count: topics, replicas: 3, seed: generator.next()))
-        try start(ProducerMachine(seed: generator.next()))
-        for _ in 0..<2 { try start(IdempotentProducerMachine(seed: generator.next())) }
-        try start(ConsumerMachine(seed: generator.next()))
+        if let workload {
+            try workload.startRandomProducers()
+            try workload.startInspectors()
+            try start(ConsumerMachine(readsFollowers: true, readsCommitted: true, seed: generator.next()))
+        } else {
+            try start(ProducerMachine(seed: generator.next()))
+            for _ in 0..<2 { try start(IdempotentProducerMachine(seed: generator.next())) }
+            try start(ConsumerMachine(seed: generator.next()))
+        }
         if generator.chance(0.3) {
             try start(ReassignmentMachine(brokers: members.map { Int32($0.id) }, seed: generator.next()))
         }
         for member in 0..<2 as Range<Int32> {
             try start(GroupMemberMachine(of: "group", partition: member, seed: generator.next()))
         }
+    }
+
+    mutating func makeWorkload() throws -> TransactionWorkload {
+        try TransactionWorkload(
+            at: ClusterMember.address(9), of: members.map(\.address), offsetsPartitions: 1, world, in: simulation,
+            seed: generator.next())
     }
 
     @discardableResult
@@ -89,6 +112,7 @@ package struct ClusterModelRun: ModelRun {
             try startClients()
         }
         try heal()
+        if workload != nil, generator.chance(0.2) { try deposeLeader() }
         // Every partition has other replicas now.
         if generator.chance(0.2) { try damageReplica() }
         if generator.chance(0.2) { try loseDisk() }
@@ -100,7 +124,7 @@ package struct ClusterModelRun: ModelRun {
             if generator.chance(0.3) { try mend() }
         }
         try heal()
-        try readEverything()
+        if let workload { try settle(workload) } else { try readEverything() }
         if life == ClusterModelRun.lives { try compareReplicas() }
     }
 
@@ -127,6 +151,10 @@ package struct ClusterModelRun: ModelRun {
             throw ModelFailure("healing: \(problem() ?? "")")
         }
         note("the cluster is whole")
+    }
+
+    func settle(_ workload: TransactionWorkload) throws {
+        try workload.settle { _ = try isMet(within: ClusterModelRun.patience, $0) }
     }
 
     /// What was promised before can be read from the leaders now.
@@ -156,12 +184,16 @@ package struct ClusterModelRun: ModelRun {
     /// Stops all brokers when there is nothing left to copy, and compares what they have on their disks.
     private func compareReplicas() throws {
         for client in clients { simulation.kill(client) }
+        workload?.killClients()
         try pass(.seconds(2))
         for member in members {
             try stop(member)
         }
         let image = metadata.image
+        // After a jump of the clock internal topics are compacted, and each replica rewrites batches at its own time.
+        let skipsInternal = workload != nil && world.change { $0.hasClockJumped }
         for topic in image.topics.all.sorted(by: { $0.name < $1.name }) {
+            if skipsInternal, topic.name.hasPrefix("__") { continue }
             for (index, partition) in topic.partitions.enumerated() {
                 let replicas = members.filter { partition.replicas.contains($0.node) }
                 let logs = try replicas.map {
@@ -195,8 +227,8 @@ package struct ClusterModelRun: ModelRun {
         try step(until: end)
     }
 
-    private func step(until end: MonotonicTime) throws {
-        while simulation.now < end {
+    func step(until end: MonotonicTime, or isDone: () -> Bool = { false }) throws {
+        while simulation.now < end, !isDone() {
             simulation.step(until: end)
             if metadata.update() { audit.take(metadata.image) }
             if let failure = audit.failure ?? world.change({ $0.failure }) { throw failure }

@@ -33,6 +33,11 @@ final class ReplicaAudit: Sendable {
         state.withLock { $0.change(replica.id) { try $0.observe(replica) } }
     }
 
+    /// How far the newest leader has written the partition, and how far it is committed.
+    func ends(of id: TopicPartition) -> (written: Int64, committed: Int64) {
+        state.withLock { $0.partitions[id]?.ends ?? (0, 0) }
+    }
+
     /// Takes up what etcd has now.
     func take(_ image: ClusterImage) {
         state.withLock { state in
@@ -67,6 +72,8 @@ private struct AuditedPartition {
     private var written: [LeaderEpoch: Int64] = [:]
     /// The highest high watermark that any replica had, and the epoch of the record before it.
     private var committed: (end: Int64, epoch: LeaderEpoch?) = (0, nil)
+
+    var ends: (written: Int64, committed: Int64) { (written.max { $0.key < $1.key }?.value ?? 0, committed.end) }
 
     mutating func take(_ state: PartitionState) {
         candidates = state.inSyncReplicas + state.eligibleLeaderReplicas
