@@ -190,4 +190,13 @@ struct ProducerTests {
         let index = try harness.content("00000000000000000000.txnindex")
         #expect(index.count > 0 && index.count % 34 == 0)
     }
+
+    @Test func zerosInATransactionIndexAbortNothing() throws {
+        try harness.append(Batch(producer: (0, 0, 0), isTransactional: true))
+        _ = try marker(.commit, id: 0)
+        try harness.reopen()
+        try harness.replace("00000000000000000000.txnindex", with: [UInt8](repeating: 0, count: 34))
+        try harness.reopen(cleanly: false, recoveryPoint: 2)
+        #expect(harness.log.abortedTransactions(from: 0, to: 2).isEmpty)
+    }
 }

@@ -8,7 +8,11 @@ extension LogRecoverer {
         guard isThere || known != nil else { return }
         let path = place.path(segment.baseOffset, .transactionIndex)
         let bytes = try disk { () throws(FileError) in try place.fileSystem.readAll(path) }
-        if let transactions = AbortedTransaction.decode(bytes ?? []), known?.matches(transactions) ?? true {
+        // Zeros that a power loss has left would read as an aborted transaction of producer 0.
+        let lowestMarker = max(segment.baseOffset, 1)
+        if let transactions = AbortedTransaction.decode(bytes ?? []), known?.matches(transactions) ?? true,
+            transactions.first?.lastOffset ?? .max >= lowestMarker
+        {
             segment.abortedTransactions = transactions
             segment.storedAbortedTransactions = transactions.count
         } else {
