@@ -32,14 +32,18 @@ public struct TransactionMachine: CoordinatorMachine {
     private var restored: Set<Name> = []
     private let rules: TransactionRules
     private let exists: (TopicPartition) -> Bool
+    private let isReplicated: () -> Bool
     private let observer: (TransactionNews) -> Void
 
-    /// - Parameter exists: whether the metadata has a partition.
+    /// - Parameters:
+    ///   - isReplicated: whether another broker can take the place of this coordinator.
+    ///   - exists: whether the metadata has a partition.
     public init(
-        rules: TransactionRules, exists: @escaping (TopicPartition) -> Bool,
-        observer: @escaping (TransactionNews) -> Void
+        rules: TransactionRules, isReplicated: @escaping () -> Bool = { false },
+        exists: @escaping (TopicPartition) -> Bool, observer: @escaping (TransactionNews) -> Void
     ) {
         self.rules = rules
+        self.isReplicated = isReplicated
         self.exists = exists
         self.observer = observer
     }
@@ -49,7 +53,9 @@ public struct TransactionMachine: CoordinatorMachine {
     public mutating func handle(_ command: TransactionCommand, from token: ReplyToken, _ effects: inout Effects<Self>) {
         if case .markersWritten = command.action { return complete(command.id, &effects) }
         switch judge(command, at: effects.now.wall) {
-        case .reply(let reply): effects.reply(token, reply)
+        case .reply(let reply):
+            if isFinal(reply, to: command), isReplicated() { confirmLeadership(&effects) }
+            effects.reply(token, reply)
         case .wait: wait(command, token, &effects)
         case .change(let transaction, let reply):
             guard hasRoom(for: command.id, transaction) else {
@@ -85,6 +91,22 @@ public struct TransactionMachine: CoordinatorMachine {
         case (.describe, let known): return .reply(known.map(Reply.described) ?? .refused(.transactionalIdNotFound))
         case (.markersWritten, _): preconditionFailure("only requests are judged")
         }
+    }
+
+    /// Whether a producer relies on the reply. A successful verification does not count: it is part of every
+    /// transaction of version 1, whose producer has added the partition itself.
+    private func isFinal(_ reply: TransactionReply, to command: TransactionCommand) -> Bool {
+        switch (command.action, reply) {
+        case (.describe, _), (.verify, .accepted): false
+        default: !reply.error.isRetriable
+        }
+    }
+
+    /// A coordinator that was replaced and does not know it would fence a correct producer, or take its commit for the
+    /// retry of an earlier one. But it cannot commit a record, so the reply waits for one: the tombstone of an id that
+    /// nobody can have.
+    private func confirmLeadership(_ effects: inout Effects<Self>) {
+        effects.write(TransactionRecord(id: Name(""), transaction: nil))
     }
 
     /// New ids leave a quarter of the memory to the transactions of the others. Every transaction can end.

@@ -3,6 +3,7 @@ import Coordination
 import KafkaProtocol
 import KafkaProtocolMore
 import Logging
+import Metadata
 import Partitions
 import Runtime
 import TransactionCoordinator
@@ -41,7 +42,9 @@ final class TransactionHost {
         var share = rules
         share.maximumBytes /= max(topics[id.topic]?.partitions.count ?? 1, 1)
         return TransactionMachine(
-            rules: share, exists: { [topics] in topics[$0.topic]?.route($0.partition) != nil },
+            rules: share,
+            isReplicated: { [topics] in topics[id.topic]?.route(id.partition)?.state.replicas.count != 1 },
+            exists: { [topics] in topics[$0.topic]?.route($0.partition) != nil },
             observer: { [unowned self] in heard($0, of: id.partition) })
     }
 
