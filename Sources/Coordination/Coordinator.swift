@@ -18,6 +18,7 @@ public final class Coordinator<Machine: CoordinatorMachine> {
     /// closure again.
     @usableFromInline var deadline: (Machine.Timer) -> Int64? = { _ in nil }
     @usableFromInline var isLoaded = false
+    @usableFromInline var isReleasing = false
 
     @usableFromInline let limits: () -> CoordinatorLimits
 
@@ -234,6 +235,10 @@ public final class Coordinator<Machine: CoordinatorMachine> {
     }
 
     @inlinable func release(at now: CoordinatorTime) {
+        // Each note is a decision, which ends here again: thousands of notes would overflow the stack.
+        guard !isReleasing else { return }
+        isReleasing = true
+        defer { isReleasing = false }
         while let first = waiting.first, first.version <= committed {
             _ = waiting.popFirst()
             switch first.outcome {

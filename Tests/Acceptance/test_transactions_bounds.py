@@ -71,6 +71,16 @@ def test_a_transaction_over_ten_thousand_partitions_ends_although_the_broker_is_
     assert transactions.read(broker, "t") == [["a"]]
 
 
+def test_thousands_of_transactions_time_out_at_the_same_moment(make_broker):
+    broker = make_broker(settings=UNSYNCED | {"transaction.state.log.num.partitions": 1}).start()
+    peer, rows = Producer(broker).peer, []
+    for name in map(str, range(3_000)):
+        answer = Request("InitProducerId", 0, transactionalId=name, transactionTimeoutMs=100).done(peer)
+        rows.append({"transactionalId": name, "producerId": answer["producerId"]})
+    Request("AddPartitionsToTxn", 4, transactions=rows).done(peer)
+    clients.wait_until(lambda: sum(row["transactionState"] == "CompleteAbort" for row in listed(broker)) == 3_000)
+
+
 def test_a_producer_goes_on_when_its_epochs_are_used_up(make_broker):
     broker = make_broker(settings=UNSYNCED).start()
     clients.create_topic(broker, "t")
