@@ -161,8 +161,10 @@ public struct PartitionReader {
     /// Has the pool read what the page cache has lost, so that writing the answer does not wait for the disk.
     private func load(_ outcome: LogReadOutcome, then: @escaping (FetchedPartition) -> Void) {
         guard case .bytes(let read) = outcome else { return then(fetched(outcome, marks)) }
+        // The segment may be deleted meanwhile, and with it the list of its aborted transactions.
+        let committed = options.readsCommitted ? fetched(outcome, marks) : nil
         hosted.resources.runOnPool({ FileError.caught(read.load) }) { error in
-            then(error.map(failed) ?? fetched(outcome, marks))
+            then(error.map(failed) ?? committed ?? fetched(outcome, marks))
         }
     }
 
