@@ -90,3 +90,10 @@ def test_the_commands_of_the_page_about_schemas(make_broker, tmp_path):
         ["bash", "-euo", "pipefail", "-c", f"export TMPDIR={tmp_path}\n{script}"], cwd=checkout(tmp_path, broker),
         text=True, capture_output=True, timeout=200)
     assert done.stdout.endswith('refused\n{"customer":"ann","cents":1250}\n'), done.stderr
+
+
+def test_the_commands_of_the_page_about_transactions(broker, tmp_path):
+    script, = re.findall(r"^```sh\n(.*?)^```$", (brokers.ROOT / "docs/TRANSACTIONS.md").read_text(), re.MULTILINE | re.DOTALL)
+    done = subprocess.run(
+        ["bash", "-euo", "pipefail", "-c", script], cwd=checkout(tmp_path, broker), text=True, capture_output=True, timeout=200)
+    assert done.stdout == "1\n2\n3\n", done.stderr
