@@ -1,4 +1,5 @@
 """Transactions at their limits, on a full disk, and as an operator sees them."""
+import itertools
 import re
 import urllib.request
 
@@ -7,6 +8,7 @@ import pytest
 import brokers
 import clients
 import group_protocol
+import hostile
 import transaction_protocol as protocol
 import transactions
 from hostile import MIB, Memory, Peer
@@ -111,6 +113,34 @@ def test_a_transaction_ends_when_a_full_disk_has_room_again(make_broker, small_d
     producer.write("b")
     producer.finish(commit=True)
     assert transactions.read_settled(broker, "t") == ["a", "b"]
+
+
+def test_a_restart_does_not_open_a_transaction_again_whose_marker_was_compacted(make_broker):
+    broker = make_broker(settings={"log.cleaner.backoff.ms": 50}).start()
+    clients.create_topic(broker, "t", **{
+        "cleanup.policy": "compact", "segment.bytes": str(MIB), "delete.retention.ms": "1", "min.cleanable.dirty.ratio": "0"})
+    producer, keys = Producer(broker, version=2), itertools.count()
+
+    def write_plain(size=700_000):
+        producer.peer.ask(hostile.produce("t", hostile.batch(hostile.record(bytes(size), b"%d" % next(keys)))))
+
+    write_plain()
+    producer.write("aborted")
+    # Compaction would keep the aborted batch if it were the last one of its segment.
+    write_plain(size=1)
+    write_plain()
+    producer.finish(commit=False)
+    transactions.wait_for_state(broker, "shop", "CompleteAbort")
+    # The records and their marker go in separate passes.
+    for _ in range(6):
+        write_plain()
+        last = transactions.ends([broker], "t")[0] - 1
+        clients.wait_until(lambda: f"compacted topic=t partition=0 end={last} " in broker.log_text())
+    broker.stop()
+    # Recovery goes back in front of an index that it cannot read, where a snapshot has the transaction open.
+    (broker.data / f"t-0/{3:020}.txnindex").write_bytes(bytes([255]) * 34)
+    broker.start()
+    assert transactions.ends([broker], "t", stable=True) == transactions.ends([broker], "t") != [-1]
 
 
 def test_a_batch_does_not_overtake_one_that_could_not_be_verified(make_broker):

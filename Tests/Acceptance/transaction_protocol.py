@@ -72,7 +72,7 @@ class Producer:
     def produce(self, value, partitions=(0,)):
         def batch(partition):
             builder = DefaultRecordBatchBuilder(2, 0, True, self.id, self.epoch, self.sequences[partition], 1 << 20)
-            builder.append(0, None, None, value.encode(), [])
+            builder.append(0, None, b"key", value.encode(), [])
             return {"index": partition, "records": bytes(builder.build())}
 
         topics = [{"name": "t", "partitionData": [batch(each) for each in partitions]}]

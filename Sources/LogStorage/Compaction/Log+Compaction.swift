@@ -109,8 +109,11 @@ extension Log {
             segments.segments[first...].prefix(replacement.replaced.count).map(\.baseOffset) == replacement.replaced,
             first + replacement.replaced.count < segments.segments.count
         else { preconditionFailure("no segment goes while its log is compacted") }
-        segments.segments.replaceSubrange(
-            first..<(first + replacement.replaced.count), with: [replacement.segment])
+        let replaced = first..<(first + replacement.replaced.count)
+        if segments.segments[replaced].contains(where: { !$0.abortedTransactions.isEmpty }) {
+            areTransactionsDirty = true
+        }
+        segments.segments.replaceSubrange(replaced, with: [replacement.segment])
         segments.hints.removeAll()
         generation += 1
     }

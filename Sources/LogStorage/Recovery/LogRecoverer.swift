@@ -284,6 +284,8 @@ extension LogRecoverer {
         where (offset <= recoveryPoint || isClean) && offset <= transactionsLostFrom {
             let bytes = try disk { () throws(FileError) in try place.fileSystem.readAll(place.path(offset, .snapshot)) }
             if let state = (bytes ?? []).withUnsafeBytes({ ProducerSnapshot.decode($0) }) {
+                // In front of a lost index, compaction may have removed the marker of a transaction that was open here.
+                if transactionsLostFrom < .max, offset > replayedTo, !state.openTransactions.isEmpty { continue }
                 producers = state
                 replayedTo = max(offset, replayedTo)
                 return
