@@ -39,7 +39,9 @@ BYSTANDER_SETTINGS = {
 @pytest.mark.timeout(FRAMES / SLOWEST + 300)
 def test_no_frame_hurts_a_bystander(make_broker, tmp_path):
     directories = [tmp_path / "one", tmp_path / "two"]
-    broker = make_broker(settings={"log.dirs": ",".join(map(str, directories))}).start()
+    # The senders use the same producer ids on many connections, of which the broker would close the older ones.
+    broker = make_broker(settings={
+        "log.dirs": ",".join(map(str, directories)), "martlet.transaction.connection.fencing.enable": "false"}).start()
     pid = broker.pid
     keep_quotas_off(broker)
     stop = threading.Event()
