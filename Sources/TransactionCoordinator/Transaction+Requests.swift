@@ -51,12 +51,13 @@ extension Transaction {
         if state.isPrepared, sender == nextProducer { return .wait }
         if let error = check(sender) { return .refuse(error) }
         if state.isPrepared { return .wait }
+        if state == .ongoing, added.all.allSatisfy(partitions.contains) { return .reply(.accepted(producer)) }
         var grown = self
         grown.add(added, at: now)
         guard grown.partitions.byteCount <= TransactionRules.maximumPartitionBytes else {
             return .refuse(.policyViolation)
         }
-        return state == .ongoing && grown.partitions == partitions ? .reply(.accepted(producer)) : .accept(grown)
+        return .accept(grown)
     }
 
     func verify(_ wanted: PartitionSet, by sender: ProducerIDAndEpoch) -> TransactionReply {

@@ -15,12 +15,15 @@ struct TransactionTranscripts: TranscriptAdapter {
     var rules = TransactionRules()
     /// If set, `t` begins with producer 0 in this epoch.
     var firstEpoch: Int16?
+    var isReplicated = false
     private let news = News()
     private var producers: [String: ProducerIDAndEpoch] = [:]
     private var highestID: Int64 = 0
 
     func makeMachine() -> TransactionMachine {
-        var machine = TransactionMachine(rules: rules, exists: { ["orders", "payments"].contains($0.topic) }) {
+        var machine = TransactionMachine(
+            rules: rules, isReplicated: { isReplicated }, exists: { ["orders", "payments"].contains($0.topic) }
+        ) {
             [news] in
             switch $0 {
             case .markersDue(let id, let transaction): news.lines.append("markers for \(id): \(transaction.text)")
