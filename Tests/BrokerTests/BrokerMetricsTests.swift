@@ -297,7 +297,7 @@ import Testing
     }
 
     @Test func everyQueryOfTheDashboardAndTheAlertsNamesWhatIsServed() throws {
-        let broker = try Served()
+        let broker = try Served(["transaction.partition.verification.enable": "false"])
         try broker.client.createTopic("t", partitions: 2)
         _ = try broker.client.produce([1], to: "t")
         _ = try broker.client.fetch("t", from: 0)
@@ -308,8 +308,15 @@ import Testing
         let error = try broker.client.commit(
             1, of: "t", in: "g", member: joined.memberId, generation: joined.generationId)
         #expect(error == .none)
-        // Shares of time need an earlier sample.
-        _ = try broker.samples()
+        var pending = TxnOffsetCommitRequest()
+        (pending.transactionalId, pending.groupId, pending.topics) = ("open", "g", [.init()])
+        (pending.topics[0].name, pending.topics[0].partitions) = ("t", [.init()])
+        _ = try broker.client.ask(pending, version: 3)
+        // Shares of time need an earlier sample, and a transaction has a series once it is a second old.
+        for _ in 0..<300 {
+            if try broker.samples().keys.contains(where: { $0.hasPrefix("martlet_last_stable_offset") }) { break }
+            Thread.sleep(forTimeInterval: 0.1)
+        }
         let names = try HTTPAnswer(port: broker.http, "/metrics").names
         let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent()
