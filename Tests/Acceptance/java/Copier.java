@@ -7,6 +7,7 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
@@ -49,8 +50,16 @@ public final class Copier {
                 error.printStackTrace();
                 // After a fatal error this throws as well, and ends the program.
                 producer.abortTransaction();
-                for (var partition : records.partitions()) consumer.seek(partition, records.records(partition).get(0).offset());
+                for (var partition : records.partitions()) rewind(consumer, partition, records.records(partition).get(0).offset());
             }
+        }
+    }
+
+    private static void rewind(KafkaConsumer<String, String> consumer, TopicPartition partition, long offset) {
+        try {
+            consumer.seek(partition, offset);
+        } catch (IllegalStateException lost) {
+            // The session has ended during a pause. When the partition comes back, it is read from its committed offset.
         }
     }
 
