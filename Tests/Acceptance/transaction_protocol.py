@@ -69,10 +69,10 @@ class Producer:
     def add_offsets(self):
         return self.request("AddOffsetsToTxn", 3, groupId="g")
 
-    def produce(self, value, partitions=(0,)):
+    def produce(self, value, partitions=(0,), key=b"key"):
         def batch(partition):
             builder = DefaultRecordBatchBuilder(2, 0, True, self.id, self.epoch, self.sequences[partition], 1 << 20)
-            builder.append(0, None, b"key", value.encode(), [])
+            builder.append(0, None, key, value.encode(), [])
             return {"index": partition, "records": bytes(builder.build())}
 
         topics = [{"name": "t", "partitionData": [batch(each) for each in partitions]}]

@@ -111,8 +111,7 @@ struct SegmentCleaner: ~Copyable {
         if header.recordCount == 0 { return mustStay ? .kept : .dropped }
         if transactions.isAborted(header) { return mustStay ? .emptied : .dropped }
         if header.baseOffset >= mappedEnd { return .kept }
-        let (end, now) = (mappedEnd, options.now)
-        let keepsTombstones = header.deleteHorizon.map { $0 > now } ?? true
+        let (end, keepsTombstones) = (mappedEnd, !hasExpired(header))
         let outcome = try filter.filter(batch, horizon: horizon(isWanted: false)) { group, answers in
             let hashes = group.map { $0.key.map { map.hash($0) } }
             map.fetch(hashes)
@@ -141,7 +140,7 @@ struct SegmentCleaner: ~Copyable {
         let (isSpent, transaction) = transactions.end(header, marker)
         if let transaction { target.keep(transaction) }
         guard isSpent else { return .kept }
-        if let horizon = header.deleteHorizon, horizon <= options.now { return mustStay ? .emptied : .dropped }
+        if hasExpired(header) { return mustStay ? .emptied : .dropped }
         return fate(try filter.filter(batch, horizon: horizon(isWanted: true)) { _ in true }, mustStay: mustStay)
     }
 
@@ -151,6 +150,11 @@ struct SegmentCleaner: ~Copyable {
         case .rebuilt(let header): .rebuilt(header)
         case .empty: mustStay ? .emptied : .dropped
         }
+    }
+
+    private func hasExpired(_ header: RecordBatchHeader) -> Bool {
+        guard options.expiresDeletions, let horizon = header.deleteHorizon else { return false }
+        return horizon <= options.now
     }
 
     private func horizon(isWanted: Bool) -> BatchFilter.Horizon {

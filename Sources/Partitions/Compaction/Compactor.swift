@@ -4,6 +4,7 @@ import DiskScheduler
 import Files
 import LogStorage
 import Logging
+import Metadata
 import Replication
 import Runtime
 
@@ -103,7 +104,7 @@ final class Compactor {
         let now = resources.loop.expiryClockMs
         let begun = hosted.log.beginCompaction(lastStableOffset: hosted.replica.lastStableOffset, now: now)
         guard let compaction = begun else { return false }
-        let options = options(now: now)
+        let options = options(for: hosted, now: now)
         let running = RunningCompaction(
             PartitionKey(hosted), home: home.sender(home.index),
             bytesPerSecond: settings.bytesPerSecond.map { $0 / Double(settings.threads) })
@@ -126,13 +127,23 @@ final class Compactor {
         return true
     }
 
-    private func options(now: Int64) -> CompactionOptions {
+    private func options(for hosted: HostedPartition, now: Int64) -> CompactionOptions {
         var options = CompactionOptions(secret: (random.next(), random.next()), now: now)
         options.mapBytes = settings.mapBytes / settings.threads
         options.mapLoadFactor = settings.mapLoadFactor
         options.bufferBytes = max(settings.bufferBytes / settings.threads / 2, 4096)
         options.maximumDecompressedSize = resources.configuration.atStart.logs.maximumDecompressedBytes
+        options.expiresDeletions = isFullyReplicated(hosted)
         return options
+    }
+
+    /// Whether every replica has all committed records. A replica without a role may know only old metadata.
+    private func isFullyReplicated(_ hosted: HostedPartition) -> Bool {
+        guard hosted.replica.role != .none, let state = topics[hosted.id.topic]?.route(hosted.id.partition)?.state
+        else {
+            return false
+        }
+        return state.replicas.allSatisfy(state.inSyncReplicas.contains)
     }
 
     private func finished(
