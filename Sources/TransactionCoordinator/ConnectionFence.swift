@@ -1,3 +1,4 @@
+public import Bytes
 import Collections
 public import Coordination
 
@@ -12,8 +13,6 @@ public struct ConnectionFence: Sendable {
         case coordinator
         case produce
         case offsets
-        /// The markers of tools. They are stale on a connection that is older than any of the producer's.
-        case marker
     }
 
     public enum Verdict: Sendable {
@@ -26,27 +25,43 @@ public struct ConnectionFence: Sendable {
 
     private struct Connections {
         /// By purpose; 0 for none.
-        var newest = SIMD4<UInt64>()
+        var newest = SIMD3<UInt64>()
         /// By purpose, the connection that the newest has replaced. It is stale for every purpose.
-        var replaced = SIMD4<UInt64>()
+        var replaced = SIMD3<UInt64>()
     }
 
-    private var producers = RecentlyUsed<ProducerIDAndEpoch, Connections>(capacity: 49_152)
+    /// Requests are judged before anything is known of their producer. So the transactional id is part of the key: a
+    /// client that names a wrong producer id must not fence the owner of that id.
+    private struct Sender: Hashable {
+        let idHash: Int
+        let producer: ProducerIDAndEpoch
+    }
+
+    private var senders = RecentlyUsed<Sender, Connections>(capacity: 49_152)
+    /// For markers, which have no transactional id.
+    private var newest = RecentlyUsed<ProducerIDAndEpoch, UInt64>(capacity: 49_152)
 
     public init() {}
 
-    /// Judges a request, and remembers its connection.
+    /// Judges a producer's request, and remembers its connection.
     ///
     /// - Parameter connection: from 1, in the order in which the broker has accepted its connections.
-    public mutating func judge(_ producer: ProducerIDAndEpoch, _ purpose: Purpose, on connection: UInt64) -> Verdict {
-        var used = producers.use(producer) ?? Connections()
+    public mutating func judge(
+        _ id: Name, _ producer: ProducerIDAndEpoch, _ purpose: Purpose, on connection: UInt64
+    ) -> Verdict {
+        let sender = Sender(idHash: id.hashValue, producer: producer)
+        var used = senders.use(sender) ?? Connections()
         let last = used.newest[purpose.rawValue]
-        if connection < (purpose == .marker ? used.newest.max() : last) || any(used.replaced .== connection) {
-            return .stale
-        }
+        if connection < last || any(used.replaced .== connection) { return .stale }
+        if connection > newest.use(producer) ?? 0 { newest.set(producer, connection) }
         if connection == last { return .known }
         (used.newest[purpose.rawValue], used.replaced[purpose.rawValue]) = (connection, last)
-        producers.set(producer, used)
+        senders.set(sender, used)
         return .newest
+    }
+
+    /// Whether a tool's marker has come on a connection that is older than one of the producer's.
+    public mutating func isStale(markerFor producer: ProducerIDAndEpoch, on connection: UInt64) -> Bool {
+        connection < newest.use(producer) ?? 0
     }
 }

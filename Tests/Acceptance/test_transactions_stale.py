@@ -138,3 +138,19 @@ def test_a_marker_that_overtakes_a_verification_keeps_the_batch_out(tmp_path):
         coordinator.process.send_signal(signal.SIGCONT)
         assert protocol.errors(batch.answer(peer)) == {protocol.NOT_ENOUGH_REPLICAS}
         assert transactions.ends([leader], "t") == [1]
+
+
+def test_a_client_that_names_the_producer_id_of_another_does_not_fence_it(broker):
+    owner, other = Producer(broker), Producer(broker, name="other")
+    owner.write("own")
+    other.id = owner.id
+    assert other.end_txn(False).errors(other.peer) == {protocol.INVALID_MAPPING}
+    assert not owner.end_txn(True).errors(owner.peer)
+
+
+@pytest.mark.martlet
+def test_a_partition_does_not_believe_a_coordinator_whose_successor_has_ended_the_transaction(broker):
+    producer = Producer(broker)
+    producer.write("first")
+    producer.marker(False, coordinatorEpoch=7).done(producer.peer)
+    assert producer.produce("late").errors(producer.peer) == {protocol.NOT_ENOUGH_REPLICAS}

@@ -1,3 +1,4 @@
+import Bytes
 import Coordination
 import Testing
 import TransactionCoordinator
@@ -7,7 +8,7 @@ import TransactionCoordinator
 
     private func verdicts(_ requests: (ConnectionFence.Purpose, UInt64)...) -> [ConnectionFence.Verdict] {
         var fence = ConnectionFence()
-        return requests.map { fence.judge(producer, $0, on: $1) }
+        return requests.map { fence.judge("shop", producer, $0, on: $1) }
     }
 
     @Test func aClientMayHaveAConnectionForEachPurpose() {
@@ -23,17 +24,19 @@ import TransactionCoordinator
     }
 
     @Test func aToolDoesNotFenceTheProducer() {
-        #expect(
-            verdicts((.produce, 2), (.marker, 1), (.marker, 3), (.produce, 2)) == [.newest, .stale, .newest, .known])
+        var fence = ConnectionFence()
+        _ = fence.judge("shop", producer, .produce, on: 2)
+        #expect([1, 3].map { fence.isStale(markerFor: producer, on: $0) } == [true, false])
+        #expect(fence.judge("shop", producer, .produce, on: 2) == .known)
     }
 
     @Test func aCrowdDisplacesOnlySilentProducers() {
         var fence = ConnectionFence()
         let silent = ProducerIDAndEpoch(id: 1, epoch: 1)
-        _ = fence.judge(silent, .produce, on: 2)
+        _ = fence.judge("shop", silent, .produce, on: 2)
         for id in Int64(0)..<120_000 {
-            _ = fence.judge(id % 40_000 == 0 ? producer : .init(id: id, epoch: 9), .produce, on: 2)
+            _ = fence.judge("shop", id % 40_000 == 0 ? producer : .init(id: id, epoch: 9), .produce, on: 2)
         }
-        #expect([producer, silent].map { fence.judge($0, .produce, on: 1) } == [.stale, .newest])
+        #expect([producer, silent].map { fence.judge("shop", $0, .produce, on: 1) } == [.stale, .newest])
     }
 }

@@ -130,7 +130,7 @@ enum ProduceHandler {
             guard let batch = TransactionalAppender.Batch(records, id: id, options) else {
                 return append(records, to: partition, of: entry, options, host)
             }
-            if batch.claim.version == .one, desk.isStale(batch.claim.producer, .produce, on: context.session) {
+            if desk.isStale(batch.claim, .produce, on: context.session) {
                 isCurrent = false
                 return ProducedPartition(index: partition, error: .notEnoughReplicas)
             }
@@ -139,8 +139,7 @@ enum ProduceHandler {
             case .shard(let owner):
                 desk.appender.append(
                     records, batch, to: PartitionKey(topicID: entry.id, partition: partition), on: owner)
-            case .broker: return ProducedPartition(index: partition, error: .notLeaderOrFollower)
-            case .nobody(let error): return ProducedPartition(index: partition, error: error)
+            case .broker, .nobody: return append(records, to: partition, of: entry, options, host)
             }
             return ProducedPartition(index: partition, isWaiting: acks != 0)
         }

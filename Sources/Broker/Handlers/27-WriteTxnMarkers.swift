@@ -11,10 +11,7 @@ enum WriteTxnMarkersHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(WriteTxnMarkersRequest.self, maximumElements: context.limits.transactions)
         let desk = context.desks.transactions
-        let isStale = body.markers.map(MarkerOrder.init).contains { order in
-            order.version == .one && order.decisionOffset == nil
-                && desk.isStale(order.marker.producer, .marker, on: context.session)
-        }
+        let isStale = body.markers.contains { desk.isStale(MarkerOrder($0), on: context.session) }
         if isStale { return context.answerStale(WriteTxnMarkersResponse(body, .replicaNotAvailable)) }
         let pending = PendingMarkers(body, context)
         for (markerPlace, marker) in body.markers.enumerated() {

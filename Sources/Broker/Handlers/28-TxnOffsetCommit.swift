@@ -18,7 +18,7 @@ enum TxnOffsetCommitHandler {
         commit.topics = known
         let failure = { [commit] in TxnOffsetCommitResponse(refused.adding(.refusal(of: commit, $0))) }
         guard !known.isEmpty, !body.groupId.isEmpty else { return context.answer(failure(.invalidGroupId)) }
-        if claim.version == .one, context.desks.transactions.isStale(claim.producer, .offsets, on: context.session) {
+        if context.desks.transactions.isStale(claim, .offsets, on: context.session) {
             return context.answerStale(failure(.coordinatorNotAvailable))
         }
         let (answer, version) = (context.answerLater() as (TxnOffsetCommitResponse) -> Void, context.version)

@@ -13,7 +13,8 @@ extension RequestContext {
         _ command: TransactionCommand, from sender: ProducerIDAndEpoch?, knowsFencedFrom fencedVersion: Int16,
         response: @escaping (TransactionReply) -> Response
     ) {
-        if let sender, desks.transactions.isStale(sender, .coordinator, on: session) {
+        let claim = sender.map { TransactionClaim(id: command.id, producer: $0, version: .one) }
+        if let claim, desks.transactions.isStale(claim, .coordinator, on: session) {
             return answerStale(response(.refused(.coordinatorNotAvailable)))
         }
         let (answer, isOld) = (answerLater() as (Response) -> Void, version < fencedVersion)

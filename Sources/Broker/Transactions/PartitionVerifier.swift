@@ -35,6 +35,11 @@ final class PartitionVerifier {
         unasked[claim, default: []].append((partition, then))
     }
 
+    /// The epoch of the coordinator that would be asked now.
+    func coordinatorEpoch(of claim: TransactionClaim) -> LeaderEpoch? {
+        CoordinatorTopic.transactions.locate(claim.id.text, in: topics)?.route.leaderEpoch
+    }
+
     private func ask(_ claim: TransactionClaim) {
         let waiters = unasked.removeValue(forKey: claim) ?? []
         let partitions = PartitionSet(waiters.map(\.partition))

@@ -59,26 +59,37 @@ final class TransactionDesk {
     ///
     /// The caller then answers with an error after which clients try again, and closes the connection. So a client
     /// that still uses the connection loses nothing: its next one is the newest.
-    func isStale(_ producer: ProducerIDAndEpoch, _ purpose: ConnectionFence.Purpose, on session: ClientSession) -> Bool
-    {
-        guard host.rules.fencesConnections else { return false }
-        let connection = session.identity.ordinal
-        switch fence.judge(producer, purpose, on: connection) {
-        case .known: return false
-        case .newest:
-            peers.tellOthers { _ = $0.fence.judge(producer, purpose, on: connection) }
+    func isStale(_ claim: TransactionClaim, _ purpose: ConnectionFence.Purpose, on session: ClientSession) -> Bool {
+        guard host.rules.fencesConnections, claim.version == .one, claim.producer.id >= 0, !claim.id.text.isEmpty else {
             return false
-        case .stale:
-            staleRequests += 1
-            guard let suppressed = warnings.admit(at: loop.nowMs) else { return true }
-            Logger(label: "transaction").info(
-                "refused a request on a connection that its producer has replaced",
-                metadata: [
-                    "producer": .init(producer.id), "peer": "\(session.connection.peer)",
-                    "suppressed": .init(suppressed),
-                ])
-            return true
         }
+        let connection = session.identity.ordinal
+        let verdict = fence.judge(claim.id, claim.producer, purpose, on: connection)
+        switch verdict {
+        case .known: break
+        case .newest: peers.tellOthers { _ = $0.fence.judge(claim.id, claim.producer, purpose, on: connection) }
+        case .stale: noteStale(claim.producer, session)
+        }
+        return verdict == .stale
+    }
+
+    /// The same for the marker of a tool.
+    func isStale(_ order: MarkerOrder, on session: ClientSession) -> Bool {
+        guard host.rules.fencesConnections, order.version == .one, order.decisionOffset == nil,
+            fence.isStale(markerFor: order.marker.producer, on: session.identity.ordinal)
+        else { return false }
+        noteStale(order.marker.producer, session)
+        return true
+    }
+
+    private func noteStale(_ producer: ProducerIDAndEpoch, _ session: ClientSession) {
+        staleRequests += 1
+        guard let suppressed = warnings.admit(at: loop.nowMs) else { return }
+        Logger(label: "transaction").info(
+            "refused a request on a connection that its producer has replaced",
+            metadata: [
+                "producer": .init(producer.id), "peer": "\(session.connection.peer)", "suppressed": .init(suppressed),
+            ])
     }
 
     func report() -> TransactionsReport {

@@ -33,6 +33,8 @@ final class TransactionGate {
     private final class Verification {
         let hosted: HostedPartition
         let leaderEpoch: LeaderEpoch
+        /// Of the coordinator that is asked; nil with version 2, where the producer's epoch protects.
+        var coordinatorEpoch: LeaderEpoch?
         /// In the order of their arrival.
         var writes: [(Admission) -> Void] = []
         var bytes = 0
@@ -83,6 +85,7 @@ final class TransactionGate {
 
     private func begin(_ claim: TransactionClaim, _ hosted: HostedPartition) -> Verification {
         let verification = Verification(hosted)
+        if claim.version == .one { verification.coordinatorEpoch = verifier.coordinatorEpoch(of: claim) }
         verifications[PartitionProducer(hosted, claim.producer)] = verification
         let finish = { [self] (error: ErrorCode) in
             writer.beforeWrites { [self] in self.finish(verification, of: claim.producer, error) }
@@ -116,8 +119,12 @@ final class TransactionGate {
         guard replica.isLeader, !replica.isClosed, replica.leaderEpoch == verification.leaderEpoch else {
             return .undecided(.notLeaderOrFollower)
         }
-        if let known = replica.log.producer(producer.id), known.epoch > producer.epoch {
-            return .refused(.invalidProducerEpoch)
+        if let known = replica.log.producer(producer.id) {
+            if known.epoch > producer.epoch { return .refused(.invalidProducerEpoch) }
+            // A coordinator that was replaced may speak of a transaction that its successor has ended.
+            if let asked = verification.coordinatorEpoch, asked.rawValue < known.coordinatorEpoch {
+                return .undecided(.notCoordinator)
+            }
         }
         return verification.isOvertaken ? .undecided(.concurrentTransactions) : .admitted
     }
