@@ -44,6 +44,8 @@ martlet_re2 *martlet_re2_compile(
     return nullptr;
 }
 
+int martlet_re2_program_size(const martlet_re2 *expression) { return expression->expression.ProgramSize(); }
+
 bool martlet_re2_matches(const martlet_re2 *expression, const char *text, size_t length) {
     const re2::StringPiece whole(text, length);
     return expression->expression.Match(whole, 0, length, RE2::ANCHOR_BOTH, nullptr, 0);

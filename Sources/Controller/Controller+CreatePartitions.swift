@@ -47,6 +47,10 @@ extension Controller {
                 .invalidPartitions,
                 "The topic \(topic.name) currently has \(present) partition(s); \(count) would not be an increase.")
         }
+        if TopicName.isInternal(topic.name) {
+            throw ControllerError(
+                .policyViolation, "\(topic.name) cannot get more partitions: its coordinators would lose their state.")
+        }
         guard count - present <= limit else {
             throw ControllerError(.policyViolation, "Excessively large number of partitions per request.")
         }

@@ -103,6 +103,10 @@ private struct TopicDeletion {
     }
 
     private mutating func remove(_ topic: TopicImage, _ permits: (Int) -> Bool) {
+        guard topic.name != TopicName.transactionState else {
+            let message = "\(topic.name) cannot be deleted: open transactions would never end."
+            return answer(topic.name, topic.id, ControllerError(.policyViolation, message))
+        }
         guard permits(topic.partitions.count) else { return answer(topic.name, topic.id, .overQuota) }
         result.records.append(.topicRemoval(TopicRemovalRecord(topicId: topic.id)))
         answer(topic.name, topic.id, nil)

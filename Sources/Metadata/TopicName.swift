@@ -6,7 +6,8 @@ public enum TopicName {
     /// Kafka's own metadata topic, which cannot be created.
     public static let clusterMetadata = "__cluster_metadata"
 
-    private static let internalNames: Set = ["__consumer_offsets", "__transaction_state", "__share_group_state"]
+    public static let transactionState = "__transaction_state"
+    private static let internalNames: Set = ["__consumer_offsets", transactionState, "__share_group_state"]
 
     /// Whether the topic stores the broker's own data.
     public static func isInternal(_ name: String) -> Bool { internalNames.contains(name) }

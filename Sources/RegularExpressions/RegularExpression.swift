@@ -15,6 +15,9 @@ public final class RegularExpression: @unchecked Sendable {
 
     deinit { martlet_re2_free(compiled) }
 
+    /// The most steps that matching takes for each byte of a text.
+    public var programSize: Int { Int(martlet_re2_program_size(compiled)) }
+
     /// Whether the expression matches the whole text.
     public func matches(_ text: String) -> Bool { martlet_re2_matches(compiled, text, text.utf8.count) }
 

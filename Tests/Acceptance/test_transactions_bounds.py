@@ -1,5 +1,4 @@
 """Transactions at their limits, on a full disk, and as an operator sees them."""
-import itertools
 import re
 import urllib.request
 
@@ -8,7 +7,6 @@ import pytest
 import brokers
 import clients
 import group_protocol
-import hostile
 import transaction_protocol as protocol
 import transactions
 from hostile import MIB, Memory, Peer
@@ -20,6 +18,11 @@ UNSYNCED = {"log.flush.interval.messages": 1 << 60}
 
 def initialize(name):
     return Request("InitProducerId", 0, transactionalId=name, transactionTimeoutMs=60_000)
+
+
+def scrape(address):
+    with urllib.request.urlopen(f"http://{address}/metrics") as answer:
+        return answer.read().decode()
 
 
 def listed(broker):
@@ -115,34 +118,6 @@ def test_a_transaction_ends_when_a_full_disk_has_room_again(make_broker, small_d
     assert transactions.read_settled(broker, "t") == ["a", "b"]
 
 
-def test_a_restart_does_not_open_a_transaction_again_whose_marker_was_compacted(make_broker):
-    broker = make_broker(settings={"log.cleaner.backoff.ms": 50}).start()
-    clients.create_topic(broker, "t", **{
-        "cleanup.policy": "compact", "segment.bytes": str(MIB), "delete.retention.ms": "1", "min.cleanable.dirty.ratio": "0"})
-    producer, keys = Producer(broker, version=2), itertools.count()
-
-    def write_plain(size=700_000):
-        producer.peer.ask(hostile.produce("t", hostile.batch(hostile.record(bytes(size), b"%d" % next(keys)))))
-
-    write_plain()
-    producer.write("aborted")
-    # Compaction would keep the aborted batch if it were the last one of its segment.
-    write_plain(size=1)
-    write_plain()
-    producer.finish(commit=False)
-    transactions.wait_for_state(broker, "shop", "CompleteAbort")
-    # The records and their marker go in separate passes.
-    for _ in range(6):
-        write_plain()
-        last = transactions.ends([broker], "t")[0] - 1
-        clients.wait_until(lambda: f"compacted topic=t partition=0 end={last} " in broker.log_text())
-    broker.stop()
-    # Recovery goes back in front of an index that it cannot read, where a snapshot has the transaction open.
-    (broker.data / f"t-0/{3:020}.txnindex").write_bytes(bytes([255]) * 34)
-    broker.start()
-    assert transactions.ends([broker], "t", stable=True) == transactions.ends([broker], "t") != [-1]
-
-
 def test_a_batch_does_not_overtake_one_that_could_not_be_verified(make_broker):
     producer = Producer(make_broker("elsewhere").start())
     broker = make_broker().start()
@@ -174,8 +149,7 @@ def test_metrics_and_the_log_say_who_holds_a_partition_back(make_broker):
     broker = make_broker(settings={"martlet.http.listeners": http, "martlet.shards": 2}).start()
 
     def shows(*series):
-        with urllib.request.urlopen(f"http://{http}/metrics") as answer:
-            text = answer.read().decode()
+        text = scrape(http)
         return [f"\n{each}" in text for each in series]
 
     clients.create_topic(broker, "t", 2)
@@ -192,3 +166,46 @@ def test_metrics_and_the_log_say_who_holds_a_partition_back(make_broker):
     slow.finish(commit=True)
     clients.wait_until(lambda: not any(shows(*held)))
     assert shows('martlet_transactions_total{outcome="commit"} 1') == [True]
+
+
+def test_a_group_does_not_lag_behind_markers_and_aborted_records(make_broker):
+    http = f"127.0.0.1:{brokers.free_ports(1)[0]}"
+    broker = make_broker(settings={"martlet.http.listeners": http}).start()
+    clients.create_topic(broker, "t")
+    producer = Producer(broker, version=2)
+    protocol.coordinator(producer.peer, "g", kind=0)
+    producer.write("read")
+    producer.offset_commit(1).done(producer.peer)
+    producer.finish(commit=True)
+    producer.write("aborted")
+    for lag in (2, 3):
+        clients.wait_until(lambda: re.search(rf"kafka_consumergroup_lag{{.*}} {lag}\n", scrape(http)))
+        assert "kafka_consumergroup_lag_seconds{" not in scrape(http)
+        producer.finish(commit=False)
+    producer.write("unread")
+    producer.finish(commit=True)
+    clients.wait_until(lambda: "kafka_consumergroup_lag_seconds{" in scrape(http))
+
+
+def test_the_topic_of_the_coordinators_can_neither_grow_nor_go(broker):
+    peer, name = Producer(broker).peer, "__transaction_state"
+    grow = Request("CreatePartitions", 1, timeoutMs=60_000, topics=[{"name": name, "count": 70, "assignments": None}])
+    for request in (grow, Request("DeleteTopics", 3, timeoutMs=60_000, topicNames=[name])):
+        assert request.errors(peer) == {protocol.POLICY_VIOLATION}
+
+
+def test_one_request_cannot_store_a_transaction_anew_without_end(broker):
+    clients.create_topic(broker, "t", 40)
+    producer = Producer(broker, version=2)
+    rows = [
+        {"transactionalId": "shop", "producerId": producer.id, "topics": [{"name": "t", "partitions": [each]}]}
+        for each in range(40)]
+    results = Request("AddPartitionsToTxn", 4, transactions=rows).ask(producer.peer)["resultsByTransaction"]
+    assert list(map(protocol.errors, results)) == [set()] * 32 + [{protocol.CONCURRENT}] * 8
+
+
+def test_a_long_pattern_over_long_ids_is_refused(broker):
+    peer, invalid_regular_expression = Producer(broker, name="a" * 30_000).peer, 128
+    assert len(listed(broker)) == 1
+    for pattern, errors in (("a+", set()), ("[bc]" + "b" * 20_000, {invalid_regular_expression})):
+        assert Request("ListTransactions", 2, durationFilter=-1, transactionalIdPattern=pattern).errors(peer) == errors

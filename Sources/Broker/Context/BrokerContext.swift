@@ -20,12 +20,14 @@ final class BrokerContext: Sendable {
     let partitions: PartitionEnvironment
     /// Threads that find the addresses of other brokers. A name server that does not answer keeps no thread of the disks busy.
     let resolvers: BlockingPool
+    /// A thread for searches whose cost a client chooses, so that nothing else waits for them.
+    let searches: BlockingPool
     let registryWorkers: RegistryWorkers
 
     init(
         configuration: BrokerConfiguration, build: BuildInfo, cluster: ClusterSettings?,
         makeEtcdClient: EtcdClientMaker?, status: BrokerStatus, connectionLimit: Int, partitions: PartitionEnvironment,
-        resolvers: BlockingPool, registryWorkers: RegistryWorkers
+        resolvers: BlockingPool, searches: BlockingPool, registryWorkers: RegistryWorkers
     ) {
         self.makeEtcdClient = makeEtcdClient
         self.configuration = configuration
@@ -35,6 +37,7 @@ final class BrokerContext: Sendable {
         self.connectionLimit = connectionLimit
         self.partitions = partitions
         self.resolvers = resolvers
+        self.searches = searches
         self.registryWorkers = registryWorkers
     }
 

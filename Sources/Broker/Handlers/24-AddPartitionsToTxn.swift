@@ -10,6 +10,9 @@ import TransactionCoordinator
 enum AddPartitionsToTxnHandler {
     private typealias Response = AddPartitionsToTxnResponse
 
+    /// How often one request may add to the same transaction. Each time, all its partitions are stored anew.
+    private static let maximumAdds = 32
+
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(AddPartitionsToTxnRequest.self, maximumElements: context.limits.transactions)
         guard context.version < 4 else { return handleLeader(body, context) }
@@ -30,15 +33,22 @@ enum AddPartitionsToTxnHandler {
             response.resultsByTransaction = results
             answer(response)
         }
+        var adds: [Name: Int] = [:]
         for (place, row) in body.transactions.enumerated() {
             let producer = ProducerIDAndEpoch(id: row.producerId, epoch: row.producerEpoch)
             let partitions = PartitionSet(row.topics.map { ($0.name, $0.partitions) })
             let command = TransactionCommand(
                 Name(row.transactionalId), row.verifyOnly ? .verify(partitions, producer) : .add(partitions, producer))
-            context.desks.transactions.host.ask(command) { reply in
+            let put = { (reply: TransactionReply) in
                 var result = Response.AddPartitionsToTxnResult()
                 (result.transactionalId, result.topicResults) = (row.transactionalId, results(row.topics, reply))
                 gathered.put(result, at: place)
+            }
+            if !row.verifyOnly { adds[command.id, default: 0] += 1 }
+            if adds[command.id, default: 0] > maximumAdds {
+                put(.refused(.concurrentTransactions))
+            } else {
+                context.desks.transactions.host.ask(command, then: put)
             }
         }
     }

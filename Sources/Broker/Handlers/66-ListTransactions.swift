@@ -8,10 +8,13 @@ import TransactionCoordinator
 /// ListTransactions, versions 0 to 2 (KIP-664). Version 1 added a filter for the duration; 2 one for the id, by a regular
 /// expression in RE2's syntax.
 enum ListTransactionsHandler {
+    /// The most steps that a pattern may need for all ids: seconds in the worst case, and milliseconds for a usual one.
+    private static let maximumSteps = 1 << 29
+
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(ListTransactionsRequest.self, maximumElements: RequestLimits.transactionalIDs)
         let (filter, pattern) = (TransactionFilter(body), body.transactionalIdPattern ?? "")
-        let (loop, pool) = (context.desks.services.loop, context.view.context.pool)
+        let (loop, pool) = (context.desks.services.loop, context.view.context.searches)
         let answer: (ListTransactionsResponse) -> Void = context.answerLater()
         context.desks.transactions.host.list(filter) { rows in
             guard let rows else { return answer(refusal(.coordinatorLoadInProgress)) }
@@ -23,7 +26,10 @@ enum ListTransactionsHandler {
     private static func response(
         _ rows: [ListTransactionsResponse.TransactionState], _ filter: TransactionFilter, _ pattern: String
     ) -> ListTransactionsResponse {
-        guard let expression = try? RegularExpression(pattern, memoryLimit: 1 << 20) else {
+        let bytes = pattern.isEmpty ? 0 : rows.reduce(0) { $0 + $1.transactionalId.utf8.count }
+        guard let expression = try? RegularExpression(pattern, memoryLimit: 1 << 20),
+            expression.programSize * bytes <= maximumSteps
+        else {
             return refusal(.invalidRegularExpression)
         }
         var response = ListTransactionsResponse()

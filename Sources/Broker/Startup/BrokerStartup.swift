@@ -136,7 +136,8 @@ struct BrokerStartup {
                 shardCount: configuration.shardCount ?? max(1, ProcessSetup.processorCount - 1), fileSystem: fileSystem,
                 pool: pool, compactors: compactors, directories: directories.all, syncThreads: threads.sync,
                 openFileLimit: limits.logs, progress: status.progress),
-            resolvers: try BlockingPool(name: "resolver", threads: 2), registryWorkers: try RegistryWorkers())
+            resolvers: try BlockingPool(name: "resolver", threads: 2),
+            searches: try BlockingPool(name: "search", threads: 1), registryWorkers: try RegistryWorkers())
     }
 
     /// Marks the broker as running, and logs its start.

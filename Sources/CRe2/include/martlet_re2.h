@@ -36,6 +36,9 @@ typedef enum martlet_re2_problem {
 martlet_re2 *martlet_re2_compile(
     const char *expression, size_t length, int64_t max_memory, martlet_re2_problem *problem);
 
+/* The number of instructions of the compiled expression. */
+int martlet_re2_program_size(const martlet_re2 *expression);
+
 /* Whether it matches the whole text. */
 bool martlet_re2_matches(const martlet_re2 *expression, const char *text, size_t length);
 

@@ -19,66 +19,93 @@ struct PendingOffsets {
         }
     }
 
-    private struct Offset {
+    private struct Claim: Hashable {
+        let key: Key
         let producerID: Int64
-        /// nil once a later offset counts.
-        var value: OffsetCommitValue?
     }
 
-    /// In the order of the log, at most one of each producer. No list is empty.
-    private var offsets = RevertibleDictionary<Key, [Offset]>()
+    private struct Offset {
+        /// Rises with the place in the log.
+        let rank: Int
+        let value: OffsetCommitValue
+    }
+
+    /// The offsets that all producers have for one key.
+    private struct Contest {
+        /// Offsets of a lower rank were deleted.
+        let firstRank: Int
+        /// Offsets of a lower rank will not count, because a later one does.
+        var winningRank = 0
+        /// The offsets from `firstRank` on; never 0 when stored.
+        var count = 0
+    }
+
+    private var offsets = RevertibleDictionary<Claim, Offset>()
+    private var contests = RevertibleDictionary<Key, Contest>()
     /// The keys under which `offsets` has an offset of each producer.
     private var byProducer: [Int64: Set<Key>] = [:]
+    private var nextRank = 0
 
-    var keys: some Collection<Key> { offsets.current.keys }
+    var keys: some Collection<Key> { contests.current.keys }
 
-    func contains(_ key: Key) -> Bool { offsets[key] != nil }
+    func contains(_ key: Key) -> Bool { contests[key] != nil }
 
     mutating func add(_ value: OffsetCommitValue, for key: Key, of producerID: Int64, in version: StateVersion) {
-        let others = offsets[key]?.filter { $0.producerID != producerID } ?? []
-        set(key, others + [Offset(producerID: producerID, value: value)], in: version)
+        var contest = contests[key] ?? Contest(firstRank: nextRank)
+        let replaced = offsets.set(
+            Claim(key: key, producerID: producerID), Offset(rank: nextRank, value: value), in: version)
+        if replaced?.rank ?? -1 < contest.firstRank { contest.count += 1 }
+        contests.set(key, contest, in: version)
+        byProducer[producerID, default: []].insert(key)
+        nextRank += 1
     }
 
     /// An offset was committed outside of transactions.
     mutating func supersede(_ key: Key, in version: StateVersion) {
-        if let earlier = offsets[key] { set(key, earlier.map { Offset(producerID: $0.producerID) }, in: version) }
+        guard var contest = contests[key] else { return }
+        contest.winningRank = nextRank
+        contests.set(key, contest, in: version)
     }
 
-    mutating func remove(_ key: Key, in version: StateVersion) { if contains(key) { set(key, [], in: version) } }
+    mutating func remove(_ key: Key, in version: StateVersion) {
+        if contains(key) { contests.set(key, nil, in: version) }
+    }
 
     /// Ends a transaction. Returns the offsets that count from now on.
     mutating func end(by marker: TransactionMarker, in version: StateVersion) -> [(Key, OffsetCommitValue)] {
         var committed: [(Key, OffsetCommitValue)] = []
         for key in byProducer.removeValue(forKey: marker.producer.id) ?? [] {
-            guard var list = offsets[key], let place = list.firstIndex(where: { $0.producerID == marker.producer.id })
-            else { preconditionFailure("the index names only keys with an offset of the producer") }
-            if let value = list.remove(at: place).value, marker.isCommit {
-                committed.append((key, value))
-                for earlier in 0..<place { list[earlier].value = nil }
+            guard let offset = offsets.set(Claim(key: key, producerID: marker.producer.id), nil, in: version) else {
+                preconditionFailure("the index names only keys with an offset of the producer")
             }
-            set(key, list, in: version)
+            guard var contest = contests[key], offset.rank >= contest.firstRank else { continue }
+            if marker.isCommit, offset.rank >= contest.winningRank {
+                committed.append((key, offset.value))
+                contest.winningRank = offset.rank
+            }
+            contest.count -= 1
+            contests.set(key, contest.count > 0 ? contest : nil, in: version)
         }
         return committed
     }
 
-    mutating func commit(upTo version: StateVersion) { offsets.commit(upTo: version) }
+    mutating func commit(upTo version: StateVersion) {
+        offsets.commit(upTo: version)
+        contests.commit(upTo: version)
+    }
 
     mutating func revert(to version: StateVersion) {
-        var changes: [(Key, undone: [Offset]?, restored: [Offset]?)] = []
-        offsets.revert(to: version) { changes.append(($0, $1, $2)) }
-        for (key, undone, restored) in changes { index(key, from: undone, to: restored) }
-    }
-
-    private mutating func set(_ key: Key, _ list: [Offset], in version: StateVersion) {
-        index(key, from: offsets.set(key, list.isEmpty ? nil : list, in: version), to: list)
-    }
-
-    private mutating func index(_ key: Key, from old: [Offset]?, to new: [Offset]?) {
-        for offset in old ?? [] {
-            byProducer[offset.producerID]?.remove(key)
-            if byProducer[offset.producerID]?.isEmpty == true { byProducer[offset.producerID] = nil }
+        contests.revert(to: version) { _, _, _ in }
+        var changed: [Claim] = []
+        offsets.revert(to: version) { claim, _, _ in changed.append(claim) }
+        for claim in changed {
+            if offsets[claim] != nil {
+                byProducer[claim.producerID, default: []].insert(claim.key)
+            } else {
+                byProducer[claim.producerID]?.remove(claim.key)
+                if byProducer[claim.producerID]?.isEmpty == true { byProducer[claim.producerID] = nil }
+            }
         }
-        for offset in new ?? [] { byProducer[offset.producerID, default: []].insert(key) }
     }
 }
 

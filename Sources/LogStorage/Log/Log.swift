@@ -178,8 +178,14 @@ extension Log {
 
     /// The aborted transactions that may have records in this range, in the order of their markers, as in Kafka.
     public func abortedTransactions(from offset: Int64, to bound: Int64) -> [AbortedTransaction] {
+        segments.abortedTransactions(from: offset, to: bound)
+    }
+}
+
+extension SegmentSet {
+    func abortedTransactions(from offset: Int64, to bound: Int64) -> [AbortedTransaction] {
         var found: [AbortedTransaction] = []
-        search: for segment in segments.segments[segments.index(containing: offset)...] {
+        search: for segment in segments[index(containing: offset)...] {
             let aborted = segment.abortedTransactions
             for transaction in aborted[aborted.partitionPoint { $0.lastOffset >= offset }...] {
                 if transaction.firstOffset < bound { found.append(transaction) }

@@ -34,15 +34,19 @@ extension Log {
         }
     }
 
-    /// The timestamp of the first written record at `offset` or behind it; nil if there is no record, or it has no
-    /// timestamp.
+    /// The timestamp of the first record from `offset` on that a reader of committed records gets; nil if there is no
+    /// such record yet, or it has no timestamp.
     public func timestamp(ofFirstFrom offset: Int64) -> Consulted<Int64?> {
-        let start = max(offset, logStartOffset)
+        let (start, stable) = (max(offset, logStartOffset), producers.firstUnstableOffset ?? .max)
         return consult { (segments, mode) throws(ReadFailure) in
-            try segments.timestamp(ofFirstFrom: start, mode)
+            guard let found = try segments.firstUnabortedRecord(from: start, mode) else { return nil }
+            return found.timestamp >= 0 && found.batch.baseOffset < stable ? found.timestamp : nil
         }
     }
 }
+
+/// A record that is not a marker. Its timestamp is -1 if it has none.
+private typealias DataRecord = (timestamp: Int64, batch: RecordBatchHeader)
 
 extension SegmentSet {
     fileprivate mutating func first(
@@ -61,11 +65,23 @@ extension SegmentSet {
         return nil
     }
 
-    fileprivate mutating func timestamp(ofFirstFrom offset: Int64, _ mode: ReadMode) throws(ReadFailure) -> Int64? {
+    /// Looks past at most 100 aborted batches, and then returns an aborted record.
+    fileprivate mutating func firstUnabortedRecord(from offset: Int64, _ mode: ReadMode) throws(ReadFailure)
+        -> DataRecord?
+    {
+        var found = try firstRecord(from: offset, mode)
+        for _ in 0..<100 {
+            guard let batch = found?.batch, batch.attributes.isTransactional else { break }
+            let aborted = abortedTransactions(from: batch.baseOffset, to: batch.nextOffset)
+            guard aborted.contains(where: { $0.producerID == batch.producerId }) else { break }
+            found = try firstRecord(from: batch.nextOffset, mode)
+        }
+        return found
+    }
+
+    private mutating func firstRecord(from offset: Int64, _ mode: ReadMode) throws(ReadFailure) -> DataRecord? {
         for index in index(containing: offset)..<segments.count {
-            if let found = try segments[index].timestamp(ofFirstFrom: offset, place, mode) {
-                return found < 0 ? nil : found
-            }
+            if let found = try segments[index].firstRecord(from: offset, place, mode) { return found }
         }
         return nil
     }
@@ -102,12 +118,11 @@ extension Segment {
         }
     }
 
-    /// -1 if the record has no timestamp; nil if there is no record.
-    fileprivate mutating func timestamp(
-        ofFirstFrom offset: Int64, _ place: LogPlace, _ mode: ReadMode
-    ) throws(ReadFailure) -> Int64? {
+    fileprivate mutating func firstRecord(
+        from offset: Int64, _ place: LogPlace, _ mode: ReadMode
+    ) throws(ReadFailure) -> DataRecord? {
         try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
-            try segment.knownTimestamp(ofFirstFrom: offset, place, mode)
+            try segment.firstKnownRecord(from: offset, place, mode)
         }
     }
 
@@ -153,21 +168,21 @@ extension Segment {
         return baseOffset + Int64(before.relativeOffset)
     }
 
-    private mutating func knownTimestamp(
-        ofFirstFrom offset: Int64, _ place: LogPlace, _ mode: ReadMode
-    ) throws(ReadFailure) -> Int64? {
+    private mutating func firstKnownRecord(
+        from offset: Int64, _ place: LogPlace, _ mode: ReadMode
+    ) throws(ReadFailure) -> DataRecord? {
         guard let first = try locate(offset, place, mode) else { return nil }
         let file = try openLog(place)
         var walker = BatchWalker(
             file, mode, from: first.position, to: writtenSize, expectedOffset: first.header.baseOffset,
             offsetLimit: offsetLimit, skipping: damage)
         while let header = try walker.next() {
-            guard header.lastOffset >= offset, header.recordCount > 0 else { continue }
-            if let known = header.timestamp(ofFirstFrom: offset) { return known }
+            guard header.lastOffset >= offset, header.recordCount > 0, !header.attributes.isControl else { continue }
+            if let known = header.timestamp(ofFirstFrom: offset) { return (known, header) }
             let found = try withBatch(header, at: walker.batchPosition, of: file, mode) {
                 $0.timestamp(ofFirstFrom: offset)
             }
-            if let found { return found }
+            if let found { return (found, header) }
         }
         return nil
     }

@@ -1,3 +1,4 @@
+import Collections
 import Files
 import Records
 
@@ -131,8 +132,8 @@ struct ProducerState: Sendable {
     mutating func restore(_ entry: ProducerEntry, producerID: Int64) {
         entries[producerID] = entry
         guard let start = entry.transactionStart else { return }
-        openTransactions.append(OpenTransaction(firstOffset: start, producerID: producerID))
-        openTransactions.sort { $0.firstOffset < $1.firstOffset }
+        let place = openTransactions.partitionPoint { $0.firstOffset > start }
+        openTransactions.insert(OpenTransaction(firstOffset: start, producerID: producerID), at: place)
     }
 }
 
