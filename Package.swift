@@ -34,6 +34,7 @@ let package = Package(
         .systemLibrary(name: "CLz4"),
         .systemLibrary(name: "CSnappy"),
         .systemLibrary(name: "CMd"),
+        .systemLibrary(name: "COpenSSL"),
         .target(name: "CProgram", exclude: ["README.md"]),
         .target(
             name: "CMicrohttpd", dependencies: ["CSystem"], exclude: ["README.md"],

@@ -138,7 +138,7 @@ final class ConnectionDesk {
         return sessions.open { number in
             ClientSession(
                 services, server, connection: connection,
-                SessionIdentity(number: number, ordinal: ordinal, listener: listener, principal: .anonymous))
+                SessionIdentity(number: number, ordinal: ordinal, listener: listener))
         }
     }
 

@@ -1,6 +1,7 @@
 import Bytes
 import Controller
 import KafkaProtocol
+import Metadata
 import Quotas
 import Runtime
 

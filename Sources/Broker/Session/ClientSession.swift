@@ -56,7 +56,7 @@ final class ClientSession: ConnectionHandler {
     let quotas: ShardQuotas
     private let server: any RequestServer
     let connection: Connection
-    let identity: SessionIdentity
+    var identity: SessionIdentity
     private(set) var isClosed = false
     private(set) var order = RequestOrder()
     private var produces = ProduceQueue()

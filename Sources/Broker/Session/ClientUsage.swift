@@ -1,5 +1,6 @@
 import Bytes
 import KafkaProtocol
+import Metadata
 import Quotas
 import Runtime
 
