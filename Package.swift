@@ -79,6 +79,9 @@ let package = Package(
         // Cores and their shells
         room("Configuration"),
         room("Runtime", ["Bytes", "CSystem", "Collections", "Logging", "Metrics"]),
+        .target(
+            name: "TLS", dependencies: ["COpenSSL", "Files", "RegularExpressions", "Runtime"], exclude: ["README.md"],
+            swiftSettings: strict, linkerSettings: [.linkedLibrary(":libssl.a"), .linkedLibrary(":libcrypto.a")]),
         room("HTTPServer", ["CMicrohttpd", "Logging", "Runtime"]),
         room("HTTPClient", ["CCurl", "Runtime"]),
         room("LogStorage", ["Bytes", "Collections", "Records", "Files"]),

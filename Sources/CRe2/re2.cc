@@ -2,6 +2,8 @@
 
 #include <re2/re2.h>
 
+#include <vector>
+
 namespace {
 
 martlet_re2_problem problem_of(RE2::ErrorCode code) {
@@ -32,10 +34,10 @@ struct martlet_re2 {
 };
 
 martlet_re2 *martlet_re2_compile(
-    const char *expression, size_t length, int64_t max_memory, martlet_re2_problem *problem) {
+    const char *expression, size_t length, int64_t max_memory, bool captures, martlet_re2_problem *problem) {
     RE2::Options options;
     options.set_log_errors(false);
-    options.set_never_capture(true);
+    options.set_never_capture(!captures);
     options.set_max_mem(max_memory);
     auto *compiled = new martlet_re2{RE2(re2::StringPiece(expression, length), options)};
     *problem = problem_of(compiled->expression.error_code());
@@ -53,6 +55,18 @@ bool martlet_re2_matches(const martlet_re2 *expression, const char *text, size_t
 
 bool martlet_re2_occurs(const martlet_re2 *expression, const char *text, size_t length) {
     return expression->expression.Match(re2::StringPiece(text, length), 0, length, RE2::UNANCHORED, nullptr, 0);
+}
+
+int martlet_re2_group_count(const martlet_re2 *expression) {
+    return expression->expression.NumberOfCapturingGroups() + 1;
+}
+
+bool martlet_re2_groups(const martlet_re2 *expression, const char *text, size_t length, martlet_re2_range *ranges) {
+    std::vector<re2::StringPiece> groups(martlet_re2_group_count(expression));
+    const re2::StringPiece whole(text, length);
+    if (!expression->expression.Match(whole, 0, length, RE2::ANCHOR_BOTH, groups.data(), groups.size())) return false;
+    for (const auto &group : groups) *ranges++ = {group.empty() ? 0 : size_t(group.data() - text), group.size()};
+    return true;
 }
 
 void martlet_re2_free(martlet_re2 *expression) { delete expression; }

@@ -97,7 +97,9 @@ private struct SettingsReader {
                 ConfigurationProblem(key: name, origin: origin, message: "was removed in Kafka 4.0: \(advice)"))
             return
         }
-        if BrokerKeys.key(name) == nil { readUnknown(name, origin, isUnknownKeyAnError) }
+        if BrokerKeys.key(name) == nil, !BrokerKeys.isServedForOneListener(name) {
+            readUnknown(name, origin, isUnknownKeyAnError)
+        }
         guard let key = BrokerKeys.definition(name) else { return }
         do {
             let value = try key.parse(text)

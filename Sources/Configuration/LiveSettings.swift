@@ -89,7 +89,7 @@ extension BrokerSettings {
     func overridden(by texts: [String: String]) -> BrokerSettings {
         var settings = self
         for (name, text) in texts {
-            guard let value = try? BrokerKeys.key(name)?.parse(text) else { continue }
+            guard let value = try? BrokerKeys.definition(name)?.parse(text) else { continue }
             settings.written[name] = Setting(text: text.trimmed, value: value, origin: .runTime)
         }
         return settings

@@ -4,10 +4,15 @@ import CRe2
 public final class RegularExpression: @unchecked Sendable {
     private let compiled: OpaquePointer
 
-    /// - Parameter memoryLimit: the bytes that the compiled expression and its caches for matching may use.
-    public init(_ expression: String, memoryLimit: Int) throws(RegularExpressionError) {
+    /// - Parameters:
+    ///   - memoryLimit: the bytes that the compiled expression and its caches for matching may use.
+    ///   - captures: whether parentheses make groups for `groups(matching:)`.
+    public init(_ expression: String, memoryLimit: Int, captures: Bool = false) throws(RegularExpressionError) {
         var problem = MARTLET_RE2_NONE
-        guard let compiled = martlet_re2_compile(expression, expression.utf8.count, Int64(memoryLimit), &problem) else {
+        guard
+            let compiled = martlet_re2_compile(
+                expression, expression.utf8.count, Int64(memoryLimit), captures, &problem)
+        else {
             throw RegularExpressionError(problem)
         }
         self.compiled = compiled
@@ -20,6 +25,13 @@ public final class RegularExpression: @unchecked Sendable {
 
     /// Whether the expression matches the whole text.
     public func matches(_ text: String) -> Bool { martlet_re2_matches(compiled, text, text.utf8.count) }
+
+    /// The whole text, then what each group has matched; nil unless the expression matches the whole text.
+    public func groups(matching text: String) -> [String]? {
+        var ranges = Array(repeating: martlet_re2_range(), count: Int(martlet_re2_group_count(compiled)))
+        guard martlet_re2_groups(compiled, text, text.utf8.count, &ranges) else { return nil }
+        return ranges.map { String(decoding: text.utf8.dropFirst($0.start).prefix($0.length), as: UTF8.self) }
+    }
 
     /// Whether the expression matches any part of a text in UTF-8.
     public func occurs(in text: UnsafeBufferPointer<UInt8>) -> Bool {

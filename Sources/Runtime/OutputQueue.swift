@@ -128,7 +128,8 @@ struct OutputQueue {
                 let limit = transport.allowsSendFile ? OutputQueue.maximumPieces : 1
                 let (count, bytes, isFileNext) = gather(pieces, limit: limit)
                 wanted = bytes
-                result = transport.write(descriptor, pieces, count, more: isFileNext)
+                let more = transport.allowsSendFile ? isFileNext : bytes < pendingBytes
+                result = transport.write(descriptor, pieces, count, more: more)
                 statistics.writes += 1
             }
             switch result {

@@ -21,7 +21,8 @@ public enum TransportResult: Equatable, Sendable {
 public protocol SecureTransport: AnyObject {
     func read(into buffer: UnsafeMutableRawBufferPointer) -> TransportResult
     /// May take a part of the bytes. After `wantsInput` or `wantsOutput` it is called again with the same bytes.
-    func write(_ bytes: UnsafeRawBufferPointer) -> TransportResult
+    /// With `more` another call follows at once, and the bytes may be kept to be sent with those.
+    func write(_ bytes: UnsafeRawBufferPointer, more: Bool) -> TransportResult
     /// Bytes that can be read without the socket becoming readable.
     var hasBufferedInput: Bool { get }
     /// Tells the peer that nothing follows, without waiting for it.
@@ -86,7 +87,7 @@ enum Transport {
                 if errno != EINTR { return .failed(errno) }
             }
         case .secure(let layer):
-            return layer.write(UnsafeRawBufferPointer(start: pieces[0].iov_base, count: pieces[0].iov_len))
+            return layer.write(UnsafeRawBufferPointer(start: pieces[0].iov_base, count: pieces[0].iov_len), more: more)
         case .simulated: return network.write(descriptor, pieces, Int(count))
         }
     }

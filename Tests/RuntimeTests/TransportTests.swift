@@ -43,7 +43,7 @@ final class MaskingTransport: SecureTransport {
         return .bytes(count)
     }
 
-    func write(_ bytes: UnsafeRawBufferPointer) -> TransportResult {
+    func write(_ bytes: UnsafeRawBufferPointer, more: Bool) -> TransportResult {
         calls += 1
         if !isGreeted {
             if let result = fill() { return result }

@@ -5,6 +5,7 @@ enum Exceptions {
     static let unchecked: [Place] = [
         ("Sources/Bytes/Buffer.swift", "memory that is written by one owner, then frozen; the proof stands there"),
         ("Sources/ProtobufSchemas/Library.swift", "types of a C++ library that are built once and allow for threads"),
+        ("Sources/TLS/OpenSSLObject.swift", "objects of a C library that are built once and allow for threads"),
         ("Sources/RegularExpressions/", "an expression of a C++ library that never changes and allows for threads"),
     ]
 

@@ -34,7 +34,7 @@ typedef enum martlet_re2_problem {
 /* Compiles an expression of RE2's syntax in UTF-8. It may use `max_memory` bytes, to match too. NULL with the reason in
    `problem`, or what `martlet_re2_free` frees. */
 martlet_re2 *martlet_re2_compile(
-    const char *expression, size_t length, int64_t max_memory, martlet_re2_problem *problem);
+    const char *expression, size_t length, int64_t max_memory, bool captures, martlet_re2_problem *problem);
 
 /* The number of instructions of the compiled expression. */
 int martlet_re2_program_size(const martlet_re2 *expression);
@@ -44,6 +44,16 @@ bool martlet_re2_matches(const martlet_re2 *expression, const char *text, size_t
 
 /* Whether it matches any part of the text. */
 bool martlet_re2_occurs(const martlet_re2 *expression, const char *text, size_t length);
+
+typedef struct martlet_re2_range {
+    size_t start, length;
+} martlet_re2_range;
+
+/* The number of capturing groups, and one for the whole expression. */
+int martlet_re2_group_count(const martlet_re2 *expression);
+
+/* Whether it matches the whole text. If so, writes the range of each group, an empty one if it took no part. */
+bool martlet_re2_groups(const martlet_re2 *expression, const char *text, size_t length, martlet_re2_range *ranges);
 
 void martlet_re2_free(martlet_re2 *expression);
 

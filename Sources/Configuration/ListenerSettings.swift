@@ -1,0 +1,39 @@
+/// The settings as one listener has them: `listener.name.LISTENER.MECHANISM.KEY` takes precedence over
+/// `listener.name.LISTENER.KEY`, and that over `KEY`.
+public struct ListenerSettings: Sendable {
+    private let settings: BrokerSettings
+    private let prefixes: [String]
+
+    /// - Parameter mechanism: a SASL mechanism of the listener.
+    public init(_ settings: BrokerSettings, listener: String, mechanism: String? = nil) {
+        self.settings = settings
+        let prefix = "listener.name.\(listener.lowercased())."
+        prefixes = mechanism.map { ["\(prefix)\($0.lowercased()).", prefix] } ?? [prefix]
+    }
+
+    /// The name under which the key is set for this listener: with a prefix, or else the key itself. A prefix in
+    /// capitals counts too, since to ignore it could leave a listener open.
+    public func name(of key: String) -> String {
+        prefixes.lazy.compactMap { prefix in settings.written.keys.filter { $0.lowercased() == prefix + key }.max() }
+            .first ?? key
+    }
+
+    /// The value of a key, or its default; nil if it has neither, or is unknown.
+    public func value(of key: String) -> ConfigurationValue? {
+        settings.written[name(of: key)]?.value ?? BrokerKeys.key(key)?.defaultValue
+    }
+
+    /// The same value as it is written in a file.
+    public func text(of key: String) -> String? {
+        settings.written[name(of: key)]?.text ?? BrokerKeys.key(key)?.defaultText
+    }
+}
+
+extension BrokerKeys {
+    /// Whether the name has the prefix of a listener, and a key that has an effect with it.
+    static func isServedForOneListener(_ name: String) -> Bool {
+        guard listener(of: name) != nil, let key = definition(name), key.hasEffect else { return false }
+        return ["ssl.", "sasl.", "martlet.ssl.", "martlet.sasl.", "connections.max.reauth.ms"]
+            .contains { key.name.hasPrefix($0) }
+    }
+}

@@ -1,0 +1,111 @@
+import Files
+
+/// Kafka's `ssl.*` settings, and librdkafka's for the same things, with the contents of the files that they name.
+public struct TLSSettings: Equatable, Sendable {
+    /// The values of `ssl.client.auth`.
+    public enum ClientAuthentication: String, Sendable {
+        case none, requested, required
+    }
+
+    /// Keys or certificates from one setting.
+    struct Source: Equatable {
+        let setting: String
+        /// nil if the bytes are the value of the setting.
+        let path: String?
+        let bytes: [UInt8]
+    }
+
+    private static let largestFile: Int64 = 64 << 20
+
+    let keyStore: [Source]
+    let trustStore: [Source]
+    let revocationLists: [Source]
+    let keyStorePassword: String
+    let keyPassword: String
+    let trustStorePassword: String
+    let checksHostName: Bool
+    public let clientAuthentication: ClientAuthentication
+    /// The versions of TLS; empty for the default.
+    public let protocols: [String]
+    /// Empty for the default.
+    public let cipherSuites: [String]
+
+    /// Reads the files, so it blocks.
+    ///
+    /// - Parameter lookup: returns the value of a setting; nil if it is not set.
+    public init(_ lookup: (String) -> String?) throws(TLSError) {
+        func text(_ name: String) -> String? { lookup(name).flatMap { $0.isEmpty ? nil : $0 } }
+        func list(_ name: String) -> [String] {
+            (text(name) ?? "").split { $0 == "," || $0.isWhitespace }.map(String.init)
+        }
+        func sources(_ names: String...) throws(TLSError) -> [Source] {
+            var sources: [Source] = []
+            for name in names {
+                guard let value = text(name) else { continue }
+                let path = name.hasSuffix(".location") ? value : nil
+                let bytes = path == nil ? Array(value.utf8) : try TLSSettings.read(value, of: name)
+                sources.append(Source(setting: name, path: path, bytes: bytes))
+            }
+            return sources
+        }
+        for (file, value) in [
+            ("ssl.keystore.location", "ssl.keystore.key"), ("ssl.truststore.location", "ssl.truststore.certificates"),
+        ] where text(file) != nil && text(value) != nil {
+            throw TLSError("only one of \(file) and \(value) may be set; an empty value unsets the other")
+        }
+        keyStore = try sources(
+            "ssl.keystore.location", "ssl.keystore.key", "ssl.keystore.certificate.chain", "ssl.key.location",
+            "ssl.key.pem", "ssl.certificate.location", "ssl.certificate.pem")
+        trustStore = try sources(
+            "ssl.truststore.location", "ssl.truststore.certificates", "ssl.ca.location", "ssl.ca.pem")
+        revocationLists = try sources("martlet.ssl.crl.location", "ssl.crl.location")
+        keyStorePassword = text("ssl.keystore.password") ?? ""
+        keyPassword = text("ssl.key.password") ?? keyStorePassword
+        trustStorePassword = text("ssl.truststore.password") ?? ""
+        checksHostName = !["", "none"].contains(lookup("ssl.endpoint.identification.algorithm") ?? "https")
+        guard let authentication = ClientAuthentication(rawValue: text("ssl.client.auth") ?? "none") else {
+            throw TLSError("ssl.client.auth must be required, requested or none")
+        }
+        clientAuthentication = authentication
+        protocols = list("ssl.enabled.protocols")
+        cipherSuites = list("ssl.cipher.suites")
+    }
+
+    /// Each key of the key store with its certificates, in the order of the store; empty without a key store.
+    public func identities() throws(TLSError) -> [TLSIdentity] {
+        let store = try KeyStore(keyStore, password: keyStorePassword, keyPassword: keyPassword)
+        guard let setting = keyStore.first?.setting else { return [] }
+        guard !store.keys.isEmpty else { throw TLSError("\(setting) has no private key") }
+        return try store.keys.map { key throws(TLSError) in
+            guard let identity = TLSIdentity(key, among: store.certificates) else {
+                throw TLSError("\(setting): there is no certificate for the private key")
+            }
+            return identity
+        }
+    }
+
+    /// The certificates of the trust store; empty without one.
+    public func authorities() throws(TLSError) -> [Certificate] {
+        let certificates = try KeyStore(trustStore, password: trustStorePassword).certificates
+        if let source = trustStore.first, certificates.isEmpty {
+            throw TLSError("\(source.setting) has no certificate")
+        }
+        return certificates
+    }
+
+    private static func read(_ path: String, of setting: String) throws(TLSError) -> [UInt8] {
+        let status: FileStatus?
+        do throws(FileError) {
+            status = try RealFileSystem().status(path)
+            // A pipe, whose opening could wait for ever, has the size 0.
+            if let status, (1...largestFile).contains(status.size) {
+                let room = UnsafeMutableRawBufferPointer.allocate(byteCount: Int(status.size), alignment: 1)
+                defer { room.deallocate() }
+                return Array(room.prefix(try RealFileSystem().open(path, .read).read(into: room, at: 0)))
+            }
+        } catch {
+            throw TLSError("\(setting): \(error)")
+        }
+        throw TLSError("\(setting): " + (status == nil ? "there is no file \(path)" : "\(path) is empty or too large"))
+    }
+}
