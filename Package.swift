@@ -56,6 +56,9 @@ let package = Package(
         room("RegularExpressions", ["CRe2"]),
         room("Bytes", ["CSystem"]),
         room("Logging", ["CSystem"]),
+        .target(
+            name: "Cryptography", dependencies: ["COpenSSL"], exclude: ["README.md"], swiftSettings: strict,
+            linkerSettings: [.linkedLibrary(":libcrypto.a")]),
         room("Files", ["Bytes", "CSystem"]),
 
         // Protocol and records
@@ -77,6 +80,7 @@ let package = Package(
         room("JSONSchemas", ["RegularExpressions", "Schemas", "TextFormats"]),
 
         // Cores and their shells
+        room("SASL", ["Cryptography", "TextFormats"]),
         room("Configuration"),
         room("Runtime", ["Bytes", "CSystem", "Collections", "Logging", "Metrics"]),
         .target(

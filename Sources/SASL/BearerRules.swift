@@ -1,0 +1,64 @@
+import TextFormats
+
+/// What the claims of a JSON Web Token (RFC 7519) must say.
+public struct BearerRules: Sendable {
+    private static let maximumTokenBytes = 1 << 16
+
+    /// The token must name one of these. If there is none, it must name no audience.
+    public var audiences: [String] = []
+    /// Nil for any issuer.
+    public var issuer: String?
+    public var clockSkewSeconds: Int32 = 0
+    public var userClaim = "sub"
+    /// The claim with one group, or an array of them. Dots lead into objects, unless a claim has the whole name.
+    public var groupsClaim: String?
+
+    public init() {}
+
+    /// Checks the signature and the claims of `token` at `nowMs`, in milliseconds since 1970.
+    public func identity(token: String, keys: JSONWebKeySet, nowMs: Int64) throws(SaslError) -> SaslIdentity {
+        guard token.utf8.count <= Self.maximumTokenBytes else { throw .malformedToken }
+        return try identity(signedClaims: keys.claims(of: token), nowMs: nowMs)
+    }
+
+    package func identity(signedClaims claims: JSON, nowMs: Int64) throws(SaslError) -> SaslIdentity {
+        let skewMs = Int64(clockSkewSeconds) * 1_000
+        guard let expiryMs = try milliseconds(claims["exp"]) else { throw SaslError("the token has no expiry") }
+        guard nowMs < expiryMs + skewMs else { throw SaslError("the token has expired") }
+        for name in ["nbf", "iat"] {
+            if let start = try milliseconds(claims[name]), start - skewMs > nowMs {
+                throw SaslError("the token is not valid yet")
+            }
+        }
+        if let issuer, claims["iss"]?.stringValue != issuer { throw SaslError("the token has another issuer") }
+        let named = try strings(claims["aud"])
+        guard audiences.isEmpty ? named.isEmpty : named.contains(where: audiences.contains) else {
+            throw SaslError("the token's audience is not in sasl.oauthbearer.expected.audience")
+        }
+        guard let user = claims[userClaim]?.stringValue, !user.isEmpty else {
+            throw SaslError("the token names no user")
+        }
+        let groups = groupsClaim.flatMap { name in
+            claims[name] ?? name.split(separator: ".").reduce(Optional(claims)) { $0?[String($1)] }
+        }
+        return SaslIdentity(
+            user: user, groups: try strings(groups), expiryMs: nowMs < expiryMs ? expiryMs : expiryMs + skewMs)
+    }
+
+    private func milliseconds(_ claim: JSON?) throws(SaslError) -> Int64? {
+        guard let claim else { return nil }
+        guard case .number(let text) = claim, let seconds = Double(text), abs(seconds) < 1e15 else {
+            throw .malformedToken
+        }
+        return Int64(seconds * 1_000)
+    }
+
+    /// Leaves nothing out, since a group may be there to be denied something.
+    private func strings(_ claim: JSON?) throws(SaslError) -> [String] {
+        guard let claim, claim != .null else { return [] }
+        return try (claim.elements ?? [claim]).map { (element) throws(SaslError) in
+            guard let text = element.stringValue else { throw .malformedToken }
+            return text
+        }
+    }
+}

@@ -1,0 +1,73 @@
+/// The value of `sasl.jaas.config`: `MODULE FLAG NAME="VALUE" …;`. The module is only a name; nothing is loaded.
+public struct JAASEntry: Equatable, Sendable {
+    public let loginModule: String
+    public private(set) var options: [String: String] = [:]
+
+    /// Reads exactly one entry. Errors do not quote the text.
+    public init(_ text: String) throws(SaslError) {
+        var reader = JAASReader(rest: ArraySlice(text.utf8))
+        guard let module = reader.value(), let flag = reader.value(),
+            ["required", "requisite", "sufficient", "optional"].contains(flag.lowercased())
+        else { throw SaslError("it must begin with a login module and the word required") }
+        loginModule = module
+        while !reader.take(";") {
+            guard let name = reader.value() else { throw SaslError("a semicolon must follow the options") }
+            guard reader.take("="), let value = reader.value() else {
+                throw SaslError("option \(options.count + 1) is not NAME=\"VALUE\"")
+            }
+            options[name] = value
+        }
+        reader.skipSpace()
+        guard reader.rest.isEmpty else { throw SaslError("only one login module is allowed") }
+    }
+}
+
+/// Reads words, quoted strings and comments as Java's `StreamTokenizer` does.
+private struct JAASReader {
+    private static let escapes = Dictionary(uniqueKeysWithValues: zip("abtnvfr".utf8, UInt8(7)...13))
+
+    var rest: ArraySlice<UInt8>
+
+    mutating func skipSpace() {
+        while true {
+            rest = rest.drop { $0 <= 32 }
+            guard let comment = rest.after("//") ?? rest.after("/*") else { return }
+            let end = rest.starts(with: "//".utf8) ? "\n" : "*/"
+            rest = comment.firstRange(of: Array(end.utf8)).map { comment[$0.upperBound...] } ?? []
+        }
+    }
+
+    mutating func take(_ mark: String) -> Bool {
+        skipSpace()
+        guard let after = rest.after(mark) else { return false }
+        rest = after
+        return true
+    }
+
+    mutating func value() -> String? {
+        if take("\"") { return quoted(until: UInt8(ascii: "\"")) }
+        if take("'") { return quoted(until: UInt8(ascii: "'")) }
+        let word = rest.prefix { $0 > 32 && !"=;\"'/".utf8.contains($0) }
+        rest = rest.dropFirst(word.count)
+        return word.isEmpty ? nil : word.text
+    }
+
+    private mutating func quoted(until quote: UInt8) -> String? {
+        var bytes: ArraySlice<UInt8> = []
+        while let byte = rest.popFirst() {
+            if byte == quote { return bytes.text }
+            bytes += byte == UInt8(ascii: "\\") ? escaped() : [byte]
+        }
+        return nil
+    }
+
+    private mutating func escaped() -> [UInt8] {
+        let digits = rest.prefix(3).prefix(while: "01234567".utf8.contains)
+        for octal in [digits, digits.prefix(2)] {
+            guard let code = UInt8(octal.text, radix: 8) else { continue }
+            rest = rest.dropFirst(octal.count)
+            return Array(Unicode.Scalar(code).utf8)
+        }
+        return rest.popFirst().map { [Self.escapes[$0] ?? $0] } ?? []
+    }
+}
