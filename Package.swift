@@ -132,7 +132,7 @@ let package = Package(
                 "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer",
                 "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Metadata", "Metrics", "Partitions",
                 "Quotas", "Re2Patterns", "Records", "RegularExpressions", "Replication", "Runtime", "SchemaRegistry",
-                "Schemas",
+                "Schemas", "TLS",
                 "TransactionCoordinator",
             ]),
         room("MartletTesting", ["Broker", "Configuration"]),

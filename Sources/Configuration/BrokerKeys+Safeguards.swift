@@ -9,7 +9,7 @@ extension BrokerKeys {
         refused("principal.builder.class", "every client is User:ANONYMOUS"),
         refused(
             "security.inter.broker.protocol", "brokers speak PLAINTEXT, which is neither encrypted nor authenticated"),
-        refused("ssl.client.auth", "no client has to show a certificate"),
+        refused("ssl.engine.factory.class", "OpenSSL checks certificates, not the class"),
         refused("sasl.enabled.mechanisms", "no client has to authenticate"),
         refused("sasl.jaas.config", "no client has to authenticate"),
         refused("sasl.server.callback.handler.class", "no client has to authenticate"),
@@ -18,10 +18,10 @@ extension BrokerKeys {
         refused("create.topic.policy.class.name", "no policy is asked before a topic is created"),
         refused("alter.config.policy.class.name", "no policy is asked before a configuration is changed"),
         refused("client.quota.callback.class", "the class does not limit any client; quotas set by 'martlet quota' do"),
-        warned("ssl.", "there is no TLS yet"),
+        warned("ssl.provider", "all algorithms are OpenSSL's"),
         warned("sasl.", "there is no SASL yet"),
         warned("delegation.token.", "there are no delegation tokens yet"),
-        warned("security.providers", "there is no TLS yet"),
+        warned("security.providers", "all algorithms are OpenSSL's"),
         warned("config.providers", "variables in values are not replaced"),
         warned("remote.log.storage.system.enable", "records are kept in the log directories only"),
     ]

@@ -8,6 +8,7 @@ public enum BrokerKeys {
 
     private static let byName: [String: ConfigurationKey] = {
         let tables = [
+            tls, javaTLS,
             identity, log, network, replication, cleaner, groups, shareAndStreamsGroups, coordinators, quorum, tiered,
             quotas, operations, security, observability, cluster, followers, registry, transactions,
         ]

@@ -25,6 +25,18 @@ public enum SecurityProtocol: String, Sendable {
     case tls = "SSL"
     case saslPlaintext = "SASL_PLAINTEXT"
     case saslTLS = "SASL_SSL"
+
+    public var usesTLS: Bool { self == .tls || self == .saslTLS }
+
+    /// Kafka's number for it.
+    public var id: Int16 {
+        switch self {
+        case .plaintext: 0
+        case .tls: 1
+        case .saslPlaintext: 2
+        case .saslTLS: 3
+        }
+    }
 }
 
 /// One element of `listeners` or `advertised.listeners`, before its protocol is known.

@@ -13,6 +13,7 @@ struct ListenerReader {
             fail("listeners", "at least one listener of the broker is needed")
         }
         checkPorts(listeners)
+        checkUses(listeners)
         return listeners
     }
 
@@ -49,7 +50,7 @@ struct ListenerReader {
                 fail(key, "\(address.name) has no protocol in listener.security.protocol.map")
                 continue
             }
-            guard security == .plaintext else {
+            guard security == .plaintext || security == .tls else {
                 fail(key, "\(address.name) asks for \(security.rawValue), which is not served yet; use PLAINTEXT")
                 continue
             }
@@ -90,6 +91,23 @@ struct ListenerReader {
                 if listener.host.isEmpty || other.host.isEmpty || !isPair {
                     fail("listeners", "\(other.name) and \(listener.name) have the same port")
                 }
+            }
+        }
+    }
+
+    /// Finds settings for listeners that none of these takes.
+    private mutating func checkUses(_ listeners: [Listener]) {
+        for (name, setting) in settings.written.sorted(by: { $0.key < $1.key }) {
+            guard let key = BrokerKeys.definition(name)?.name else { continue }
+            let own = BrokerKeys.listener(of: name)
+            let concerned = listeners.filter { own == nil || $0.name == own }.map(\.securityProtocol)
+            let asksForCertificates = key == "ssl.client.auth" && setting.text != "none"
+            if concerned.isEmpty {
+                if BrokerKeys.isServedForOneListener(name) { noteUnused(name, "is accepted, without effect") }
+            } else if !concerned.contains(where: \.usesTLS) {
+                if asksForCertificates { fail(name, "needs a listener with SSL: no client has to show a certificate") }
+            } else if asksForCertificates, own == nil, concerned.contains(.saslTLS) {
+                noteUnused(name, "is not used by a listener with SASL_SSL: write listener.name.NAME.ssl.client.auth")
             }
         }
     }

@@ -29,6 +29,17 @@ public struct ListenerSettings: Sendable {
     }
 }
 
+extension BrokerSettings {
+    /// Looks up the `ssl.*` settings of a listener. With SASL, `ssl.client.auth` needs the listener's prefix (KIP-684).
+    public func tlsLookup(for listener: Listener) -> (String) -> String? {
+        let own = ListenerSettings(self, listener: listener.name)
+        return { key in
+            let isLeftOut = listener.securityProtocol == .saslTLS && own.name(of: key) == "ssl.client.auth"
+            return isLeftOut ? nil : own.text(of: key)
+        }
+    }
+}
+
 extension BrokerKeys {
     /// Whether the name has the prefix of a listener, and a key that has an effect with it.
     static func isServedForOneListener(_ name: String) -> Bool {

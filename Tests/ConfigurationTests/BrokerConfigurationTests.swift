@@ -199,7 +199,7 @@ import Testing
         "localhost:9092", "PLAINTEXT://localhost", "PLAINTEXT://localhost:", "PLAINTEXT://localhost:65536",
         "PLAINTEXT://localhost:-1", "PLAINTEXT://::1:9092", "PLAINTEXT://[localhost]:9092", "PLAINTEXT://a b:9092",
         "://localhost:9092", "PLAINTEXT:/localhost:9092", "PLAINTEXT://[::1:9092", "", "FANCY://localhost:9092",
-        "SSL://localhost:9092", "SASL_PLAINTEXT://localhost:9092",
+        "SASL_PLAINTEXT://localhost:9092",
         "PLAINTEXT://localhost:9092,PLAINTEXT://localhost:9093",
     ])
     func refuses(_ text: String) {
@@ -209,7 +209,7 @@ import Testing
     @Test func namesHaveProtocols() throws {
         let map = ("listener.security.protocol.map", "INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT,TLS:SSL")
         #expect(try listeners("inside://a:1,OUTSIDE://b:2", [map]).map(\.name) == ["INSIDE", "OUTSIDE"])
-        #expect(throws: ConfigurationProblems.self) { try listeners("TLS://a:1", [map]) }
+        #expect(try listeners("TLS://a:1", [map]).map(\.securityProtocol) == [.tls])
         #expect(throws: ConfigurationProblems.self) { try listeners("PLAINTEXT://a:1", [map]) }
     }
 

@@ -102,8 +102,8 @@ import Testing
             "Cannot update these configs at default cluster level, broker id must be specified: [sasl.jaas.config]"
         ),
         (
-            "ssl.client.auth", "required", false,
-            "ssl.client.auth is not served yet: no client has to show a certificate"
+            "ssl.engine.factory.class", "Engines", false,
+            "ssl.engine.factory.class is not served yet: OpenSSL checks certificates, not the class"
         ),
         (
             "listener.name.plaintext.scram-sha-256.sasl.jaas.config", "x", false,
@@ -154,8 +154,8 @@ import Testing
     }
 
     @Test func whatAnEarlierVersionTookDoesNotKeepOtherSettingsOut() throws {
-        let live = try live(broker: ["ssl.client.auth": "required"])
-        try live.check(["ssl.client.auth": "required", "log.retention.ms": "5"], isForAllBrokers: false)
+        let live = try live(broker: ["ssl.engine.factory.class": "Engines"])
+        try live.check(["ssl.engine.factory.class": "Engines", "log.retention.ms": "5"], isForAllBrokers: false)
     }
 
     @Test func whatGoesTogetherIsCheckedAsAWhole() throws {

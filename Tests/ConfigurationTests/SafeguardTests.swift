@@ -37,13 +37,12 @@ import Testing
     @Test(arguments: [
         "authorizer.class.name=com.example.Authorizer", "super.users=User:ann;User:bob",
         "allow.everyone.if.no.acl.found=false", "principal.builder.class=com.example.Builder",
-        "security.inter.broker.protocol=SASL_PLAINTEXT", "ssl.client.auth=required", "ssl.client.auth=requested",
+        "security.inter.broker.protocol=SASL_PLAINTEXT", "ssl.engine.factory.class=com.example.Engines",
         "sasl.enabled.mechanisms=SCRAM-SHA-512", "sasl.enabled.mechanisms=GSSAPI,PLAIN",
         "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_ann=\"x\";",
         "sasl.server.callback.handler.class=com.example.Handler", "connections.max.reauth.ms=3600000",
         "delegation.token.secret.key=secret", "create.topic.policy.class.name=com.example.Policy",
         "alter.config.policy.class.name=com.example.Policy", "client.quota.callback.class=com.example.Quotas",
-        "listener.name.plaintext.ssl.client.auth=required",
         "listener.name.plaintext.plain.sasl.server.callback.handler.class=com.example.Handler",
     ])
     func isRefused(_ setting: String) throws {
@@ -76,10 +75,10 @@ import Testing
     }
 
     @Test(arguments: [
-        ("ssl.keystore.location=/x", "there is no TLS yet"), ("ssl.cipher.suites=A", "there is no TLS yet"),
+        ("ssl.provider=Other", "all algorithms are OpenSSL's"),
         ("sasl.mechanism.inter.broker.protocol=PLAIN", "there is no SASL yet"),
         ("delegation.token.max.lifetime.ms=5", "there are no delegation tokens yet"),
-        ("security.providers=com.example.Provider", "there is no TLS yet"),
+        ("security.providers=com.example.Provider", "all algorithms are OpenSSL's"),
         ("config.providers=file", "variables in values are not replaced"),
         ("remote.log.storage.system.enable=true", "records are kept in the log directories only"),
     ])
@@ -89,6 +88,12 @@ import Testing
             try configuration(setting).warnings.map(\.description) == [
                 "\(name) (server.properties:1): is not used: \(why)"
             ])
+    }
+
+    @Test(arguments: ["ssl.client.auth=requested", "listener.name.plaintext.ssl.client.auth=required"])
+    func certificatesNeedAListenerWithTLS(_ setting: String) {
+        #expect(refusals(setting).first?.contains("needs a listener with SSL") == true)
+        #expect(refusals("\(setting)\nlistener.security.protocol.map=PLAINTEXT:SSL").isEmpty)
     }
 
     @Test func everyRowCoversAKey() {

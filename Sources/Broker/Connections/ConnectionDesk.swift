@@ -6,6 +6,7 @@ import Partitions
 import Quotas
 import Replication
 import Runtime
+import TLS
 
 /// The connections of one shard, from their acceptance to the end of their sessions. The first shard accepts the
 /// connections of all shards, and counts them.
@@ -57,6 +58,12 @@ final class ConnectionDesk {
         limits.quotas = services.quotas.table
     }
 
+    /// Gives every shard the keys and certificates of a listener. Called on the first shard.
+    func renew(_ listener: String, _ tls: ListenerTLS) {
+        services.tls.renew(listener, tls, sessions: sessions.all)
+        peers.tellOthers { $0.services.tls.renew(listener, tls, sessions: $0.sessions.all) }
+    }
+
     // MARK: Accepting
 
     /// With false, closes all connections, and from then on each new one.
@@ -71,7 +78,7 @@ final class ConnectionDesk {
         let backlog = Int32(clamping: view.context.configuration.network.listenBacklog)
         if view.context.shardCount == 1 {
             return try services.loop.listen(
-                on: address, options: connectionOptions, backlog: backlog, isAccepting: false
+                on: address, options: options(for: listener), backlog: backlog, isAccepting: false
             ) { [unowned self] in acceptHere($0, listener) }
         }
         return try services.loop.listen(on: address, backlog: backlog, isAccepting: false) {
@@ -105,7 +112,9 @@ final class ConnectionDesk {
             accepted += 1
             return accept(connection, listener, ordinal: accepted)
         }
-        guard case .quota = refusal else { return nil }
+        guard case .quota(let pause) = refusal else { return nil }
+        // It gets no handshake.
+        if listener.securityProtocol.usesTLS { connection.pauseReading(until: services.loop.now + pause) }
         let handler = RefusedConnection()
         handler.connection = connection
         delay(refusal) { [weak handler] in handler?.close() }
@@ -124,7 +133,7 @@ final class ConnectionDesk {
     private func adopt(_ handoff: ConnectionHandoff, _ listener: ListenerInfo, ordinal: UInt64) {
         guard admits else { return connectionEnded(handoff.peer) }
         do {
-            try services.loop.adopt(handoff, options: connectionOptions) { accept($0, listener, ordinal: ordinal) }
+            try services.loop.adopt(handoff, options: options(for: listener)) { accept($0, listener, ordinal: ordinal) }
         } catch {
             connectionEnded(handoff.peer)
             log.warning(
@@ -135,14 +144,17 @@ final class ConnectionDesk {
 
     private func accept(_ connection: Connection, _ listener: ListenerInfo, ordinal: UInt64) -> any ConnectionHandler {
         log.debug("connection opened", metadata: ["peer": "\(connection.peer)", "listener": "\(listener.name)"])
-        return sessions.open { number in
+        let session = sessions.open { number in
             ClientSession(
                 services, server, connection: connection,
                 SessionIdentity(number: number, ordinal: ordinal, listener: listener))
         }
+        services.tls.opened(session)
+        return session
     }
 
     private func closed(_ session: ClientSession) {
+        services.tls.closed(session)
         sessions.remove(session.identity.number)
         log.debug(
             "connection closed",
@@ -160,13 +172,14 @@ final class ConnectionDesk {
     }
 
     /// The limits that the configuration sets for each connection.
-    private var connectionOptions: ConnectionOptions {
+    private func options(for listener: ListenerInfo) -> ConnectionOptions {
         var options = ConnectionOptions()
         let network = view.context.configuration.network
         options.maximumFrameSize = network.maximumRequestBytes
         options.idleTimeout = network.maximumIdle.map { .milliseconds($0) }
         options.firstFrameTimeout = network.firstRequestTimeout.map { .milliseconds($0) }
         options.frameProgressTimeout = network.requestProgressTimeout.map { .milliseconds($0) }
+        if listener.securityProtocol.usesTLS { options.secureTransport = { TLSTransport($0) } }
         return options
     }
 

@@ -61,4 +61,5 @@ final class BrokerContext: Sendable {
 /// The part of a listener's configuration that its connections need.
 struct ListenerInfo: Sendable {
     let name: String
+    let securityProtocol: SecurityProtocol
 }

@@ -23,6 +23,7 @@ final class SessionServices {
     let requests: RequestMetrics
     let quotas: ShardQuotas
     let lostBrokers: LostBrokers
+    let tls = TLSDesk()
     let log = Logger(label: "broker")
     /// Logs that a client asked for something that this broker does not serve.
     var warn: (UnservedClients.Client) -> Void = { _ in }

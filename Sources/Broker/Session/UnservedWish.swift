@@ -1,11 +1,14 @@
 import KafkaProtocol
 import Logging
+import TLS
 
 /// Something that a client asked for and that this broker does not serve.
 enum UnservedWish: Sendable, Equatable {
     case sasl
     case tls
     case http
+    /// A failure on a listener with TLS.
+    case handshake(TLSFailure)
     case version(ApiKey, Int16, served: ClosedRange<Int16>)
     /// The number of an API that is not served. Kafka may not know the number either.
     case api(Int16)
@@ -37,6 +40,7 @@ enum UnservedWish: Sendable, Equatable {
         case .version(_, let version, let served) where version < served.lowerBound:
             "a client uses a version of an API that is too old"
         case .version: "a client uses a version of an API that is not served yet"
+        case .handshake(let failure): "TLS with a client fails: \(failure)"
         case .api: "a client uses an API that is not served"
         case .longRequest: "a client sends a request that is too long"
         case .unreadable: "a client sends a malformed request"
@@ -51,6 +55,9 @@ enum UnservedWish: Sendable, Equatable {
         case .version(_, let version, let served) where version < served.lowerBound:
             "update the client; Kafka 4 refuses it too"
         case .version: "let the client ask for the versions with ApiVersions"
+        case .handshake(.plaintext): "set security.protocol=SSL or SASL_SSL at the client"
+        case .handshake(.certificate): "check the client's certificate against the listener's trust store"
+        case .handshake(.other): "check that the client trusts the broker's certificate, and has TLS 1.2 or 1.3"
         case .api: "see README.md for what is served"
         case .longRequest: "raise socket.request.max.bytes, or let the client send less at a time"
         case .unreadable: "check that it is a Kafka client"
@@ -60,7 +67,7 @@ enum UnservedWish: Sendable, Equatable {
     /// More fields of the log line.
     var details: LogMetadata {
         switch self {
-        case .sasl, .tls, .http: [:]
+        case .sasl, .tls, .http, .handshake: [:]
         case .version(let key, let version, let served):
             [
                 "api": "\(key.name)", "version": LogValue(version),

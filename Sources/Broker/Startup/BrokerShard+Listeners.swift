@@ -2,6 +2,7 @@ import Configuration
 import Logging
 import Metadata
 import Runtime
+import TLS
 
 extension BrokerShard {
     /// Opens all listeners on this shard, and registers the broker with its advertised addresses. Connections are
@@ -14,6 +15,7 @@ extension BrokerShard {
         var endpoints: [BrokerEndpoint] = []
         do throws(StartupError) {
             for (position, listener) in view.context.configuration.listeners.enumerated() {
+                if listener.securityProtocol.usesTLS { try startTLS(of: listener) }
                 let port = try open(listener)
                 bound.append(BoundListener(name: listener.name, host: listener.host, port: port))
                 endpoints.append(advertised(position, listener, port: port))
@@ -29,6 +31,14 @@ extension BrokerShard {
         proposals.control?.post(.register(endpoints, done: registered))
     }
 
+    private func startTLS(of listener: Configuration.Listener) throws(StartupError) {
+        do {
+            try TLSRenewal(listener, view, loop) { [unowned self] in connections.renew(listener.name, $0) }
+        } catch {
+            throw StartupError(.configuration, "\(error)")
+        }
+    }
+
     private func open(_ listener: Configuration.Listener) throws(StartupError) -> UInt16 {
         let host = HostPort(host: listener.host, port: listener.port)
         let addresses: [SocketAddress]
@@ -37,7 +47,7 @@ extension BrokerShard {
         } catch {
             throw StartupError(.environment, "cannot listen on \(host): \(error)")
         }
-        let info = ListenerInfo(name: listener.name)
+        let info = ListenerInfo(name: listener.name, securityProtocol: listener.securityProtocol)
         do {
             let outcome = try loop.listen(onAll: addresses) { (address) throws(SystemError) in
                 try connections.listen(on: address, info)
@@ -69,6 +79,7 @@ extension BrokerShard {
         }
         let toldPort = told?.port ?? 0
         return BrokerEndpoint(
-            listener: listener.name, host: host, port: toldPort == 0 ? port : toldPort, securityProtocol: 0)
+            listener: listener.name, host: host, port: toldPort == 0 ? port : toldPort,
+            securityProtocol: listener.securityProtocol.id)
     }
 }

@@ -1,0 +1,91 @@
+import Metadata
+import Runtime
+import TLS
+
+/// The TLS handshakes of one shard.
+final class TLSDesk {
+    /// How many handshakes may be under way, each with up to 80 KiB. Further clients wait.
+    private static let mostHandshakes = 512
+    /// A handshake that is older gives way to one that waits. So stalled ones lock nobody out, and when many clients
+    /// come at once they do not push each other out.
+    private static let patience = Interval.seconds(1)
+    private static let retryDelay = Interval.milliseconds(200)
+    private static let tooSlow = TLSFailure.other("the handshake takes too long")
+
+    private struct Acceptor: TLSAcceptor {
+        unowned let desk: TLSDesk
+        unowned let session: ClientSession
+
+        func beginHandshake() -> TLSContext? { desk.begin(session) }
+
+        func endHandshake(with certificate: Certificate?) throws(TLSError) { try desk.end(session, certificate) }
+    }
+
+    private var listeners: [String: ListenerTLS] = [:]
+    /// The oldest comes first.
+    private var handshakes: [(session: ClientSession, start: MonotonicTime)] = []
+
+    /// Uses `tls` for the listener's new connections, and closes those whose certificate it revokes.
+    func renew(_ listener: String, _ tls: ListenerTLS, sessions: some Sequence<ClientSession>) {
+        listeners[listener] = tls
+        for session in sessions where session.identity.listener.name == listener {
+            guard let certificate = transport(of: session)?.peerCertificate, tls.context.hasRevoked(certificate) else {
+                continue
+            }
+            report(.certificate("certificate revoked"), of: session)
+            session.connection.close(afterFlush: false)
+        }
+    }
+
+    func opened(_ session: ClientSession) { transport(of: session)?.acceptor = Acceptor(desk: self, session: session) }
+
+    func closed(_ session: ClientSession) {
+        guard let transport = transport(of: session) else { return }
+        if let failure = transport.failure { report(failure, of: session) }
+        guard !transport.isEstablished else { return }
+        handshakes.removeAll { $0.session === session }
+        if session.connection.closeReason == .noFirstFrame { report(TLSDesk.tooSlow, of: session) }
+    }
+
+    private func begin(_ session: ClientSession) -> TLSContext? {
+        let now = session.services.loop.now
+        if handshakes.count >= TLSDesk.mostHandshakes, let oldest = handshakes.first {
+            guard now - oldest.start > TLSDesk.patience else {
+                session.connection.pauseReading(until: now + TLSDesk.retryDelay)
+                return nil
+            }
+            report(TLSDesk.tooSlow, of: oldest.session)
+            handshakes.removeFirst().session.connection.close(afterFlush: false)
+        }
+        handshakes.append((session, now))
+        return tls(of: session).context
+    }
+
+    private func end(_ session: ClientSession, _ certificate: Certificate?) throws(TLSError) {
+        handshakes.removeAll { $0.session === session }
+        guard let certificate else { return }
+        let tls = tls(of: session)
+        // The handshake may have begun before the newest list came.
+        guard !tls.context.hasRevoked(certificate) else { throw TLSError("certificate revoked") }
+        guard let mapping = tls.mapping else { return }
+        guard let user = mapping.user(for: certificate.subject) else {
+            throw TLSError("no rule of ssl.principal.mapping.rules matches its name")
+        }
+        session.identity.login = Login(.user(user), mechanism: "SSL")
+    }
+
+    private func tls(of session: ClientSession) -> ListenerTLS {
+        guard let tls = listeners[session.identity.listener.name] else {
+            preconditionFailure("a shard is given the TLS of a listener before its connections")
+        }
+        return tls
+    }
+
+    private func transport(of session: ClientSession) -> TLSTransport? {
+        session.connection.secureTransport as? TLSTransport
+    }
+
+    private func report(_ failure: TLSFailure, of session: ClientSession) {
+        session.warn(of: .handshake(failure))
+    }
+}

@@ -1,0 +1,58 @@
+import Configuration
+import Logging
+import Runtime
+import TLS
+
+/// Reads the settings and files of one listener every second, and hands on what they give. Runs on the first shard.
+final class TLSRenewal {
+    /// A new context has new keys for session tickets, so this limits what a stolen one opens.
+    private static let longestUse = Interval.seconds(3_600)
+
+    private let listener: Configuration.Listener
+    private let view: ClusterView
+    private let loop: Shard
+    private let publish: (ListenerTLS) -> Void
+    private let log = Logger(label: "broker")
+    private var current: ListenerTLS
+    private var since: MonotonicTime
+    private var loggedProblem: TLSError?
+
+    /// The first reading blocks the shard, which has no clients yet. The timers keep the object.
+    @discardableResult
+    init(
+        _ listener: Configuration.Listener, _ view: ClusterView, _ loop: Shard, publish: @escaping (ListenerTLS) -> Void
+    ) throws(TLSError) {
+        (self.listener, self.view, self.loop, self.publish) = (listener, view, loop, publish)
+        (current, since) = (try ListenerTLS(listener, view.liveSettings.inForce), loop.now)
+        publish(current)
+        loop.schedule(after: .seconds(1), read)
+    }
+
+    private func read() {
+        let (listener, settings) = (listener, view.liveSettings)
+        let earlier = loop.now - since < TLSRenewal.longestUse ? current : nil
+        loop.run(
+            patientlyOn: view.context.pool,
+            job: { Result { () throws(TLSError) in try ListenerTLS(listener, settings.inForce, earlier: earlier) } },
+            then: take)
+    }
+
+    private func take(_ result: Result<ListenerTLS, TLSError>) {
+        loop.schedule(after: .seconds(1), read)
+        switch result {
+        case .failure(let problem):
+            if problem != loggedProblem {
+                log.error("TLS is not renewed, and goes on as before", metadata: ["error": "\(problem)"])
+            }
+            loggedProblem = problem
+        case .success(let new):
+            loggedProblem = nil
+            guard new.context !== current.context || new.mapping?.text != current.mapping?.text else { return }
+            publish(new)
+            if new.settings != current.settings {
+                log.info("TLS is renewed", metadata: ["listener": "\(listener.name)"])
+            }
+            (current, since) = (new, loop.now)
+        }
+    }
+}

@@ -1,0 +1,244 @@
+"""Listeners with TLS: clients, key stores, certificates of clients, renewal, and input that is no good."""
+import asyncio
+import contextlib
+import os
+import re
+import resource
+import socket
+import ssl
+import subprocess
+
+import aiokafka
+import kafka
+import pytest
+from confluent_kafka import KafkaException, Producer
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+from cryptography.hazmat.primitives.asymmetric import rsa
+from cryptography.hazmat.primitives.serialization import PrivateFormat
+
+from brokers import StartFailed
+from certificates import Identity
+from clients import wait_until
+from conftest import need
+from raw import Raw, parse_fetch
+from tools import Tools
+
+VERSIONS = [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3]
+OWN = "listener.name.plaintext."
+MUTUAL = {OWN + "ssl.client.auth": "required"}
+
+
+@pytest.fixture
+def root(tmp_path):
+    return Identity(tmp_path)
+
+
+@pytest.fixture
+def start(make_broker, root):
+    return lambda settings={}: make_broker(settings=root.broker_settings() | {"martlet.shards": 2} | settings).start()
+
+
+def connect(broker, context, host="localhost", session=None):
+    """A connection that has had an answer."""
+    raw = Raw(broker)
+    raw.socket = context.wrap_socket(raw.socket, server_hostname=host, session=session)
+    assert raw.api_versions()[0] == 0
+    return raw
+
+
+def is_served(*arguments, **options):
+    try:
+        connect(*arguments, **options).close()
+        return True
+    except (ssl.SSLError, ConnectionError):
+        return False
+
+
+def shows(broker, root, identity, **options):
+    shown = connect(broker, root.client(), **options).socket.getpeercert()
+    return int(shown["serialNumber"], 16) == identity.certificate.serial_number
+
+
+def await_log(broker, text):
+    wait_until(lambda: text in broker.log_text())
+
+
+def await_end(connection):
+    with contextlib.suppress(ConnectionError):
+        while connection.recv(1 << 16):
+            pass
+
+
+def librdkafka(broker, root):
+    return {"bootstrap.servers": broker.address, "security.protocol": "SSL", "ssl.ca.location": root.chain_file, "log_level": 2}
+
+
+def test_four_clients_with_certificates(start, root):
+    home, alice, trusted = need("KAFKA_HOME"), root.issue("CN=alice"), root.directory / "trusted.jks"
+    subprocess.run(
+        ["keytool", "-importcert", "-noprompt", "-file", root.chain_file, "-keystore", trusted, "-storepass", "trusting"], check=True)
+    own = root.issue("CN=middle", host=None).issue("CN=broker", key=rsa.generate_private_key(65537, 2048))
+    broker = start(MUTUAL | {
+        "ssl.truststore.type": "JKS", "ssl.truststore.location": trusted, "ssl.truststore.password": "trusting",
+        "ssl.keystore.type": "JKS", "ssl.keystore.location": own.pkcs12("keeping"), "ssl.keystore.password": "keeping"})
+    values = [os.urandom(size).hex().encode() for size in (1, 400_000, 8_192)]
+    producer = Producer(librdkafka(broker, root) | {"ssl.key.location": alice.file, "ssl.certificate.location": alice.file})
+    producer.produce("secret", values[0])
+    assert producer.flush(60) == 0
+    python = {"bootstrap_servers": broker.address, "security_protocol": "SSL", "ssl_context": root.client(alice)}
+    with contextlib.closing(kafka.KafkaProducer(**python)) as producer:
+        producer.send("secret", values[1]).get(60)
+
+    async def send():
+        async with aiokafka.AIOKafkaProducer(**python) as producer:
+            await producer.send_and_wait("secret", values[2])
+    asyncio.run(send())
+    tools = Tools(home, broker)
+    java = tools.properties("client", {
+        "security.protocol": "SSL", "ssl.truststore.location": trusted, "ssl.truststore.password": "trusting",
+        "ssl.keystore.type": "PEM", "ssl.keystore.location": alice.file})
+    read = tools.ask("kafka-console-consumer", "--command-config", java, *"--topic secret --partition 0 --offset 0 --max-messages 3".split())
+    assert b"\n".join(values).decode() in read
+
+
+@pytest.mark.martlet
+@pytest.mark.parametrize("version", VERSIONS)
+def test_requests_back_to_back_and_answers_that_fill_the_socket(start, root, version):
+    broker = start({"martlet.shards": 1})
+    Producer(librdkafka(broker, root)).list_topics("full", 60)
+    raw = connect(broker, root.client(version=version))
+    wait_until(lambda: raw.end_offset("full")[0] == 0)
+    values = [os.urandom(size) for size in (1, 16_300, 16_384, 900_000, 3, 65_536, 98_304) * 2]
+    for value in values:
+        raw.send_produce("full", [(None, value)])
+    assert [raw.receive_produce()[:2] for _ in values] == [(0, offset) for offset in range(len(values))]
+    for offset in range(len(values)):
+        raw.send_fetch("full", 0, offset, 8 << 20)
+    # Answers are still owed to a client that has finished sending.
+    socket.socket.shutdown(raw.socket, socket.SHUT_WR)
+    for offset in range(len(values)):
+        records, at = parse_fetch(raw.receive()[1])[1], 0
+        for value in values[offset:]:
+            at = records.index(value, at) + len(value)
+
+
+def test_names_are_written_as_in_java(start, root):
+    name = r"1.2.840.113549.1.9.1=a@b,CN=\ Zoë\, a=b#c+UID=seven-and-more-and-more,STREET=x,DC=y"
+    expected = r"1.2.840.113549.1.9.1=#1603614062,CN=\ Zoë\, a\=b\#c+UID=seven-and-more-and-more,STREET=x,DC=y"
+    pattern = "".join("." if each in "\\ë+" else each for each in expected)
+    broker = start(MUTUAL | {"ssl.principal.mapping.rules": f"RULE:CN=broker/broker/, RULE:{pattern}/zoe/"})
+    assert is_served(broker, root.client(root.issue(name)))
+    assert not is_served(broker, root.client(root.issue("CN=nobody")))
+
+
+@pytest.mark.martlet
+@pytest.mark.parametrize("demand", ["required", "requested"])
+def test_certificates_that_are_refused(start, root, demand):
+    lost, unlisted = root.issue("CN=lost", host=None), root.issue("CN=unlisted", host=None)
+    lists = root.write(root.revocation_list(lost) + lost.revocation_list())
+    broker = start({"ssl.client.auth": demand, "martlet.ssl.crl.location": lists})
+    refused = {
+        "certificate has expired": root.issue("CN=late", days=-1), "certificate revoked": lost.issue("CN=heir"),
+        "unable to get certificate CRL": unlisted.issue("CN=unsure"),
+        "self-signed certificate in certificate chain": Identity(root.directory, "CN=other").issue("CN=stranger")}
+    for version in VERSIONS:
+        assert is_served(broker, root.client(root.issue("CN=alice"), version))
+        assert is_served(broker, root.client(None, version)) == (demand == "requested")
+        for reason, identity in refused.items():
+            assert not is_served(broker, root.client(identity, version)), reason
+            await_log(broker, reason)
+    assert len(re.findall("TLS with a client fails.*has expired", broker.log_text())) == 1
+
+
+@pytest.mark.martlet
+@pytest.mark.parametrize("version", VERSIONS)
+def test_a_new_revocation_list_ends_connections_and_tickets(start, root, version):
+    lists, alice = root.write(root.revocation_list()), root.issue("CN=alice")
+    broker = start(MUTUAL | {"martlet.ssl.crl.location": lists})
+    context, bob = root.client(alice, version), connect(broker, root.client(root.issue("CN=bob")))
+    first = connect(broker, context)
+    session = first.socket.session
+    second = connect(broker, context, session=session)
+    assert second.socket.session_reused
+    root.write(root.revocation_list(alice)).replace(lists)
+    await_end(first.socket)
+    await_end(second.socket)
+    assert not is_served(broker, context, session=session) and not is_served(broker, context)
+    assert bob.api_versions()[0] == 0
+
+
+@pytest.mark.martlet
+def test_a_changed_file_is_taken_unless_it_is_broken(start, root):
+    old, new, other = root.issue("CN=broker"), root.issue("CN=broker"), root.issue("CN=other", host="other.test")
+    broker = start({"ssl.keystore.location": old.file})
+    connected = connect(broker, root.client())
+    root.write(new.key_pem() + old.chain_pem).replace(old.file)
+    await_log(broker, "there is no certificate for the private key")
+    assert shows(broker, root, old)
+    root.write(new.file.read_bytes() + other.file.read_bytes()).replace(old.file)
+    await_log(broker, "TLS is renewed")
+    assert shows(broker, root, new) and shows(broker, root, new, host="127.0.0.1") and shows(broker, root, other, host="other.test")
+    assert connected.api_versions()[0] == 0
+
+
+@pytest.mark.martlet
+def test_encrypted_keys_and_values_without_line_breaks(start, root):
+    own = root.issue("CN=broker", key=rsa.generate_private_key(65537, 2048))
+    for settings in [
+            {"ssl.keystore.location": root.write(own.chain_pem + own.key_pem("sesame", PrivateFormat.TraditionalOpenSSL))},
+            {"ssl.keystore.location": "", "ssl.keystore.key": own.key_pem("sesame").decode().replace("\n", " "),
+             "ssl.keystore.certificate.chain": own.chain_pem.decode().replace("\n", "")}]:
+        broker = start(settings | {"ssl.key.password": "sesame"})
+        assert shows(broker, root, own) and "sesame" not in broker.log_text()
+        assert broker.stop() == 0
+
+
+@pytest.mark.martlet
+def test_what_refuses_the_start(start, root):
+    own = root.issue("CN=broker")
+    for settings, reason in [
+            ({"ssl.keystore.location": ""}, "martlet secure"),
+            ({"ssl.keystore.location": root.write(bytes.fromhex("feedfeed00000002"))}, "keytool -importkeystore -srckeystore /"),
+            ({"ssl.keystore.location": own.pkcs12("sesame"), "ssl.keystore.password": "barley"}, "has another password"),
+            ({"ssl.keystore.location": root.write(own.key_pem("sesame") + own.chain_pem)}, "check ssl.key.password"),
+            (MUTUAL | {"ssl.truststore.location": ""}, "needs ssl.truststore.location"),
+            ({"martlet.ssl.crl.location": root.chain_file}, "has no revocation list"),
+            ({"ssl.principal.mapping.rules": "RULE:a/b"}, "rule 1 is neither"),
+            ({"ssl.enabled.protocols": "TLSv1.1"}, "neither TLSv1.2 nor TLSv1.3")]:
+        with pytest.raises(StartFailed, match=reason):
+            start(settings)
+
+
+@pytest.mark.martlet
+@pytest.mark.parametrize("suite, name, serves_12", [
+    ("TLS_CHACHA20_POLY1305_SHA256", "TLS_CHACHA20_POLY1305_SHA256", False),
+    ("TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "ECDHE-ECDSA-AES256-GCM-SHA384", True)])
+def test_only_the_named_suite_is_used(start, root, suite, name, serves_12):
+    broker = start({"ssl.cipher.suites": suite})
+    assert connect(broker, root.client()).socket.cipher()[0] == name
+    assert is_served(broker, root.client(version=ssl.TLSVersion.TLSv1_2)) == serves_12
+
+
+def client_hello(context):
+    output = ssl.MemoryBIO()
+    with pytest.raises(ssl.SSLWantReadError):
+        context.wrap_bio(ssl.MemoryBIO(), output, server_hostname="localhost").do_handshake()
+    return output.read()
+
+
+@pytest.mark.martlet
+@pytest.mark.filterwarnings("ignore:ssl.TLSVersion")
+def test_what_is_no_handshake_is_closed_and_logged_once(start, root):
+    broker = start({"martlet.connection.first.request.timeout.ms": 1_000})
+    old = root.client(version=ssl.TLSVersion.TLSv1_1)
+    old.minimum_version = ssl.TLSVersion.TLSv1
+    old.set_ciphers("DEFAULT@SECLEVEL=0")
+    cases = {
+        "does not speak TLS": b"\0\0\0\x0a\0\x12" + bytes(8), "unsupported protocol": client_hello(old),
+        "longer than its record": bytes.fromhex("160301000401010000"), "takes too long": client_hello(root.client())}
+    for reason, sent in [*cases.items()] * 2:
+        connection = Raw(broker).socket
+        connection.sendall(sent)
+        await_end(connection)
+        await_log(broker, reason)
+    assert [broker.log_text().count(reason) for reason in cases] == [1] * len(cases)
