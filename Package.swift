@@ -98,8 +98,10 @@ let package = Package(
                 "Records",
                 "Schemas", "TextFormats",
             ], exclude: ["README.md"], swiftSettings: strict, linkerSettings: [.linkedLibrary(":libmd.a")]),
+        room("Authorization", ["Bytes", "KafkaProtocol", "KafkaProtocolMore", "Metadata"]),
         room("Quotas", ["Metadata"]),
-        room("Controller", ["Bytes", "Metadata", "KafkaProtocol", "KafkaProtocolMore", "Configuration"]),
+        room(
+            "Controller", ["Authorization", "Bytes", "Metadata", "KafkaProtocol", "KafkaProtocolMore", "Configuration"]),
         room("EmbeddedStore", ["Bytes", "CSystem", "Files", "Metadata"]),
         room("EtcdStore", ["Bytes", "CSystem", "Files", "Metadata"]),
         room("EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"]),
@@ -124,10 +126,14 @@ let package = Package(
         room("BrokerLinks", ["Bytes", "Collections", "KafkaProtocol", "Runtime"]),
         room(
             "KafkaClientCore",
-            ["BrokerLinks", "Bytes", "Collections", "KafkaProtocol", "KafkaProtocolMore", "Records", "Runtime"]),
+            [
+                "Authorization", "Metadata", "BrokerLinks", "Bytes", "Collections", "KafkaProtocol",
+                "KafkaProtocolMore", "Records", "Runtime",
+            ]),
         room(
             "Broker",
             [
+                "Authorization",
                 "BrokerLinks", "Bytes", "Collections", "Configuration", "Controller", "Coordination", "DiskScheduler",
                 "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer",
                 "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Metadata", "Metrics", "Partitions",
@@ -139,6 +145,7 @@ let package = Package(
         .executableTarget(
             name: "martlet",
             dependencies: [
+                "Authorization",
                 "Broker", "BrokerLinks", "Bytes", "CProgram", "CSystem", "CommandLine", "Configuration", "Files",
                 "HTTPClient", "KafkaClientCore", "KafkaProtocol", "LogStorage", "Logging", "ProtobufSchemas", "Records",
                 "Runtime", "SchemaRegistry", "Schemas", "TextFormats",

@@ -1,11 +1,9 @@
 extension BrokerKeys {
     /// The settings that must not be ignored silently. The first row that covers a key applies.
     static let safeguards: [Safeguard] = [
-        refused("authorizer.class.name", "there is no access control, and every client may do everything"),
-        refused("super.users", "there is no access control, and every client may do what these users may"),
         refused(
-            "allow.everyone.if.no.acl.found", unless: "true",
-            "there is no access control, and every client may do everything"),
+            "authorizer.class.name", unless: standardAuthorizer,
+            "no Java class is loaded; \(standardAuthorizer) turns Martlet's ACLs on"),
         refused("principal.builder.class", "every client is User:ANONYMOUS"),
         refused(
             "security.inter.broker.protocol", "brokers speak PLAINTEXT, which is neither encrypted nor authenticated"),

@@ -1,8 +1,5 @@
 extension BrokerKeys {
     static let security: [ConfigurationKey] = [
-        string(
-            "authorizer.class.name", "",
-            about: "Java class that decides which user may do what; empty: everybody may do everything."),
         className(
             "principal.builder.class",
             "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
@@ -152,9 +149,5 @@ extension BrokerKeys {
         string(
             "sasl.oauthbearer.assertion.template.file", nil,
             about: "File with headers and claims that are copied into assertions for the OAuth provider."),
-        string(
-            "super.users", "", about: "Users that may do everything whatever the ACLs say, separated by semicolons."),
-        boolean(
-            "allow.everyone.if.no.acl.found", false, about: "Whether everybody may use a resource that has no ACL."),
     ].withoutEffect
 }

@@ -9,6 +9,7 @@ public enum BrokerKeys {
     private static let byName: [String: ConfigurationKey] = {
         let tables = [
             tls, javaTLS,
+            access,
             identity, log, network, replication, cleaner, groups, shareAndStreamsGroups, coordinators, quorum, tiered,
             quotas, operations, security, observability, cluster, followers, registry, transactions,
         ]

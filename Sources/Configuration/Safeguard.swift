@@ -46,6 +46,13 @@ extension BrokerSettings {
     ) -> (problems: [ConfigurationProblem], warnings: [ConfigurationProblem]) {
         var problems: [ConfigurationProblem] = []
         var warnings: [ConfigurationProblem] = []
+        for (name, harmless) in [
+            ("super.users", ""), ("allow.everyone.if.no.acl.found", "true"), ("martlet.authorizer.mode", ""),
+        ] {
+            guard !hasAuthorizer, let setting = written[name], setting.text.lowercased() != harmless else { continue }
+            let message = "protects nothing without authorizer.class.name=\(BrokerKeys.standardAuthorizer)"
+            problems.append(ConfigurationProblem(key: name, origin: setting.origin, message: message, kind: .unserved))
+        }
         for (name, setting) in written.sorted(by: { $0.key < $1.key }) {
             guard let safeguard = Safeguard.asked(by: setting.value, of: name) else { continue }
             let listener = BrokerKeys.listener(of: name)

@@ -24,9 +24,9 @@ extension Controller {
                 guard permits(records.count) else { throw ControllerError.overQuota }
                 remaining -= records.count
                 result.records += records
-                result.reply.results.append(.init(topic.name, nil))
+                result.reply.results.append(.init(nil) { $0.name = topic.name })
             } catch {
-                result.reply.results.append(.init(topic.name, error))
+                result.reply.results.append(.init(error) { $0.name = topic.name })
             }
         }
         if request.validateOnly { result.records = [] }
@@ -87,14 +87,5 @@ extension Controller {
             replicas.append(assignment.brokerIds)
         }
         return replicas
-    }
-}
-
-extension CreatePartitionsResponse.CreatePartitionsTopicResult {
-    fileprivate init(_ name: String, _ error: ControllerError?) {
-        self.init()
-        self.name = name
-        errorCode = error?.code.rawValue ?? ErrorCode.none.rawValue
-        errorMessage = error?.message
     }
 }

@@ -113,12 +113,7 @@ private struct TopicDeletion {
     }
 
     private mutating func answer(_ name: String?, _ id: UUID, _ error: ControllerError?) {
-        var row = DeleteTopicsResponse.DeletableTopicResult()
-        row.name = name
-        row.topicId = id
-        row.errorCode = error?.code.rawValue ?? ErrorCode.none.rawValue
-        row.errorMessage = error?.message
-        result.reply.responses.append(row)
+        result.reply.responses.append(.init(error) { ($0.name, $0.topicId) = (name, id) })
     }
 }
 

@@ -12,8 +12,13 @@ public struct GroupClient: Sendable {
     public var clientID: String
     /// As Kafka shows it: a slash, then the address.
     public var host: String
+    /// Whether the client may know of a topic. A pattern that is evaluated for it matches no other one.
+    public var seesTopic: @Sendable (String) -> Bool
 
-    public init(version: Int16, clientID: String, host: String) {
+    public init(
+        version: Int16, clientID: String, host: String, seesTopic: @escaping @Sendable (String) -> Bool = { _ in true }
+    ) {
+        self.seesTopic = seesTopic
         self.version = version
         self.clientID = clientID
         self.host = host

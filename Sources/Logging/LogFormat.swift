@@ -6,7 +6,7 @@ public enum LogFormat: String, CaseIterable, Sendable {
     case json
 
     /// Returns a line with its newline. Control characters are escaped, so that a value cannot look like another line.
-    func line(timeMs: Int64, level: LogLevel, label: String, message: String, metadata: LogMetadata) -> [UInt8] {
+    public func line(timeMs: Int64, level: LogLevel, label: String, message: String, metadata: LogMetadata) -> [UInt8] {
         var line: [UInt8] = []
         line.reserveCapacity(128)
         switch self {

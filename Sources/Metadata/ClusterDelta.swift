@@ -41,6 +41,7 @@ public struct ClusterDelta: Sendable {
     /// Resources whose settings changed, including removed topics that had settings.
     public private(set) var changedConfigurations: Set<ConfigurationResource> = []
     public private(set) var changedBrokers: Set<NodeID> = []
+    public private(set) var aclsChanged = false
     public private(set) var featuresChanged = false
     public private(set) var clientQuotasChanged = false
     /// A copy of the topic to which the last partition records belong. Changing the topic within the image would copy
@@ -55,7 +56,7 @@ public struct ClusterDelta: Sendable {
     /// True if no replayed record has changed anything.
     public var isEmpty: Bool {
         changedTopics.isEmpty && removedTopics.isEmpty && changedConfigurations.isEmpty && changedBrokers.isEmpty
-            && !featuresChanged && !clientQuotasChanged && image.nextProducerId == base.nextProducerId
+            && !aclsChanged && !featuresChanged && !clientQuotasChanged && image.nextProducerId == base.nextProducerId
     }
 
     /// Applies the record at a position of the metadata log.
@@ -120,6 +121,9 @@ public struct ClusterDelta: Sendable {
         case .partition: preconditionFailure("partition records are applied above")
         case .topicRemoval(let record): try apply(record)
         case .leaderEpochRise(let record): raiseLeaderEpochs(of: record.brokerId)
+        case .acl(let record):
+            image.acls.apply(record)
+            aclsChanged = true
         case .configuration(let record): apply(record)
         case .producerIds(let record): image.nextProducerId = record.nextId
         case .clientQuota(let record): apply(record)
@@ -223,6 +227,7 @@ extension ClusterDelta {
         for id in Set(base.brokers.keys).union(image.brokers.keys) where base.brokers[id] != image.brokers[id] {
             changedBrokers.insert(id)
         }
+        aclsChanged = base.acls != image.acls
         featuresChanged = base.features != image.features
         clientQuotasChanged = base.clientQuotas != image.clientQuotas
     }

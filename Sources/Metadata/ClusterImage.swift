@@ -41,6 +41,7 @@ public struct ClusterImage: Sendable, Equatable {
     public internal(set) var position = MetadataPosition.start
     public internal(set) var topics = TopicsImage()
     public internal(set) var brokers: [NodeID: BrokerImage] = [:]
+    public internal(set) var acls = AclsImage()
     /// Settings made at run time.
     public internal(set) var configurations: PersistentMap<ConfigurationResource, [String: String]> = [:]
     /// The quotas of clients, by Kafka's names of the quotas.
@@ -109,6 +110,7 @@ public struct ClusterImage: Sendable, Equatable {
                     .partition(PartitionRecord(topicId: topic.id, partition: Int32(partition), state: state)))
             }
         }
+        records += acls.all.sorted().map { .acl(AclRecord($0)) }
         let resources = configurations.sorted {
             ($0.key.kind.rawValue, $0.key.name) < ($1.key.kind.rawValue, $1.key.name)
         }

@@ -23,6 +23,7 @@ private enum RecordType: UInt16 {
     case configuration = 20
     case producerIds = 21
     case clientQuota = 22
+    case acl = 30
 
     var newestVersion: UInt8 {
         switch self {
@@ -50,6 +51,7 @@ extension MetadataRecord {
         case .partition: .partition
         case .topicRemoval: .topicRemoval
         case .leaderEpochRise: .leaderEpochRise
+        case .acl: .acl
         case .configuration: .configuration
         case .producerIds: .producerIds
         case .clientQuota: .clientQuota
@@ -90,6 +92,7 @@ extension MetadataRecord {
         case .partition(let record): record.encode(into: &writer)
         case .topicRemoval(let record): writer.write(record.topicId)
         case .leaderEpochRise(let record): writer.write(record.brokerId.rawValue)
+        case .acl(let record): record.encode(into: &writer)
         case .configuration(let record): record.encode(into: &writer)
         case .producerIds(let record): record.encode(into: &writer)
         case .clientQuota(let record): record.encode(into: &writer)
@@ -135,6 +138,7 @@ extension MetadataRecord {
         case .partition: .partition(try PartitionRecord(version, from: &cursor))
         case .topicRemoval: .topicRemoval(TopicRemovalRecord(topicId: try cursor.uuid()))
         case .leaderEpochRise: .leaderEpochRise(LeaderEpochRiseRecord(brokerId: NodeID(try cursor.int32())))
+        case .acl: .acl(try AclRecord(from: &cursor))
         case .configuration: .configuration(try ConfigurationRecord(from: &cursor))
         case .producerIds: .producerIds(try ProducerIdsRecord(from: &cursor))
         case .clientQuota: .clientQuota(try ClientQuotaRecord(from: &cursor))
@@ -332,7 +336,7 @@ extension ClientQuotaRecord {
 // string, but without a limit of its length. An array is a varint with its count, then its elements.
 
 extension ByteWriter {
-    fileprivate mutating func writeField(_ text: String) {
+    mutating func writeField(_ text: String) {
         writeUnsignedVarint(UInt32(text.utf8.count) + 1)
         writeText(text)
     }
@@ -348,7 +352,7 @@ extension ByteWriter {
 }
 
 extension ByteCursor {
-    fileprivate mutating func field() throws(DecodeError) -> String { try string(compact: true) }
+    mutating func field() throws(DecodeError) -> String { try string(compact: true) }
 
     fileprivate mutating func optionalField() throws(DecodeError) -> String? { try nullableString(compact: true) }
 

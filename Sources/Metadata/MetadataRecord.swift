@@ -10,6 +10,7 @@ public enum MetadataRecord: Sendable, Equatable {
     case partition(PartitionRecord)
     case topicRemoval(TopicRemovalRecord)
     case leaderEpochRise(LeaderEpochRiseRecord)
+    case acl(AclRecord)
     case configuration(ConfigurationRecord)
     case producerIds(ProducerIdsRecord)
     case clientQuota(ClientQuotaRecord)

@@ -8,6 +8,9 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
     /// The principal of every connection that is not authenticated.
     public static let anonymous = Principal.user("ANONYMOUS")
 
+    /// In a rule, stands for every principal.
+    public static let everybody = Principal.user("*")
+
     public static func user(_ name: String) -> Principal { Principal(type: "User", name: Name(name)) }
 
     public init(type: Name, name: Name) { (self.type, self.name) = (type, name) }

@@ -51,6 +51,13 @@ public struct SocketAddress: Hashable, Sendable {
         }
     }
 
+    /// `hostText`, and for IPv6 also the form with all eight groups, which Java writes.
+    public var hostSpellings: [String] {
+        guard case .v6(let high, let low, _) = host else { return [hostText] }
+        let groups = [high, low].flatMap { half in [48, 32, 16, 0].map { String((half >> $0) & 0xFFFF, radix: 16) } }
+        return [hostText, groups.joined(separator: ":")]
+    }
+
     /// The numeric address without the port.
     public var hostText: String {
         withUnsafeTemporaryAllocation(of: CChar.self, capacity: Int(INET6_ADDRSTRLEN)) { room in

@@ -20,6 +20,7 @@ struct Martlet: ParsableCommand {
             subcommands: [
                 ServerCommand.self, TopicCommand.self, ConfigCommand.self, ProduceCommand.self, ConsumeCommand.self,
                 GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, QuotaCommand.self,
+                AclCommand.self,
                 LogCommand.self, DoctorCommand.self, BenchCommand.self, CompletionCommand.self, ManualCommand.self,
             ],
             version: Version.text)

@@ -147,7 +147,10 @@ final class ConnectionDesk {
         let session = sessions.open { number in
             ClientSession(
                 services, server, connection: connection,
-                SessionIdentity(number: number, ordinal: ordinal, listener: listener))
+                SessionIdentity(
+                    number: number, ordinal: ordinal, listener: listener,
+                    access: Access(services.access, peer: connection.peer, listener: listener.name),
+                    isRestricted: services.access.authorizer != nil))
         }
         services.tls.opened(session)
         return session

@@ -1,6 +1,7 @@
 import Controller
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 import Runtime
 
 /// Decides on changes of metadata, one after another.
@@ -12,7 +13,16 @@ protocol DecisionMaker: AnyObject {
         within limit: MutationLimit?,
         _ decision:
             @escaping (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) -> ControllerResult<Response>,
-        reply: @escaping @Sendable (Response) -> Void)
+        reply: @escaping @Sendable (Response, ProposedChange) -> Void)
+}
+
+/// What a decision has made of the metadata.
+struct ProposedChange: Sendable {
+    /// The metadata before the change.
+    let base: ClusterImage
+    let records: [MetadataRecord]
+    /// If false, the records may have been stored all the same, as when etcd's answer was lost.
+    let isConfirmed: Bool
 }
 
 /// An answer to a request that changes metadata.
@@ -25,13 +35,7 @@ protocol ChangeResponse: ThrottledResponse {
 
 private let storageError = ErrorCode.kafkaStorageError.rawValue
 
-/// The part of an answer that stands for one of the requested changes.
-private protocol ChangeRow {
-    var errorCode: Int16 { get set }
-    var errorMessage: String? { get set }
-}
-
-extension Array where Element: ChangeRow {
+extension Array where Element: Outcome {
     fileprivate mutating func failWhatWasToBeDone(_ reason: String) {
         for index in indices where self[index].errorCode == 0 {
             self[index].errorCode = storageError
@@ -40,12 +44,13 @@ extension Array where Element: ChangeRow {
     }
 }
 
-extension DeleteTopicsResponse.DeletableTopicResult: ChangeRow {}
-extension CreatePartitionsResponse.CreatePartitionsTopicResult: ChangeRow {}
-extension AlterConfigsResponse.AlterConfigsResourceResponse: ChangeRow {}
-extension IncrementalAlterConfigsResponse.AlterConfigsResourceResponse: ChangeRow {}
-extension AlterClientQuotasResponse.EntryData: ChangeRow {}
-extension ElectLeadersResponse.PartitionResult: ChangeRow {}
+extension CreateAclsResponse: ChangeResponse {
+    mutating func notStored(because reason: String) { results.failWhatWasToBeDone(reason) }
+}
+
+extension DeleteAclsResponse: ChangeResponse {
+    mutating func notStored(because reason: String) { filterResults.failWhatWasToBeDone(reason) }
+}
 
 extension CreateTopicsResponse: ChangeResponse {
     mutating func notStored(because reason: String) {

@@ -96,7 +96,7 @@ extension Decider: DecisionMaker {
     func decide<Response: ChangeResponse>(
         within limit: MutationLimit?,
         _ body: @escaping (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) -> ControllerResult<Response>,
-        reply: @escaping @Sendable (Response) -> Void
+        reply: @escaping @Sendable (Response, ProposedChange) -> Void
     ) {
         decide { [self] controller, random in
             let now = loop.nowMs
@@ -104,10 +104,10 @@ extension Decider: DecisionMaker {
             var result = body(controller, &random) { budget?.permits($0) ?? true }
             if let budget { result.reply.throttleTimeMs = Int32(clamping: budget.throttleMs) }
             let (answer, settled) = (result.reply, budget)
-            let decision = decision(result) { [proposals] stored in
+            let decision = decision(result) { [proposals, base = controller.image, records = result.records] stored in
                 var refusal = answer
                 refusal.notStored(because: proposals.problem)
-                reply(stored ?? refusal)
+                reply(stored ?? refusal, ProposedChange(base: base, records: records, isConfirmed: stored != nil))
             }
             return Decision(records: decision.records) { [self] isStored in
                 // The decision may have been made several times, but counts once against the quota.

@@ -12,7 +12,7 @@ final class Proposals {
     private static let reservedIDs = 500
 
     private let loop: Shard
-    private let autoCreatesTopics: Bool
+    let autoCreatesTopics: Bool
     private let log = Logger(label: "broker")
     /// Set before the first connection.
     var control: Mailbox<ControlMessage>?
@@ -41,10 +41,10 @@ final class Proposals {
         _ decision:
             @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) ->
             ControllerResult<Response>,
-        then: @escaping (Response) -> Void
+        then: @escaping (Response, ProposedChange) -> Void
     ) {
         let decided = loop.expect(then)
-        control?.post(.decide { $0.decide(within: limit, decision, reply: decided) })
+        control?.post(.decide { $0.decide(within: limit, decision) { decided(($0, $1)) } })
     }
 
     /// Has the metadata take up changes of in-sync replicas. `then` is given the partitions for which that was refused.
@@ -70,20 +70,23 @@ final class Proposals {
 
     // MARK: Topics that are created on demand
 
-    /// Has topics created that a client named, if `auto.create.topics.enable` allows it. The client is told that they
-    /// do not exist, and finds them when it asks again.
-    func autoCreate(_ names: [String]) { if autoCreatesTopics { create(names) } }
-
-    /// Has an internal topic created.
-    func create(_ internalTopic: String) { create([internalTopic]) }
-
-    func isCreating(_ name: String) -> Bool { autoCreating.contains(name) }
-
-    private func create(_ names: [String]) {
+    /// Has topics created that a client named. The client is told that they do not exist, and finds them when it asks again.
+    ///
+    /// - Parameter each: is given the name of each new topic.
+    func create(_ names: [String], each: @escaping (String) -> Void) {
         let fresh = names.filter { autoCreating.insert($0).inserted }
         guard !fresh.isEmpty else { return }
-        control?.post(.autoCreate(fresh, reply: loop.expect { [unowned self] in created($0) }))
+        let reply = loop.expect { [unowned self] (outcome: [String: ErrorCode]) in
+            created(outcome)
+            for name in fresh where outcome[name] == ErrorCode.none { each(name) }
+        }
+        control?.post(.autoCreate(fresh, reply: reply))
     }
+
+    /// Has an internal topic created.
+    func create(_ internalTopic: String) { create([internalTopic]) { _ in } }
+
+    func isCreating(_ name: String) -> Bool { autoCreating.contains(name) }
 
     private func created(_ outcome: [String: ErrorCode]) {
         autoCreating.subtract(outcome.keys)

@@ -1,4 +1,5 @@
 import Bytes
+import KafkaProtocol
 import Logging
 import Partitions
 import Replication
@@ -46,6 +47,14 @@ final class DecisionWriter {
         if hosted.appender.append(ownBatch: batch, token) { return true }
         waiters[token.request] = nil
         return false
+    }
+
+    /// Stages a batch. `then` runs in any case; without an error when all in-sync replicas have the batch.
+    func commit(_ batch: Buffer, to hosted: HostedPartition, then: @escaping (ErrorCode) -> Void) {
+        let isTaken = append(batch, to: hosted) { outcome in
+            if case .failed(let failure) = outcome { then(failure.errorCode) } else { then(.none) }
+        }
+        if !isTaken { then(.kafkaStorageError) }
     }
 
     /// A token whose one acknowledgement goes to `then`.

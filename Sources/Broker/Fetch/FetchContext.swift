@@ -1,5 +1,6 @@
 import Bytes
 import Collections
+import Metadata
 import Partitions
 
 /// The partitions of a fetch session (KIP-227), or of a single request without a session.
@@ -15,8 +16,12 @@ final class FetchContext {
     let isPrivileged: Bool
     /// The registration of the follower that has the session. The leaders of its partitions have to hear of a new one.
     var replicaEpoch = BrokerEpoch.unknown {
-        didSet { if replicaEpoch != oldValue { for partition in partitions.all { markDirty(partition) } } }
+        didSet { if replicaEpoch != oldValue { partitions.all.forEach(markDirty) } }
     }
+    /// The only principal that may use the session; nil without an authorizer.
+    var owner: Principal?
+    /// The generation of the rules of access. The client has to hear of a right that it has lost.
+    var rights = 0 { didSet { if rights != oldValue { partitions.all.forEach(markDirty) } } }
     /// The epoch that the session's next request must have.
     var nextEpoch: Int32 = 1
     var lastUsed: Int64

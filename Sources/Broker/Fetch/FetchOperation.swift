@@ -1,6 +1,8 @@
+import Authorization
 import Bytes
 import KafkaProtocol
 import LogStorage
+import Metadata
 import Partitions
 import Replication
 import Runtime
@@ -68,6 +70,10 @@ final class FetchOperation: ParkedFetch {
     /// Reads a partition at once if its records are on this shard and in memory. Otherwise `end` is called later.
     private func begin(_ read: PartitionRead, budget: Int, atLeastOneBatch: Bool) {
         let (wanted, options, rack) = (read.interest.target.wanted, request.options, request.rack)
+        if session.identity.isRestricted, options.replicaID < 0, !mayRead(read.interest.target.key) {
+            read.fetched = FetchedPartition(index: wanted.index, unread: .topicAuthorizationFailed)
+            return
+        }
         let (destination, topicID) = desk.locate(read.interest.target.key, &session.recentTopics)
         switch destination {
         case .nobody(let error): read.fetched = FetchedPartition(index: wanted.index, unread: error)
@@ -97,6 +103,12 @@ final class FetchOperation: ParkedFetch {
                     }
                 }, then: { [self] in end(read, $0) })
         }
+    }
+
+    private func mayRead(_ key: FetchKey) -> Bool {
+        let access = session.identity.access
+        if let entry = entry(of: key) { return access.mayRead(entry) }
+        return key.isByID || access.may(.read, .topic(key.name.text), in: .fetch)
     }
 
     private func end(_ read: PartitionRead, _ fetched: FetchedPartition) {

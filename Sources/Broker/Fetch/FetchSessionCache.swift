@@ -1,4 +1,5 @@
 import KafkaProtocol
+import Metadata
 import Partitions
 
 /// The incremental fetch sessions of one shard (KIP-227). Their number and memory are limited. If the cache is full, a
@@ -31,6 +32,8 @@ struct FetchSessionCache {
 
     /// The number of partitions in all sessions.
     var partitionCount: Int { sessions.values.reduce(0) { $0 + $1.partitions.all.count } }
+
+    func owner(of id: Int32) -> Principal? { sessions[id]?.owner }
 
     enum Resolution {
         /// Answer with this error and no partitions.

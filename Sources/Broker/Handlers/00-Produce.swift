@@ -1,6 +1,8 @@
+import Authorization
 import Bytes
 import Coordination
 import KafkaProtocol
+import Metadata
 import Partitions
 import Records
 import Replication
@@ -21,7 +23,8 @@ enum ProduceHandler {
         let pending = session.beginProduce(request, timeout: patience(reader.timeoutMs))
         try pending.read(&reader, of: request, desks.topics, &session.recentTopics)
         var (validation, isStale) = (Validation.judged, false)
-        if reader.transactionalId == nil, pending.hasTransactionalBatch {
+        if session.identity.isRestricted { pending.authorize(session.identity.access) }
+        if pending.hasTransactionalBatch, !mayWrite(toTransaction: reader.transactionalId, context) {
             pending.fail(.transactionalIdAuthorizationFailed)
         } else if !(-1...1).contains(reader.acks) {
             pending.fail(.invalidRequiredAcks)
@@ -47,6 +50,13 @@ enum ProduceHandler {
         // one that is sent again: the client would take that for a duplicate.
         if validation == .gaveUp { session.close("a batch could not be validated in time") }
         if isStale { session.close("the producer has a newer connection") }
+    }
+
+    @inline(never)
+    private static func mayWrite(toTransaction id: UnsafeRawBufferPointer?, _ context: RequestContext) -> Bool {
+        guard let id else { return false }
+        return !context.session.identity.isRestricted
+            || context.may(.write, .transactionalID(String(decoding: id, as: UTF8.self)))
     }
 
     /// How long a produce request may wait for its batches to be committed. The client's timeout is meant for

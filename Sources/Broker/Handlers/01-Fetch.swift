@@ -1,3 +1,4 @@
+import Authorization
 import Bytes
 import Configuration
 import KafkaProtocol
@@ -15,7 +16,11 @@ enum FetchHandler {
         let limit = context.limits.partitions
         let view = try FetchRequestView(
             UnsafeRawBufferPointer(context.request.body), version: context.version, maximumElements: limit)
-        guard let targets = targets(view) else { return refusePartitions(context, view) }
+        guard let targets = targets(view) else {
+            return refusePartitions(context, view, .unknownServerError, whole: .unknownServerError)
+        }
+        let isRestricted = context.session.identity.isRestricted
+        if isRestricted, !admit(view, context) { return }
         let (desk, parameters) = (context.desks.fetches, view.parameters)
         let (now, usesTopicIDs) = (desk.loop.wallClockMs, context.version >= 13)
         if parameters.replicaId >= 0, context.view.image.brokers[NodeID(parameters.replicaId)] != nil {
@@ -44,6 +49,9 @@ enum FetchHandler {
             return refuse(context, .fetchSessionIdNotFound)
         }
         fetchContext.replicaEpoch = BrokerEpoch(parameters.replicaEpoch)
+        if isRestricted {
+            (fetchContext.owner, fetchContext.rights) = (context.principal, context.desks.services.access.generation)
+        }
         let hasEnded = !isFull && fetchContext.partitions.all.isEmpty
         if hasEnded { desk.sessions.remove(fetchContext.id) }
         let request = FetchRequest(
@@ -54,6 +62,21 @@ enum FetchHandler {
             limits: limits(parameters, context), sessionID: hasEnded ? 0 : fetchContext.id, isFull: isFull,
             rack: view.rackId.isEmpty ? nil : rack(view, context))
         FetchOperation(desk, context.session, request, fetchContext).start()
+    }
+
+    /// Answers a request that may not be served at all, and returns false then. The right to read a topic is checked each
+    /// time that the topic is read.
+    private static func admit(_ view: FetchRequestView, _ context: RequestContext) -> Bool {
+        if view.parameters.replicaId >= 0, !context.may(.clusterAction, .cluster) {
+            refusePartitions(context, view, .topicAuthorizationFailed, whole: .none)
+        } else if let owner = context.desks.fetches.sessions.owner(of: view.parameters.sessionId),
+            owner != context.principal
+        {
+            refuse(context, .fetchSessionIdNotFound)
+        } else {
+            return true
+        }
+        return false
     }
 
     /// Whether this is how other brokers read the schemas, which a quota for all clients must not hold up.
@@ -112,18 +135,20 @@ enum FetchHandler {
         return keys
     }
 
-    private static func refusePartitions(_ context: RequestContext, _ view: FetchRequestView) {
-        let count = view.topics.reduce(1) { $0 + $1.partitions.count }
-        let errors = [ErrorCode](repeating: .unknownServerError, count: count)
+    private static func refusePartitions(
+        _ context: RequestContext, _ view: FetchRequestView, _ error: ErrorCode, whole: ErrorCode
+    ) {
+        let count = view.topics.reduce(0) { $0 + $1.partitions.count }
+        let errors = [whole] + repeatElement(error, count: count)
         answer(context, errors) { (throttleMs, output) throws(EncodeError) in
             var writer = FetchResponseWriter(
-                version: context.version, throttleTimeMs: throttleMs, errorCode: .unknownServerError,
+                version: context.version, throttleTimeMs: throttleMs, errorCode: whole,
                 topicCount: view.topics.count, into: &output)
             for topic in view.topics {
                 writer.beginTopic(
                     name: topic.name, topicId: topic.topicId, partitionCount: topic.partitions.count, into: &output)
                 for partition in topic.partitions {
-                    let unread = FetchedPartition(index: partition.index, unread: .unknownServerError)
+                    let unread = FetchedPartition(index: partition.index, unread: error)
                     writer.partition(
                         unread.header, records: UnsafeRawBufferPointer(start: nil, count: 0), into: &output)
                 }

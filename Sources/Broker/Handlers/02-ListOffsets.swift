@@ -1,6 +1,8 @@
+import Authorization
 import Bytes
 import KafkaProtocol
 import LogStorage
+import Metadata
 import Partitions
 import Replication
 
@@ -40,6 +42,9 @@ enum ListOffsetsHandler {
         let version = context.version
         let reader = Reader(version: version, isConsumer: body.replicaId < 0, readsCommitted: body.isolationLevel == 1)
         context.gather(body.topics) { topic, gathering in
+            guard context.may(.describe, .topic(topic.name)) else {
+                return gathering.add(all: topic.partitions.map { failed($0, .topicAuthorizationFailed) })
+            }
             look(topic, reader, gathering)
         } response: { topics in
             var response = ListOffsetsResponse()

@@ -1,3 +1,4 @@
+import Authorization
 import Bytes
 import KafkaProtocol
 import Metadata
@@ -24,7 +25,7 @@ enum MetadataHandler {
         response.controllerId = view.controller.rawValue
         response.topics = topics(body, view, context)
         if context.version >= 8, context.version <= 10, body.includeClusterAuthorizedOperations {
-            response.clusterAuthorizedOperations = AuthorizedOperations.cluster
+            response.clusterAuthorizedOperations = context.access.operations(on: .cluster)
         }
         context.answer(response)
     }
@@ -54,8 +55,10 @@ enum MetadataHandler {
     ) -> [MetadataResponse.MetadataResponseTopic] {
         let operations = body.includeTopicAuthorizedOperations
         guard let named = body.topics, !(named.isEmpty && context.version == 0) else {
-            return context.topics.entries.map { describe($0, view, context, operations: operations) }
+            return context.topics.entries.filter { context.sees(.describe, .topic($0.name)) }
+                .map { describe($0, view, context, operations: operations) }
         }
+        let creates = body.allowAutoTopicCreation && context.desks.proposals.autoCreatesTopics
         var seenNames: Set<Name> = []
         var seenIDs: Set<UUID> = []
         var missing: [String] = []
@@ -67,8 +70,12 @@ enum MetadataHandler {
             } else {
                 let name = topic.name ?? ""
                 guard seenNames.insert(Name(name)).inserted else { continue }
-                if let entry = context.topics[name] {
+                if !context.may(.describe, .topic(name)) {
+                    rows.append(failed(.topicAuthorizationFailed, name: name))
+                } else if let entry = context.topics[name] {
                     rows.append(describe(entry, view, context, operations: operations))
+                } else if creates, !context.may(.create, .topic(name), orOnCluster: .create) {
+                    rows.append(failed(.topicAuthorizationFailed, name: name))
                 } else {
                     let isValid = TopicName.problem(with: name) == nil
                     if isValid { missing.append(name) }
@@ -76,15 +83,21 @@ enum MetadataHandler {
                 }
             }
         }
-        if body.allowAutoTopicCreation { context.desks.proposals.autoCreate(missing) }
+        if creates, !missing.isEmpty {
+            let audit = context.access.changeAuditor(.metadata, request: context.request.number)
+            context.desks.proposals.create(missing) { name in audit({ ["create topic \(name)"] }, true) }
+        }
         return rows
     }
 
     private static func byID(
         _ id: UUID, _ view: ClientsView, _ context: RequestContext, operations: Bool
     ) -> MetadataResponse.MetadataResponseTopic {
-        if let entry = context.topics[id] { return describe(entry, view, context, operations: operations) }
-        var row = failed(.unknownTopicId, name: nil)
+        let entry = context.topics[id]
+        if let entry, context.may(.describe, .topic(entry.name)) {
+            return describe(entry, view, context, operations: operations)
+        }
+        var row = failed(entry == nil ? .unknownTopicId : .topicAuthorizationFailed, name: nil)
         row.topicId = id
         return row
     }
@@ -93,7 +106,7 @@ enum MetadataHandler {
         var row = MetadataResponse.MetadataResponseTopic()
         row.errorCode = error.rawValue
         row.name = name
-        row.isInternal = name.map(TopicName.isInternal) ?? false
+        row.isInternal = error != .topicAuthorizationFailed && name.map(TopicName.isInternal) ?? false
         return row
     }
 
@@ -104,7 +117,7 @@ enum MetadataHandler {
         row.name = entry.name
         row.topicId = entry.id
         row.isInternal = entry.isInternal
-        if operations { row.topicAuthorizedOperations = AuthorizedOperations.topic }
+        if operations { row.topicAuthorizedOperations = context.access.operations(on: .topic(entry.name)) }
         row.partitions = (context.image.topics[entry.id]?.partitions ?? []).enumerated().map { index, state in
             var partition = MetadataResponse.MetadataResponsePartition()
             partition.partitionIndex = Int32(index)
@@ -118,14 +131,4 @@ enum MetadataHandler {
         }
         return row
     }
-}
-
-/// Bit sets of the ACL operations that a client may do. There is no authorizer yet, so every client may do all of them.
-enum AuthorizedOperations {
-    /// Read, write, create, delete, alter, describe, describe configs, alter configs.
-    static let topic: Int32 = 3576
-    /// Read, delete, describe, describe configs, alter configs.
-    static let group: Int32 = 3400
-    /// Create, alter, describe, cluster action, describe configs, alter configs, idempotent write.
-    static let cluster: Int32 = 8096
 }

@@ -1,7 +1,9 @@
+import Authorization
 import Bytes
 import GroupCoordinator
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 import Partitions
 
 /// OffsetCommit, versions 2 to 10. Version 3 added the throttle time; 6 leader epochs; 7 the instance ID; 8 flexible
@@ -11,13 +13,16 @@ enum OffsetCommitHandler {
     static func handle(_ context: RequestContext) throws {
         var body = try context.decode(
             OffsetCommitRequest.self, maximumElements: context.limits.partitions)
+        guard context.may(.read, .group(body.groupId)) else {
+            return context.answer(OffsetCommitResponse.refusal(of: body, .groupAuthorizationFailed))
+        }
         if context.version >= 10 { name(&body, context) }
         let (known, refused) = split(body, context)
         guard !known.isEmpty || refused.topics.isEmpty else { return context.answer(refused) }
         body.topics = known
         let asked = body
         context.answer(
-            byGroup: body.groupId, .commitOffsets(body, context.client),
+            byGroup: body.groupId, .commitOffsets(body, context.client), needs: .read,
             response: { (reply) -> OffsetCommitResponse? in
                 guard case .commitOffsets(let response) = reply else { return nil }
                 return refused.adding(response)
@@ -30,16 +35,17 @@ enum OffsetCommitHandler {
         }
     }
 
-    /// Splits a request: returns the topics and partitions that exist, and an answer with errors for the others.
+    /// Splits a request: returns the partitions that exist and may be read, and an answer with errors for the others.
     static func split(
         _ body: OffsetCommitRequest, _ context: RequestContext
     ) -> ([OffsetCommitRequest.OffsetCommitRequestTopic], OffsetCommitResponse) {
-        let (known, missing) = body.topics.split(by: context.topics)
-        var refused = OffsetCommitResponse()
-        refused.topics = missing.map { topic in
-            let isUnknownID = context.version >= 10 && context.topics[topic.name] == nil
-            return .init(topic, isUnknownID ? .unknownTopicId : .unknownTopicOrPartition)
+        var (topics, refused) = (body.topics.filter { !$0.partitions.isEmpty }, OffsetCommitResponse())
+        refused.topics = topics.removeRefused { topic in
+            if context.version >= 10, topic.name.isEmpty { return .init(topic, .unknownTopicId) }
+            return context.may(.read, .topic(topic.name)) ? nil : .init(topic, .topicAuthorizationFailed)
         }
+        let (known, missing) = topics.split(by: context.topics)
+        refused.topics += missing.map { .init($0, .unknownTopicOrPartition) }
         return (known, refused)
     }
 }

@@ -1,7 +1,9 @@
+import Authorization
 import Bytes
 import GroupCoordinator
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 import Partitions
 
 /// OffsetFetch, versions 1 to 10. Version 2 added requests for all topics of a group, and an error for the whole
@@ -17,16 +19,17 @@ enum OffsetFetchHandler {
             OffsetFetchRequest.self, maximumElements: context.limits.partitions)
         let version = context.version
         let asked = version >= 8 ? eachOnce(body.groups) : [Group(body)]
-        let unknown = asked.map { version >= 10 ? unknownTopics(of: $0, context) : [] }
-        let commands = asked.map { group in
-            (
-                group.groupId,
-                GroupCommand.fetchOffsets(named(group, version, context), requiresStable: body.requireStable)
-            )
-        }
+        var groups = asked
+        let refused = groups.indices.map { screen(&groups[$0], context) }
+        let isVisible = context.access.visibility(of: .topic)
         context.answer(
-            byGroups: commands,
-            row: { (reply) -> Row? in if case .fetchOffsets(let row) = reply { row } else { nil } },
+            byGroups: groups.map { ($0.groupId, .fetchOffsets($0, requiresStable: body.requireStable)) },
+            needs: .describe,
+            row: { (reply) -> Row? in
+                guard case .fetchOffsets(var row) = reply else { return nil }
+                row.topics.removeAll { !isVisible($0.name) }
+                return row
+            },
             failed: { name, error in
                 var row = Row()
                 row.groupId = name
@@ -34,7 +37,8 @@ enum OffsetFetchHandler {
                 return row
             },
             response: { rows in
-                version >= 8 ? response(rows, unknown) : singleResponse(rows.first ?? Row(), of: asked[0], version)
+                let all = response(rows, refused)
+                return version >= 8 ? all : singleResponse(all.groups.first ?? Row(), of: asked[0], version)
             })
     }
 
@@ -53,37 +57,36 @@ enum OffsetFetchHandler {
         return result
     }
 
-    /// Since version 10 topics are given by ID: adds their names, and drops unknown IDs, which `unknownTopics` answers.
-    private static func named(_ group: Group, _ version: Int16, _ context: RequestContext) -> Group {
-        guard version >= 10, let topics = group.topics else { return group }
-        var named = group
-        named.topics = topics.compactMap { topic in
-            guard let entry = context.topics[topic.topicId] else { return nil }
-            var topic = topic
-            topic.name = entry.name
-            return topic
+    /// Takes out the topics that the client may not describe, and unknown IDs, and returns their rows. Topics that are
+    /// given by ID get their names.
+    private static func screen(_ group: inout Group, _ context: RequestContext) -> [OffsetFetchResponse
+        .OffsetFetchResponseTopics]
+    {
+        guard var topics = group.topics else { return [] }
+        defer { group.topics = topics }
+        let usesIDs = context.version >= 10
+        for place in topics.indices where usesIDs {
+            topics[place].name = context.topics[topics[place].topicId]?.name ?? ""
         }
-        return named
-    }
-
-    private static func unknownTopics(
-        of group: Group, _ context: RequestContext
-    ) -> [OffsetFetchResponse.OffsetFetchResponseTopics] {
-        (group.topics ?? []).filter { context.topics[$0.topicId] == nil }.map { topic in
+        return topics.removeRefused { topic in
+            let isUnknown = usesIDs && topic.name.isEmpty
+            guard isUnknown || !context.may(.describe, .topic(topic.name)) else { return nil }
             var row = OffsetFetchResponse.OffsetFetchResponseTopics()
-            row.topicId = topic.topicId
-            row.partitions = topic.partitionIndexes.map { .init($0, .unknownTopicId) }
+            (row.name, row.topicId) = (topic.name, topic.topicId)
+            row.partitions = topic.partitionIndexes.map {
+                .init($0, isUnknown ? .unknownTopicId : .topicAuthorizationFailed)
+            }
             return row
         }
     }
 
     private static func response(
-        _ rows: [Row], _ unknown: [[OffsetFetchResponse.OffsetFetchResponseTopics]]
+        _ rows: [Row], _ refused: [[OffsetFetchResponse.OffsetFetchResponseTopics]]
     ) -> OffsetFetchResponse {
         var response = OffsetFetchResponse()
-        response.groups = zip(rows, unknown).map { row, unknown in
+        response.groups = zip(rows, refused).map { row, refused in
             var row = row
-            if row.errorCode == 0 { row.topics += unknown }
+            if row.errorCode == 0 { row.topics += refused }
             return row
         }
         return response

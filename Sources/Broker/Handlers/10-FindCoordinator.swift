@@ -1,4 +1,6 @@
+import Authorization
 import Bytes
+import Controller
 import GroupCoordinator
 import KafkaProtocol
 import KafkaProtocolMore
@@ -39,6 +41,9 @@ enum FindCoordinatorHandler {
             // In versions 4 and 5 Kafka sends no message about share groups, which came with version 6.
             let isLater = type == shareType && (context.version == 4 || context.version == 5)
             return row(key, .invalidRequest, isLater ? "" : "There are no coordinators of this type.")
+        }
+        if let denial = context.denial(.describe, type == groupType ? .group(key) : .transactionalID(key)) {
+            return row(key, denial.code, denial.message ?? "")
         }
         let topic = type == groupType ? CoordinatorTopic.groups : .transactions
         guard let leader = topic.locate(key, in: context.topics)?.route.leader,

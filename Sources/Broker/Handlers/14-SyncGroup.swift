@@ -1,6 +1,7 @@
 import GroupCoordinator
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 
 /// SyncGroup, versions 0 to 5. Version 1 added the throttle time; 3 static members; 4 flexible encoding; 5 the
 /// protocol's type and name.
@@ -10,7 +11,7 @@ enum SyncGroupHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(SyncGroupRequest.self, maximumElements: RequestLimits.settings)
         context.answer(
-            byGroup: body.groupId, .syncGroup(body, context.client),
+            byGroup: body.groupId, .syncGroup(body, context.client), needs: .read,
             response: { if case .syncGroup(let response) = $0 { response } else { nil } },
             failed: { SyncGroupResponse.refusal($0) })
     }

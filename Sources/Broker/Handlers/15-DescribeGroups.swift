@@ -1,7 +1,9 @@
+import Authorization
 import Bytes
 import GroupCoordinator
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 
 /// DescribeGroups, versions 0 to 6. Version 1 added the throttle time; 3 the allowed operations; 4 instance IDs; 5
 /// flexible encoding. Since version 6 a group that does not exist is an error, before that it was described as dead.
@@ -25,13 +27,13 @@ enum DescribeGroupsHandler {
         var commands = groups.map { (group: $0, command: GroupCommand.describeGroup($0, client)) }
         if body.includeHistory { commands += groups.map { ($0, .explainGroup($0)) } }
         context.answer(
-            byGroups: commands,
+            byGroups: commands, needs: .describe,
             row: { (reply) -> Part? in
                 switch reply {
                 case .explainGroup(let explanation): return .history(explanation)
                 case .describeGroup(var row):
                     if context.version >= 3, body.includeAuthorizedOperations, row.errorCode == 0 {
-                        row.authorizedOperations = AuthorizedOperations.group
+                        row.authorizedOperations = context.access.operations(on: .group(row.groupId))
                     }
                     return .row(row)
                 default: return nil

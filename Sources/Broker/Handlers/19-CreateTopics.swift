@@ -1,15 +1,29 @@
+import Authorization
 import Controller
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 
 /// CreateTopics, versions 2 to 7. Since version 4, -1 stands for the broker's default numbers of partitions and
 /// replicas. Version 5 added flexible encoding, and the topic's configuration in the answer; 6 quota errors; 7 topic
 /// IDs.
 enum CreateTopicsHandler {
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(CreateTopicsRequest.self, maximumElements: RequestLimits.newTopics)
-        context.decide(within: context.mutationLimit(strictFrom: 6)) {
-            controller, random, permits in controller.createTopics(body, using: &random, permits: permits)
+        typealias Row = CreateTopicsResponse.CreatableTopicResult
+        var body = try context.decode(CreateTopicsRequest.self, maximumElements: RequestLimits.newTopics)
+        let refused = body.topics.removeRefused { topic in
+            context.may(.create, .topic(topic.name), orOnCluster: .create)
+                ? nil : Row(.denied(.create, .topic(topic.name))) { $0.name = topic.name }
+        }
+        context.decide(within: context.mutationLimit(strictFrom: 6)) { [body] controller, random, permits in
+            controller.createTopics(body, using: &random, permits: permits)
+        } amend: { [access = context.access] response in
+            for (place, row) in response.topics.enumerated()
+            where row.errorCode == 0 && !access.sees(.describeConfigs, .topic(row.name)) {
+                response.topics[place] = Row(nil) { ($0.name, $0.topicId) = (row.name, row.topicId) }
+                response.topics[place].topicConfigErrorCode = ErrorCode.topicAuthorizationFailed.rawValue
+            }
+            response.topics += refused
         }
     }
 }

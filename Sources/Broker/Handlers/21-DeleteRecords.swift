@@ -1,3 +1,4 @@
+import Authorization
 import KafkaProtocol
 import KafkaProtocolMore
 import Metadata
@@ -12,7 +13,12 @@ enum DeleteRecordsHandler {
         let body = try context.decode(
             DeleteRecordsRequest.self, maximumElements: context.limits.partitions)
         let timeout = Interval.milliseconds(Int64(max(body.timeoutMs, 0)))
-        context.gather(body.topics, ask: { delete($0, timeout, $1) }) { topics in
+        context.gather(body.topics) { topic, gathering in
+            guard context.may(.delete, .topic(topic.name)) else {
+                return gathering.add(all: topic.partitions.map { failed($0.partitionIndex, .topicAuthorizationFailed) })
+            }
+            delete(topic, timeout, gathering)
+        } response: { topics in
             var response = DeleteRecordsResponse()
             response.topics = topics.map { topic, rows in
                 var row = DeleteRecordsResponse.DeleteRecordsTopicResult()

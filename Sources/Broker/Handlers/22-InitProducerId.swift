@@ -1,6 +1,9 @@
+import Authorization
 import Bytes
+import Controller
 import Coordination
 import KafkaProtocol
+import Metadata
 import Runtime
 import TransactionCoordinator
 
@@ -10,6 +13,9 @@ enum InitProducerIdHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(InitProducerIdRequest.self)
         guard let id = body.transactionalId else { return handleIdempotent(context) }
+        if let denial = context.denial(.write, .transactionalID(id)) {
+            return context.answer(response(.refused(denial.code)))
+        }
         guard (body.producerId == -1) == (body.producerEpoch == -1) else {
             return context.answer(response(.refused(.invalidRequest)))
         }
@@ -21,6 +27,9 @@ enum InitProducerIdHandler {
     }
 
     private static func handleIdempotent(_ context: RequestContext) {
+        guard context.access.mayWriteAnyTopic || context.may(.idempotentWrite, .cluster) else {
+            return context.answer(response(.refused(.clusterAuthorizationFailed)))
+        }
         let answer: (InitProducerIdResponse) -> Void = context.answerLater()
         context.desks.proposals.nextProducerID { id in
             answer(

@@ -1,7 +1,9 @@
+import Authorization
 import Bytes
 import KafkaProtocol
 import KafkaProtocolMore
 import LogStorage
+import Metadata
 import Partitions
 import Replication
 
@@ -13,7 +15,12 @@ enum OffsetForLeaderEpochHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             OffsetForLeaderEpochRequest.self, maximumElements: context.limits.partitions)
-        context.gather(body.topics, ask: find) { topics in
+        context.gather(body.topics) { topic, gathering in
+            guard context.may(.describe, .topic(topic.topic), orOnCluster: .clusterAction) else {
+                return gathering.add(all: topic.partitions.map { failed($0.partition, .topicAuthorizationFailed) })
+            }
+            find(topic, gathering)
+        } response: { topics in
             var response = OffsetForLeaderEpochResponse()
             response.topics = topics.map { topic, rows in
                 var row = OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult()

@@ -1,7 +1,11 @@
+import Authorization
 import Bytes
+import Controller
 import Coordination
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
+import Partitions
 import Runtime
 import TransactionCoordinator
 
@@ -19,14 +23,32 @@ enum AddPartitionsToTxnHandler {
         let producer = ProducerIDAndEpoch(id: body.v3AndBelowProducerId, epoch: body.v3AndBelowProducerEpoch)
         let partitions = PartitionSet(body.v3AndBelowTopics.map { ($0.name, $0.partitions) })
         let command = TransactionCommand(Name(body.v3AndBelowTransactionalId), .add(partitions, producer))
-        context.answer(command, from: producer, knowsFencedFrom: 2) { reply in
+        func response(_ error: (TopicPartition) -> ErrorCode) -> Response {
             var response = Response()
-            response.resultsByTopicV3AndBelow = results(body.v3AndBelowTopics, reply)
+            response.resultsByTopicV3AndBelow = results(body.v3AndBelowTopics, error)
             return response
         }
+        if let denial = context.denial(.write, .transactionalID(command.id.text)) {
+            return context.answer(response { _ in denial.code })
+        }
+        let denied = Set(partitions.topics.map(\.name).filter { !context.may(.write, .topic($0.text)) })
+        guard !denied.isEmpty else {
+            return context.answer(command, from: producer, knowsFencedFrom: 2) { response($0.error(of:)) }
+        }
+        context.answer(
+            response { asked in
+                if denied.contains(Name(asked.topic)) { return .topicAuthorizationFailed }
+                return context.topics[asked.topic]?.route(asked.partition) == nil
+                    ? .unknownTopicOrPartition : .operationNotAttempted
+            })
     }
 
     private static func handleLeader(_ body: AddPartitionsToTxnRequest, _ context: RequestContext) {
+        if let denial = context.denial(.clusterAction, .cluster) {
+            var response = Response()
+            response.errorCode = denial.code.rawValue
+            return context.answer(response)
+        }
         let answer: (Response) -> Void = context.answerLater()
         let gathered = GatheredAnswers<Response.AddPartitionsToTxnResult>(count: body.transactions.count) { results in
             var response = Response()
@@ -41,7 +63,9 @@ enum AddPartitionsToTxnHandler {
                 Name(row.transactionalId), row.verifyOnly ? .verify(partitions, producer) : .add(partitions, producer))
             let put = { (reply: TransactionReply) in
                 var result = Response.AddPartitionsToTxnResult()
-                (result.transactionalId, result.topicResults) = (row.transactionalId, results(row.topics, reply))
+                (result.transactionalId, result.topicResults) = (
+                    row.transactionalId, results(row.topics, reply.error(of:))
+                )
                 gathered.put(result, at: place)
             }
             if !row.verifyOnly { adds[command.id, default: 0] += 1 }
@@ -54,7 +78,7 @@ enum AddPartitionsToTxnHandler {
     }
 
     private static func results(
-        _ topics: [AddPartitionsToTxnRequest.AddPartitionsToTxnTopic], _ reply: TransactionReply
+        _ topics: [AddPartitionsToTxnRequest.AddPartitionsToTxnTopic], _ error: (TopicPartition) -> ErrorCode
     ) -> [Response.AddPartitionsToTxnTopicResult] {
         topics.map { topic in
             var result = Response.AddPartitionsToTxnTopicResult()
@@ -62,7 +86,7 @@ enum AddPartitionsToTxnHandler {
             result.resultsByPartition = topic.partitions.map { index in
                 var row = Response.AddPartitionsToTxnPartitionResult()
                 row.partitionIndex = index
-                row.partitionErrorCode = reply.error(of: TopicPartition(topic: topic.name, partition: index)).rawValue
+                row.partitionErrorCode = error(TopicPartition(topic: topic.name, partition: index)).rawValue
                 return row
             }
             return result

@@ -1,7 +1,10 @@
+import Authorization
 import Bytes
+import Controller
 import Coordination
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 import TransactionCoordinator
 
 /// AddOffsetsToTxn, versions 0 to 4: adds the partition in which a group's offsets are stored. Version 2 added the error
@@ -9,6 +12,11 @@ import TransactionCoordinator
 enum AddOffsetsToTxnHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(AddOffsetsToTxnRequest.self)
+        if let denial = context.denial(.write, .transactionalID(body.transactionalId))
+            ?? context.denial(.read, .group(body.groupId))
+        {
+            return context.answer(response(.refused(denial.code)))
+        }
         let topic = CoordinatorTopic.groups
         guard let index = topic.locate(body.groupId, in: context.topics)?.partition else {
             context.desks.proposals.create(topic.name)

@@ -1,7 +1,10 @@
+import Authorization
 import Bytes
+import Controller
 import Coordination
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 import TransactionCoordinator
 
 /// EndTxn, versions 0 to 5. Version 2 added the error PRODUCER_FENCED; 3 flexible encoding; 4 the error
@@ -11,6 +14,11 @@ import TransactionCoordinator
 enum EndTxnHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(EndTxnRequest.self)
+        if let denial = context.denial(.write, .transactionalID(body.transactionalId)) {
+            var response = EndTxnResponse()
+            response.errorCode = denial.code.rawValue
+            return context.answer(response)
+        }
         let producer = ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch)
         let version = context.version >= 5 ? TransactionVersion.two : .one
         let command = TransactionCommand(Name(body.transactionalId), .end(isCommit: body.committed, producer, version))

@@ -1,7 +1,9 @@
+import Authorization
 import Bytes
 import Coordination
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 import Runtime
 import TransactionCoordinator
 
@@ -10,6 +12,9 @@ import TransactionCoordinator
 enum WriteTxnMarkersHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(WriteTxnMarkersRequest.self, maximumElements: context.limits.transactions)
+        guard context.may(.clusterAction, .cluster, orOnCluster: .alter) else {
+            return context.answer(WriteTxnMarkersResponse(body, .clusterAuthorizationFailed))
+        }
         let desk = context.desks.transactions
         let isStale = body.markers.contains { desk.isStale(MarkerOrder($0), on: context.session) }
         if isStale { return context.answerStale(WriteTxnMarkersResponse(body, .replicaNotAvailable)) }

@@ -1,7 +1,10 @@
+import Authorization
 import Bytes
+import Controller
 import Coordination
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 import TransactionCoordinator
 
 /// TxnOffsetCommit, versions 0 to 5. Version 2 added leader epochs; 3 flexible encoding and the member on whose behalf
@@ -14,6 +17,11 @@ enum TxnOffsetCommitHandler {
             producer: ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch),
             version: context.version >= 5 ? .two : .one)
         var commit = OffsetCommitRequest(body)
+        if let denial = context.denial(.write, .transactionalID(body.transactionalId))
+            ?? context.denial(.read, .group(body.groupId))
+        {
+            return context.answer(TxnOffsetCommitResponse(.refusal(of: commit, denial.code)))
+        }
         let (known, refused) = OffsetCommitHandler.split(commit, context)
         commit.topics = known
         let failure = { [commit] in TxnOffsetCommitResponse(refused.adding(.refusal(of: commit, $0))) }

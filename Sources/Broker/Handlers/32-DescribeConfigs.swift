@@ -1,3 +1,4 @@
+import Authorization
 import Bytes
 import Configuration
 import Controller
@@ -51,6 +52,9 @@ enum DescribeConfigsHandler {
         of resource: Resource, _ context: RequestContext, _ live: LiveSettings
     ) throws(ControllerError) -> [SettingDescription] {
         let (image, name, node) = (context.image, resource.resourceName, context.view.nodeID)
+        if let denial = context.denial(.describeConfigs, .init(configured: resource.resourceType, name)) {
+            throw denial
+        }
         if resource.resourceType == 8 {
             try checkNode(name, node, mayBeEmpty: false)
             return BrokerLoggers(.shared).describe()

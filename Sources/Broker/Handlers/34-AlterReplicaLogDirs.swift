@@ -1,6 +1,9 @@
+import Authorization
 import Bytes
+import Controller
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 import Partitions
 
 /// AlterReplicaLogDirs, versions 1 and 2. Version 2 added flexible encoding. The answer is sent when the moves have
@@ -18,7 +21,11 @@ enum AlterReplicaLogDirsHandler {
             AlterReplicaLogDirsRequest.self, maximumElements: context.limits.partitions)
         let moves = body.dirs.flatMap { directory in directory.topics.map { Move(path: directory.path, topic: $0) } }
         let paths = Set(context.view.context.directories.map(\.path))
-        context.gather(moves, ask: { begin($0, $1, paths) }) { moves in
+        let denial = context.denial(.alter, .cluster)
+        context.gather(moves) { move, gathering in
+            if let denial { return gathering.add(all: move.topic.partitions.map { row($0, denial.code) }) }
+            begin(move, gathering, paths)
+        } response: { moves in
             var byName: [Name: [Row]] = [:]
             for (move, rows) in moves { byName[Name(move.topic.name), default: []] += rows }
             var response = AlterReplicaLogDirsResponse()

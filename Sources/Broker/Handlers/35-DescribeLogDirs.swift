@@ -1,7 +1,10 @@
+import Authorization
 import Bytes
+import Controller
 import Files
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 import Partitions
 import Runtime
 
@@ -16,6 +19,11 @@ enum DescribeLogDirsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             DescribeLogDirsRequest.self, maximumElements: context.limits.partitions)
+        if let denial = context.denial(.describe, .cluster) {
+            var response = DescribeLogDirsResponse()
+            response.errorCode = denial.code.rawValue
+            return context.answer(response)
+        }
         let wanted = body.topics.map { topics in
             Set(
                 topics.flatMap { topic in

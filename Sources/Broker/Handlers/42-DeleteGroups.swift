@@ -1,6 +1,7 @@
 import GroupCoordinator
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 
 /// DeleteGroups, versions 0 to 2. Version 1 added the throttle time; 2 flexible encoding.
 enum DeleteGroupsHandler {
@@ -8,7 +9,7 @@ enum DeleteGroupsHandler {
         let body = try context.decode(
             DeleteGroupsRequest.self, maximumElements: context.limits.topics)
         context.answer(
-            byGroups: body.groupsNames.map { ($0, .deleteGroup($0)) },
+            byGroups: body.groupsNames.map { ($0, .deleteGroup($0)) }, needs: .delete,
             row: { (reply) -> ErrorCode? in if case .deleteGroup(let error) = reply { error } else { nil } },
             failed: { $1 },
             response: { errors in

@@ -1,3 +1,4 @@
+import Authorization
 import Bytes
 import Controller
 import KafkaProtocol
@@ -13,19 +14,31 @@ import Metadata
 /// `martlet.metadata.recover=true` is no setting, but has the broker store its metadata in an etcd that has lost it.
 enum IncrementalAlterConfigsHandler {
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(IncrementalAlterConfigsRequest.self, maximumElements: RequestLimits.settings)
+        var body = try context.decode(IncrementalAlterConfigsRequest.self, maximumElements: RequestLimits.settings)
+        let refused = body.resources.removeRefused { row in
+            context.denial(.alterConfigs, Resource(configured: row.resourceType, row.resourceName)).map { denial in
+                IncrementalAlterConfigsResponse.AlterConfigsResourceResponse(denial) {
+                    ($0.resourceType, $0.resourceName) = (row.resourceType, row.resourceName)
+                }
+            }
+        }
         let proposals = context.desks.proposals
-        if let change = onlyChange(of: "martlet.metadata.store", body, context) {
+        if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.store", body, context) {
             let store = change.configOperation == 0 ? change.value : nil
-            return proposals.moveMetadata(to: store, isTrial: body.validateOnly, then: answerLater(body, context))
+            return proposals.moveMetadata(
+                to: store, isTrial: body.validateOnly, then: answerLater(change.name, body, context))
         }
-        if let change = onlyChange(of: "martlet.metadata.recover", body, context), change.value == "true" {
-            return proposals.recoverMetadata(isTrial: body.validateOnly, then: answerLater(body, context))
+        if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.recover", body, context),
+            change.value == "true"
+        {
+            return proposals.recoverMetadata(isTrial: body.validateOnly, then: answerLater(change.name, body, context))
         }
-        context.decide { controller, _ in
+        context.decide { [body] controller, _ in
             controller.incrementalAlterConfigs(body) { changes throws(ControllerError) in
                 try BrokerLoggers(.shared).alter(changes, validateOnly: body.validateOnly)
             }
+        } amend: {
+            $0.responses += refused
         }
     }
 
@@ -44,22 +57,17 @@ enum IncrementalAlterConfigsHandler {
 
     /// Lets the session wait until the returned function is given the outcome.
     private static func answerLater(
-        _ body: IncrementalAlterConfigsRequest, _ context: RequestContext
+        _ key: String, _ body: IncrementalAlterConfigsRequest, _ context: RequestContext
     ) -> (ControllerError?) -> Void {
-        let (session, reply) = (context.session, context.reply)
-        session.beginBusy()
+        let answer: (IncrementalAlterConfigsResponse) -> Void = context.answerLater()
+        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
         return { error in
+            if !body.validateOnly { audit({ ["change \(key)"] }, error == nil) }
             var response = IncrementalAlterConfigsResponse()
-            response.responses = body.resources.map { resource in
-                var row = IncrementalAlterConfigsResponse.AlterConfigsResourceResponse()
-                row.resourceType = resource.resourceType
-                row.resourceName = resource.resourceName
-                row.errorCode = error?.code.rawValue ?? 0
-                row.errorMessage = error?.message
-                return row
+            response.responses = body.resources.map { row in
+                .init(error) { ($0.resourceType, $0.resourceName) = (row.resourceType, row.resourceName) }
             }
-            session.answer(reply, response)
-            session.finishBusy()
+            answer(response)
         }
     }
 }

@@ -1,4 +1,6 @@
+import Authorization
 import Bytes
+import Controller
 import KafkaProtocol
 import KafkaProtocolMore
 import Metadata
@@ -10,6 +12,9 @@ enum ListPartitionReassignmentsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             ListPartitionReassignmentsRequest.self, maximumElements: context.limits.partitions)
+        if let denial = context.denial(.describe, .cluster) {
+            return context.answer(ListPartitionReassignmentsResponse(denial))
+        }
         var response = ListPartitionReassignmentsResponse()
         response.errorMessage = nil
         let topics = context.image.topics

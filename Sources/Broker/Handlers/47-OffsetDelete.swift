@@ -1,17 +1,22 @@
+import Authorization
 import GroupCoordinator
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 
 /// OffsetDelete, version 0.
 enum OffsetDeleteHandler {
     static func handle(_ context: RequestContext) throws {
         var body = try context.decode(
             OffsetDeleteRequest.self, maximumElements: context.limits.partitions)
+        var refused: [OffsetDeleteResponse.OffsetDeleteResponseTopic] = body.topics.removeRefused {
+            context.may(.read, .topic($0.name)) ? nil : .init($0, .topicAuthorizationFailed)
+        }
         let (known, missing) = body.topics.split(by: context.topics)
         body.topics = known
-        let refused = missing.map { OffsetDeleteResponse.OffsetDeleteResponseTopic($0, .unknownTopicOrPartition) }
+        refused += missing.map { .init($0, .unknownTopicOrPartition) }
         context.answer(
-            byGroup: body.groupId, .deleteOffsets(body),
+            byGroup: body.groupId, .deleteOffsets(body), needs: .delete,
             response: { (reply) -> OffsetDeleteResponse? in
                 guard case .deleteOffsets(var response) = reply else { return nil }
                 if response.errorCode == 0 { response.topics.merge(refused) }

@@ -1,4 +1,6 @@
+import Authorization
 import Bytes
+import Controller
 import KafkaProtocol
 import KafkaProtocolMore
 import Metadata
@@ -17,6 +19,7 @@ enum DescribeQuorumHandler {
 
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(DescribeQuorumRequest.self, maximumElements: RequestLimits.settings)
+        if let denial = context.denial(.describe, .cluster) { return context.answer(DescribeQuorumResponse(denial)) }
         var response = DescribeQuorumResponse()
         response.errorMessage = context.view.context.status.troubles.map { "etcd:\($0.name)" }.joined(separator: " ")
         response.topics = body.topics.map { topic in

@@ -1,6 +1,8 @@
+import Authorization
 import Bytes
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 import SchemaRegistry
 
 /// Envelope, version 0. Kafka's brokers pass requests on to a controller in it (KIP-590). Martlet's pass requests of the schema
@@ -8,6 +10,7 @@ import SchemaRegistry
 /// the connection.
 enum EnvelopeHandler {
     static func handle(_ context: RequestContext) throws {
+        guard context.may(.clusterAction, .cluster) else { return context.session.close("only brokers send envelopes") }
         guard let request = RegistryRequest(encoded: try context.decode(EnvelopeRequest.self).requestData) else {
             return context.session.close("an envelope holds no request of the schema registry")
         }

@@ -1,3 +1,4 @@
+import Authorization
 import Bytes
 import KafkaProtocol
 import KafkaProtocolMore
@@ -28,7 +29,7 @@ enum DescribeClusterHandler {
         response.brokers = view.brokers.map(DescribeClusterResponse.DescribeClusterBroker.init)
         if body.includeFencedBrokers { response.brokers += fenced(context) }
         if body.includeClusterAuthorizedOperations {
-            response.clusterAuthorizedOperations = AuthorizedOperations.cluster
+            response.clusterAuthorizedOperations = context.access.operations(on: .cluster)
         }
         context.answer(response)
     }

@@ -1,3 +1,5 @@
+import Authorization
+import Controller
 import KafkaProtocol
 import KafkaProtocolMore
 import LogStorage
@@ -12,10 +14,10 @@ enum DescribeProducersHandler {
         let body = try context.decode(
             DescribeProducersRequest.self, maximumElements: context.limits.partitions)
         context.gather(body.topics) { topic, gathering in
-            let problem = context.topics[topic.name] == nil ? problem(with: topic.name) : nil
+            let problem = problem(with: topic.name, context)
             for index in topic.partitionIndexes {
                 if let problem {
-                    gathering.add(failed(index, problem.error, problem.message))
+                    gathering.add(failed(index, problem.code, problem.message))
                 } else {
                     gathering.ask(topic.name, index, failed: { failed(index, $0) }) { local, reply in
                         reply(describe(local, index))
@@ -50,10 +52,11 @@ enum DescribeProducersHandler {
         return row
     }
 
-    /// The error for a topic that does not exist.
-    private static func problem(with topic: String) -> (error: ErrorCode, message: String) {
-        if let problem = TopicName.problem(with: topic) { return (.invalidTopicException, problem) }
-        return (.unknownTopicOrPartition, "this server does not host this topic-partition")
+    private static func problem(with topic: String, _ context: RequestContext) -> ControllerError? {
+        if let problem = TopicName.problem(with: topic) { return ControllerError(.invalidTopicException, problem) }
+        if let denial = context.denial(.read, .topic(topic)) { return denial }
+        guard context.topics[topic] == nil else { return nil }
+        return ControllerError(.unknownTopicOrPartition, "this server does not host this topic-partition")
     }
 
     private static func failed(_ index: Int32, _ error: ErrorCode, _ message: String? = nil) -> Row {

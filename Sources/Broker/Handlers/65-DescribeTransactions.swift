@@ -1,7 +1,10 @@
+import Authorization
 import Bytes
+import Controller
 import Coordination
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 import Runtime
 import TransactionCoordinator
 
@@ -19,9 +22,16 @@ enum DescribeTransactionsHandler {
             response.transactionStates = rows
             answer(response)
         }
+        let isVisible = context.access.visibility(of: .topic)
         for (place, id) in ids.enumerated() {
+            if let denial = context.denial(.describe, .transactionalID(id)) {
+                gathered.put(row(id, .refused(denial.code), withClient: false), at: place)
+                continue
+            }
             context.desks.transactions.host.ask(TransactionCommand(Name(id), .describe)) { reply in
-                gathered.put(row(id, reply, withClient: body.includeClients), at: place)
+                var row = row(id, reply, withClient: body.includeClients)
+                row.topics.removeAll { !isVisible($0.topic) }
+                gathered.put(row, at: place)
             }
         }
     }

@@ -1,6 +1,7 @@
 import Bytes
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 import RegularExpressions
 import Runtime
 import TransactionCoordinator
@@ -15,11 +16,14 @@ enum ListTransactionsHandler {
         let body = try context.decode(ListTransactionsRequest.self, maximumElements: RequestLimits.transactionalIDs)
         let (filter, pattern) = (TransactionFilter(body), body.transactionalIdPattern ?? "")
         let (loop, pool) = (context.desks.services.loop, context.view.context.searches)
+        let isVisible = context.access.visibility(of: .transactionalID)
         let answer: (ListTransactionsResponse) -> Void = context.answerLater()
         context.desks.transactions.host.list(filter) { rows in
             guard let rows else { return answer(refusal(.coordinatorLoadInProgress)) }
             // Matching and sorting a hundred thousand ids takes too long for a shard.
-            loop.run(patientlyOn: pool, job: { response(rows, filter, pattern) }, then: answer)
+            loop.run(
+                patientlyOn: pool, job: { response(rows.filter { isVisible($0.transactionalId) }, filter, pattern) },
+                then: answer)
         }
     }
 

@@ -1,6 +1,9 @@
+import Authorization
+import Controller
 import GroupCoordinator
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 
 /// ConsumerGroupDescribe, versions 0 and 1. Version 1 added the type of each member.
 enum ConsumerGroupDescribeHandler {
@@ -8,11 +11,19 @@ enum ConsumerGroupDescribeHandler {
         let body = try context.decode(
             ConsumerGroupDescribeRequest.self, maximumElements: context.limits.topics)
         context.answer(
-            byGroups: body.groupIds.withFewRepeats.map { ($0, .describeConsumerGroup($0)) },
+            byGroups: body.groupIds.withFewRepeats.map { ($0, .describeConsumerGroup($0)) }, needs: .describe,
             row: { (reply) -> ConsumerGroupDescribeResponse.DescribedGroup? in
                 guard case .describeConsumerGroup(var row) = reply else { return nil }
+                let assigned = row.members.flatMap {
+                    $0.assignment.topicPartitions + $0.targetAssignment.topicPartitions
+                }
+                if let denial = Set(assigned.map(\.topicName)).compactMap({ context.denial(.describe, .topic($0)) })
+                    .first
+                {
+                    return .init(denial) { $0.groupId = row.groupId }
+                }
                 if body.includeAuthorizedOperations, row.errorCode == 0 {
-                    row.authorizedOperations = AuthorizedOperations.group
+                    row.authorizedOperations = context.access.operations(on: .group(row.groupId))
                 }
                 return row
             },

@@ -1,4 +1,6 @@
+import Authorization
 import Bytes
+import Controller
 import KafkaProtocol
 import KafkaProtocolMore
 import Metadata
@@ -13,7 +15,9 @@ enum ListConfigResourcesHandler {
         let body = try context.decode(ListConfigResourcesRequest.self, maximumElements: RequestLimits.settings)
         var response = ListConfigResourcesResponse()
         let wanted: [Int8] = context.version == 0 ? [16] : body.resourceTypes.isEmpty ? types : body.resourceTypes
-        if wanted.allSatisfy(types.contains) {
+        if let denial = context.denial(.describeConfigs, .cluster) {
+            response.errorCode = denial.code.rawValue
+        } else if wanted.allSatisfy(types.contains) {
             response.configResources = types.filter(wanted.contains).flatMap { type in
                 names(of: type, context).map { name in
                     var row = ListConfigResourcesResponse.ConfigResource()

@@ -1,3 +1,4 @@
+import Authorization
 import Bytes
 import Configuration
 import KafkaProtocol
@@ -13,20 +14,27 @@ enum DescribeTopicPartitionsHandler {
         let body = try context.decode(
             DescribeTopicPartitionsRequest.self, maximumElements: context.limits.topics)
         var names = Set(body.topics.map { Name($0.name) }).sorted()
-        if body.topics.isEmpty { names = context.topics.entries.map { Name($0.name) }.sorted() }
-        var first: Int32 = 0
+        if body.topics.isEmpty {
+            names = context.topics.entries.filter { context.sees(.describe, .topic($0.name)) }.map { Name($0.name) }
+                .sorted()
+        }
         if let cursor = body.cursor {
             let place = Name(cursor.topicName)
             guard cursor.partitionIndex >= 0, names.contains(where: { $0 >= place }) else {
                 return context.answer(refused(names))
             }
             names.removeAll { $0 < place }
-            if names.first == place { first = cursor.partitionIndex }
         }
         let limit = min(
             max(Int(body.responsePartitionLimit), 1),
             context.view.context.configuration.network.partitionsPerDescribePage)
-        context.answer(page(names, from: first, limit: limit, context))
+        let denied = names.removeRefused {
+            context.may(.describe, .topic($0.text)) ? nil : failed($0.text, .topicAuthorizationFailed)
+        }
+        let first = body.cursor.flatMap { names.first == Name($0.topicName) ? $0.partitionIndex : nil } ?? 0
+        var response = page(names, from: first, limit: limit, context)
+        response.topics += denied
+        context.answer(response)
     }
 
     private static func page(
@@ -38,7 +46,7 @@ enum DescribeTopicPartitionsHandler {
         var start = Int(first)
         for name in names.map(\.text) {
             guard let entry = context.topics[name] else {
-                response.topics.append(missing(name))
+                response.topics.append(missing(name, context))
                 continue
             }
             let states = context.image.topics[entry.id]?.partitions ?? []
@@ -51,7 +59,7 @@ enum DescribeTopicPartitionsHandler {
             topic.name = name
             topic.topicId = entry.id
             topic.isInternal = entry.isInternal
-            topic.topicAuthorizedOperations = AuthorizedOperations.topic
+            topic.topicAuthorizedOperations = context.access.operations(on: .topic(name))
             topic.partitions = (start < end ? start..<end : 0..<0).map { row($0, states[$0], view) }
             response.topics.append(topic)
             room -= topic.partitions.count
@@ -87,24 +95,23 @@ enum DescribeTopicPartitionsHandler {
         return cursor
     }
 
-    private static func missing(_ name: String) -> Topic {
-        var topic = Topic()
-        topic.name = name
-        topic.errorCode =
-            (TopicName.problem(with: name) == nil ? ErrorCode.unknownTopicOrPartition : .invalidTopicException).rawValue
-        topic.topicAuthorizedOperations = AuthorizedOperations.topic
+    private static func missing(_ name: String, _ context: RequestContext) -> Topic {
+        var topic = failed(
+            name, TopicName.problem(with: name) == nil ? .unknownTopicOrPartition : .invalidTopicException)
+        topic.topicAuthorizedOperations = context.access.operations(on: .topic(name))
         return topic
     }
 
     /// The answer to a cursor that points to no requested topic.
     private static func refused(_ names: [Name]) -> DescribeTopicPartitionsResponse {
         var response = DescribeTopicPartitionsResponse()
-        response.topics = names.map { name in
-            var topic = Topic()
-            topic.name = name.text
-            topic.errorCode = ErrorCode.invalidRequest.rawValue
-            return topic
-        }
+        response.topics = names.map { failed($0.text, .invalidRequest) }
         return response
+    }
+
+    private static func failed(_ name: String, _ error: ErrorCode) -> Topic {
+        var topic = Topic()
+        (topic.name, topic.errorCode) = (name, error.rawValue)
+        return topic
     }
 }

@@ -19,6 +19,7 @@ struct ShardReport: Sendable {
     /// The logs of partitions without series of their own. Empty unless groups have series.
     var otherLogs: [TopicPartition: LogBounds] = [:]
     var groups = GroupsReport()
+    var audit = AuditCounts()
     var transactions = TransactionsReport()
     var registry = RegistryReport()
 

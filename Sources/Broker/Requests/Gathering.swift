@@ -18,6 +18,8 @@ final class Gathering<Row: Sendable> {
     /// Adds a row to the current topic.
     func add(_ row: Row) { topics[topics.count - 1].append(row) }
 
+    func add(all rows: [Row]) { for row in rows { add(row) } }
+
     /// Adds a row to the current topic. `question` runs on the shard that has the partition, and replies with the row,
     /// exactly once. If the partition is not available, `failed` makes the row from the error.
     func ask(

@@ -7,10 +7,13 @@ import Runtime
 
 extension RequestContext {
     /// Has the controller decide on a change, and sends its reply when every shard has applied the change.
+    ///
+    /// - Parameter amend: adds the rows that were refused before the decision.
     func decide<Response: ChangeResponse>(
-        _ decision: @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Response>
+        _ decision: @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Response>,
+        amend: @escaping (inout Response) -> Void = { _ in }
     ) {
-        decide(within: nil) { controller, random, _ in decision(controller, &random) }
+        decide(within: nil, { controller, random, _ in decision(controller, &random) }, amend: amend)
     }
 
     /// The same for a change that creates or removes partitions.
@@ -23,11 +26,16 @@ extension RequestContext {
         within limit: MutationLimit?,
         _ decision:
             @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) ->
-            ControllerResult<Response>
+            ControllerResult<Response>,
+        amend: @escaping (inout Response) -> Void = { _ in }
     ) {
         let (session, reply) = (session, reply)
         session.beginBusy()
-        desks.proposals.decide(within: limit, decision) { response in
+        let audit = access.changeAuditor(request.key, request: request.number)
+        desks.proposals.decide(within: limit, decision) { response, change in
+            audit({ change.records.compactMap { $0.auditText(over: change.base) } }, change.isConfirmed)
+            var response = response
+            amend(&response)
             var throttle = Throttle()
             if let limit { throttle.consider(limit.quota.key, ms: Int64(response.throttleTimeMs)) }
             session.answer(reply, response, throttle: throttle)

@@ -1,3 +1,4 @@
+import Authorization
 import Bytes
 import Coordination
 import GroupCoordinator
@@ -9,18 +10,21 @@ import Runtime
 extension RequestContext {
     /// The client that sent the request, as groups remember it.
     var client: GroupClient {
-        GroupClient(version: version, clientID: request.clientID, host: "/\(session.connection.peer.hostText)")
+        GroupClient(
+            version: version, clientID: request.clientID, host: "/\(session.connection.peer.hostText)",
+            seesTopic: access.visibility(of: .topic))
     }
 
     /// Has a group's coordinator handle a command, and answers with what it replies.
     ///
     /// - Parameters:
     ///   - response: makes the answer from the coordinator's reply; nil if that is the reply to another command.
-    ///   - failed: makes the answer if there is no coordinator.
+    ///   - failed: makes the answer if the client lacks the right, or there is no coordinator.
     func answer<Response: KafkaResponse>(
-        byGroup group: String, _ command: GroupCommand,
+        byGroup group: String, _ command: GroupCommand, needs operation: AclOperation,
         response: @escaping (GroupReply) -> Response?, failed: @escaping (ErrorCode) -> Response
     ) {
+        guard may(operation, .group(group)) else { return self.answer(failed(.groupAuthorizationFailed)) }
         let answer: (Response) -> Void = answerLater()
         desks.coordinators.ask(group, command) { answer($0.settled(response, failed)) }
     }
@@ -30,15 +34,19 @@ extension RequestContext {
     /// - Parameters:
     ///   - row: makes a group's row of the answer from the coordinator's reply; nil if that is the reply to another
     ///     command.
-    ///   - failed: makes the row of a group that has no coordinator.
+    ///   - failed: makes the row of a group to which the client lacks the right, or that has no coordinator.
     func answer<Row, Response: KafkaResponse>(
-        byGroups commands: [(group: String, command: GroupCommand)],
+        byGroups commands: [(group: String, command: GroupCommand)], needs operation: AclOperation,
         row: @escaping (GroupReply) -> Row?, failed: @escaping (String, ErrorCode) -> Row,
         response: @escaping ([Row]) -> Response
     ) {
         let answer: (Response) -> Void = answerLater()
         let gathered = GatheredAnswers<Row>(count: commands.count) { answer(response($0)) }
         for (place, (group, command)) in commands.enumerated() {
+            guard may(operation, .group(group)) else {
+                gathered.put(failed(group, .groupAuthorizationFailed), at: place)
+                continue
+            }
             desks.coordinators.ask(group, command) { outcome in
                 gathered.put(outcome.settled(row) { failed(group, $0) }, at: place)
             }

@@ -22,6 +22,7 @@ final class SessionServices {
     let loop: Shard
     let requests: RequestMetrics
     let quotas: ShardQuotas
+    let access: AccessDesk
     let lostBrokers: LostBrokers
     let tls = TLSDesk()
     let log = Logger(label: "broker")
@@ -32,7 +33,8 @@ final class SessionServices {
     /// Called with each session that has ended.
     var closed: (ClientSession) -> Void = { _ in }
 
-    init(loop: Shard, requests: RequestMetrics, quotas: ShardQuotas) {
+    init(loop: Shard, requests: RequestMetrics, quotas: ShardQuotas, access: AccessDesk) {
+        self.access = access
         self.loop = loop
         self.requests = requests
         self.quotas = quotas

@@ -109,6 +109,8 @@ final class PendingProduce {
         topics.removeAll { $0.partitionCount == 0 }
     }
 
+    func authorize(_ access: Access) { for place in topics.indices { topics[place].authorize(access) } }
+
     /// Whether a batch is marked as part of a transaction. Nothing else in the batches has been checked yet.
     @inline(__always)
     var hasTransactionalBatch: Bool {
@@ -129,11 +131,12 @@ final class PendingProduce {
         let records: UnsafeRawBufferPointer
     }
 
-    /// The batches for topics that exist.
+    /// The batches for topics that can be written.
     var batches: [Batch] {
-        topics.flatMap { repeatElement($0.entry, count: $0.partitionCount) }.enumerated().compactMap { slot, topic in
-            topic.map { Batch(slot: slot, topic: $0, records: UnsafeRawBufferPointer(slots[slot].records)) }
-        }
+        topics.flatMap { repeatElement($0.refusal == .none ? $0.entry : nil, count: $0.partitionCount) }.enumerated()
+            .compactMap { slot, topic in
+                topic.map { Batch(slot: slot, topic: $0, records: UnsafeRawBufferPointer(slots[slot].records)) }
+            }
     }
 
     func refuse(_ batch: Batch, _ error: ErrorCode, _ details: ProduceErrorDetails) {

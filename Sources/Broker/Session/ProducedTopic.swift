@@ -1,3 +1,4 @@
+import Authorization
 import Bytes
 import KafkaProtocol
 import Metadata
@@ -8,7 +9,7 @@ struct ProducedTopic {
     /// nil if there is no such topic.
     let entry: TopicEntry?
     /// Why the topic cannot be written, or `none`.
-    let refusal: ErrorCode
+    private(set) var refusal: ErrorCode
     private(set) var validatesSchemas = false
     /// The ID or name by which the request named a topic that does not exist.
     private let unknown: UnknownTopic?
@@ -36,6 +37,17 @@ struct ProducedTopic {
             unknown = UnknownTopic(id: .zero, name: Array(name.utf8))
             refusal = TopicName.isInternal(name) ? .invalidTopicException : .unknownTopicOrPartition
         }
+    }
+
+    /// Refuses a topic to which the client may not write, whether or not it exists.
+    @inline(__always)
+    mutating func authorize(_ access: Access) {
+        if !(entry.map { access.mayWrite($0) } ?? mayWriteUnknown(access)) { refusal = .topicAuthorizationFailed }
+    }
+
+    private func mayWriteUnknown(_ access: Access) -> Bool {
+        refusal == .unknownTopicId
+            || access.may(.write, .topic(String(decoding: unknown?.name ?? [], as: UTF8.self)), in: .produce)
     }
 
     /// Identifies a partition within a request, to find partitions that occur twice.

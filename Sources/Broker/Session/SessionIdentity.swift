@@ -1,22 +1,5 @@
 import Metadata
 
-/// Who has proved to be at the other end of a connection, and how.
-final class Login: Sendable {
-    let principal: Principal
-    /// The principals `Group:NAME` that an OAuth token gives beside the user.
-    let groups: [Principal]
-    /// The SASL mechanism, or "SSL" for a certificate; nil if nothing was proved.
-    let mechanism: String?
-    let isByDelegationToken: Bool
-
-    static let anonymous = Login(.anonymous, mechanism: nil)
-
-    init(_ principal: Principal, groups: [Principal] = [], mechanism: String?, isByDelegationToken: Bool = false) {
-        (self.principal, self.groups) = (principal, groups)
-        (self.mechanism, self.isByDelegationToken) = (mechanism, isByDelegationToken)
-    }
-}
-
 /// What the broker knows about a connection.
 struct SessionIdentity {
     /// The session's number on its shard. Numbers are not reused.
@@ -24,7 +7,20 @@ struct SessionIdentity {
     /// From 1, in the order in which the broker has accepted the connections of all shards.
     let ordinal: UInt64
     let listener: ListenerInfo
-    var login = Login.anonymous
+    let access: Access
+    /// Whether the broker has an authorizer. Without one, produce and fetch requests do not touch `access`.
+    let isRestricted: Bool
 
+    var login: Login { access.login }
     var principal: Principal { login.principal }
+}
+
+extension ClientSession {
+    /// Makes further requests count as those of this login.
+    func logIn(_ login: Login) { identity.access.logIn(login) }
+
+    /// Audits a login that has failed.
+    func refuseLogin(user: String?, mechanism: String, reason: String) {
+        identity.access.refuseLogin(user: user, mechanism: mechanism, reason: reason)
+    }
 }

@@ -28,6 +28,7 @@ extension BrokerShard {
         report.failedDirectories = partitions.failedDirectories
         report.quotas = services.quotas.measures()
         report.compaction = partitions.compaction
+        report.audit = services.access.audit.counts
         report.groups = coordinators.report()
         report.transactions = transactions.report()
         for listener in view.context.configuration.listeners { report.connections[listener.name] = 0 }

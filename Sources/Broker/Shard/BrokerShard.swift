@@ -34,7 +34,8 @@ final class BrokerShard {
             loop: loop, requests: RequestMetrics(),
             quotas: ShardQuotas(
                 loop: loop, window: QuotaWindow(configuration.quotas.clients), peers: mesh.peers { $0.services.quotas },
-                shardCount: context.shardCount))
+                shardCount: context.shardCount),
+            access: AccessDesk(view, loop, mesh.peers { $0.services.access }))
         partitions = PartitionHost(
             loop: loop, environment: context.partitions, configuration: view.configuration, keepers: keepers,
             peers: mesh.peers { $0.partitions }, series: TopicSeries(configuration.observability))
@@ -67,9 +68,21 @@ final class BrokerShard {
         mesh.connect(self, peers.map { mailbox in { mailbox.post(.call($0)) } })
         proposals.control = control
         partitions.startMaintenance()
-        if mesh.index == 0 { loop.logClockJumps() }
+        if mesh.index == 0 {
+            loop.logClockJumps()
+            services.access.audit.queues = auditSinks.map { AuditQueue($0, loop) }
+        }
         loop.repeat(every: .seconds(600)) { [unowned self] in services.quotas.expire() }
         loop.repeat(every: .seconds(5)) { [unowned self] in releaseMemory() }
+    }
+
+    private var auditSinks: [any AuditSink] {
+        let (context, settings) = (view.context, view.context.configuration.settings)
+        let file = settings.auditFile.map {
+            AuditFile(path: $0, fileSystem: context.partitions.fileSystem, loop: loop, pool: context.pool)
+        }
+        let topic = settings.auditTopic.map { AuditTopic($0, self) }
+        return ([file, topic] as [(any AuditSink)?]).compactMap { $0 }
     }
 
     /// Returns memory that requests and connections have freed from the allocator to the kernel. A few megabytes are
@@ -104,6 +117,7 @@ final class BrokerShard {
         let delta = update.delta
         services.lostBrokers.update(from: view.image, to: delta.image, changed: delta.changedBrokers)
         if view.update(delta) { connections.reconfigure() }
+        services.access.update(delta)
         if delta.clientQuotasChanged {
             services.quotas.update(delta.image)
             connections.reconfigure()

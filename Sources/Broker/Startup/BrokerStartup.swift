@@ -73,6 +73,8 @@ struct BrokerStartup {
         for endpoint in threads.http?.endpoints ?? [] {
             log.info("metrics and health are served", metadata: ["address": "http://\(endpoint)"])
         }
+        // An audit that cannot be written is better noticed now.
+        if let path = configuration.settings.auditFile { _ = try fileSystem.open(path, .readWriteCreate) }
         let context = try makeContext(directories, status, &threads)
         let registry = try startRegistry(context, &threads)
         for (index, directory) in directories.all.enumerated() {

@@ -84,7 +84,9 @@ package struct StartedBroker: Sendable {
     /// - Parameter then: runs when the last connection has ended. Until then no log is closed, as a connection of one shard
     ///   appends to the logs of all.
     private func endConnections(within timeout: Interval, then: @escaping @Sendable () -> Void) {
-        let ended = JointOutcome(of: shards.count) { _ in then() }
+        let ended = JointOutcome(of: shards.count) { _ in
+            shards[0].post(.call { $0.services.access.audit.close(then: then) })
+        }
         for shard in shards { shard.post(.call { $0.endConnections(within: timeout) { ended.put(true) } }) }
     }
 

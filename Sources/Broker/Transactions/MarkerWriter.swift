@@ -83,10 +83,7 @@ final class MarkerWriter {
     private func append(_ order: MarkerOrder, to hosted: HostedPartition, then: @escaping (ErrorCode) -> Void) {
         if order.version == .one { gate.ended(order.marker.producer, in: hosted) }
         if hosted.id.topic == CoordinatorTopic.groups.name { return endOffsets(order.marker, in: hosted, then: then) }
-        let isTaken = writer.append(order.marker.batch(at: writer.loop.wallClockMs), to: hosted) { outcome in
-            if case .failed(let failure) = outcome { then(failure.errorCode) } else { then(.none) }
-        }
-        if !isTaken { then(.kafkaStorageError) }
+        writer.commit(order.marker.batch(at: writer.loop.wallClockMs), to: hosted, then: then)
     }
 
     /// The coordinator of the groups writes the marker, so that its state and its log change in the same order.

@@ -61,7 +61,7 @@ extension GroupMachine {
         try checkPattern(of: change, in: opened.group)
 
         if let classic = opened.converts { convert(name, classic, to: opened.group, &effects) }
-        let subscriptionChanged = admit(change, to: name, &effects)
+        let subscriptionChanged = admit(change, to: name, client, &effects)
         retargetIfDue(name, &effects)
         reconcile(name, id, owned, subscriptionChanged, &effects)
         effects.schedule(.consumerSession(name, member: id), after: rules.consumerTimes(of: name).sessionTimeout)

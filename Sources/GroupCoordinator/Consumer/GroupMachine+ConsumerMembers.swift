@@ -11,7 +11,9 @@ extension GroupMachine {
     /// Writes the changes of a member, and raises the group's epoch if they need a new target.
     ///
     /// - Returns: Whether the subscription of the member has changed.
-    mutating func admit(_ change: MemberChange, to name: Name, _ effects: inout Effects<GroupMachine>) -> Bool {
+    mutating func admit(
+        _ change: MemberChange, to name: Name, _ client: GroupClient, _ effects: inout Effects<GroupMachine>
+    ) -> Bool {
         let id = change.after.id
         if let old = change.replaces { replace(old, by: change.before, in: name, &effects) }
         let isNew = groupIfAny(name)?.members[id] == nil
@@ -22,8 +24,8 @@ extension GroupMachine {
             let language = change.after.isClassic ? "classic" : "consumer"
             noteConsumer(.joined, change.after.noted, "by the \(language) protocol", of: name, effects.now)
         }
-        if change.patternChanged { patternChanged(change, name, &effects) }
-        refreshPatterns(name, &effects)
+        if change.patternChanged { patternChanged(change, name, client, &effects) }
+        refreshPatterns(name, client, &effects)
         var reason: String?
         if change.topicsChanged || change.patternChanged {
             reason = isNew ? "member \(id) joined" : "member \(id) changed its subscription"

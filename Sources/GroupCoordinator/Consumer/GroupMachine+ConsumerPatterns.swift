@@ -26,10 +26,12 @@ extension GroupMachine {
     }
 
     /// Handles a change of a member's pattern: drops unused patterns, and evaluates a new one.
-    mutating func patternChanged(_ change: MemberChange, _ name: Name, _ effects: inout Effects<GroupMachine>) {
+    mutating func patternChanged(
+        _ change: MemberChange, _ name: Name, _ client: GroupClient, _ effects: inout Effects<GroupMachine>
+    ) {
         dropUnusedPatterns(name, &effects)
         if let pattern = change.after.metadata.pattern, consumer(name).patterns[pattern] == nil {
-            resolve(pattern, name, &effects)
+            resolve(pattern, name, client, &effects)
         }
     }
 
@@ -43,7 +45,7 @@ extension GroupMachine {
 
     /// Evaluates the patterns of a group again if topics were created or deleted, and after `patternRefreshInterval` in
     /// any case.
-    mutating func refreshPatterns(_ name: Name, _ effects: inout Effects<GroupMachine>) {
+    mutating func refreshPatterns(_ name: Name, _ client: GroupClient, _ effects: inout Effects<GroupMachine>) {
         let group = consumer(name)
         guard !group.patterns.isEmpty else { return }
         let resolved = group.patterns.values
@@ -53,15 +55,17 @@ extension GroupMachine {
         let isOld = overflow || age < 0 || age >= rules.patternRefreshInterval
         guard isOld || age >= GroupMachine.patternPause && resolved.contains(where: { $0.version < topicsVersion })
         else { return }
-        for pattern in group.usedPatterns.sorted() { resolve(pattern, name, &effects) }
+        for pattern in group.usedPatterns.sorted() { resolve(pattern, name, client, &effects) }
     }
 
-    private mutating func resolve(_ pattern: Name, _ name: Name, _ effects: inout Effects<GroupMachine>) {
+    private mutating func resolve(
+        _ pattern: Name, _ name: Name, _ client: GroupClient, _ effects: inout Effects<GroupMachine>
+    ) {
         // Stored patterns were valid when a member joined with them. Compiling can only fail here if another
         // implementation accepted the pattern.
         guard let compiled = try? patterns.compile(pattern.text) else { return }
         var value = ConsumerGroupRegularExpressionValue()
-        value.topics = image.topics.all.map(\.name).filter(compiled.matches).sorted()
+        value.topics = image.topics.all.map(\.name).filter(compiled.matches).filter(client.seesTopic).sorted()
         value.version = image.position.offset
         value.timestamp = effects.now.wall
         // The group may read other topics now, although the metadata has not changed.

@@ -23,7 +23,7 @@ extension GroupMachine {
             var change = try find(id, request, in: group)
             change.after.metadata.update(request, subscription, client)
             let isLast = request.instance.map { downgrades(byTakingOver: $0, in: group) } ?? false
-            let subscriptionChanged = admit(change, to: request.group, &effects)
+            let subscriptionChanged = admit(change, to: request.group, client, &effects)
             let owned = ClassicAssignment.partitions(
                 subscription.ownedPartitions.map { ($0.topic, $0.partitions) }, image.topics)
             if isLast {

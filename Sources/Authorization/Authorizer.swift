@@ -1,0 +1,129 @@
+public import Bytes
+public import Metadata
+
+/// Who asks for something, and from where.
+public struct Requester: Hashable, Sendable {
+    public let principal: Principal
+    /// Further principals. A rule for any of them counts as one for the user.
+    public let groups: [Principal]
+    /// The ways in which a rule may spell the client's IP address.
+    public let hosts: [Name]
+
+    public init(_ principal: Principal, groups: [Principal] = [], hosts: [Name]) {
+        (self.principal, self.groups, self.hosts) = (principal, groups, hosts)
+    }
+
+    fileprivate var principals: [Principal] { [principal] + groups + [.everybody] }
+}
+
+/// A decision with its reason.
+public enum Ruling: Hashable, Sendable, CustomStringConvertible {
+    case superUser
+    case rule(AclBinding)
+    /// No rule of anybody covers the resource, and `allow.everyone.if.no.acl.found` is set.
+    case unguarded
+    case nothingAllows
+
+    public var isAllowed: Bool {
+        switch self {
+        case .superUser, .unguarded: true
+        case .rule(let rule): rule.permission == .allow
+        case .nothingAllows: false
+        }
+    }
+
+    public var description: String {
+        switch self {
+        case .superUser: "super.users"
+        case .rule(let rule): rule.text
+        case .unguarded: "allow.everyone.if.no.acl.found"
+        case .nothingAllows: "no rule allows it"
+        }
+    }
+}
+
+/// Decides as Kafka's StandardAuthorizer does (KIP-801): super users may do everything; else a rule that denies wins over
+/// all that allow.
+public struct Authorizer: Sendable {
+    public var acls: AclsImage
+    private let superUsers: Set<Principal>
+    private let allowsUnguarded: Bool
+
+    /// - Parameters:
+    ///   - superUsers: the value of `super.users`.
+    ///   - allowsUnguarded: `allow.everyone.if.no.acl.found`.
+    public init(_ acls: AclsImage, superUsers: String = "", allowsUnguarded: Bool = false) {
+        (self.acls, self.allowsUnguarded) = (acls, allowsUnguarded)
+        self.superUsers = Set(
+            superUsers.split(separator: ";").compactMap { entry in
+                var text = entry.drop(while: \.isWhitespace)
+                while text.last?.isWhitespace == true { text.removeLast() }
+                return Principal(String(text))
+            })
+    }
+
+    public func decide(_ requester: Requester, _ operation: AclOperation, _ resource: Resource) -> Ruling {
+        if isSuperUser(requester) { return .superUser }
+        let (patterns, principals) = (acls.patterns(covering: resource.type, resource.name), requester.principals)
+        var allowing: AclBinding?
+        for pattern in patterns {
+            for principal in principals {
+                for rule in acls.rules(of: principal, with: pattern) where rule.applies(to: operation, by: requester) {
+                    if rule.permission == .deny { return .rule(rule) }
+                    allowing = allowing ?? rule
+                }
+            }
+        }
+        return allowing.map(Ruling.rule) ?? (patterns.isEmpty && allowsUnguarded ? .unguarded : .nothingAllows)
+    }
+
+    /// Whether there is any topic, existing or not, to which the requester may write. That is enough to get a producer
+    /// id (KIP-679).
+    public func allowsWritingAnyTopic(_ requester: Requester) -> Bool {
+        // No topic has this name, so it stands for all those that no narrower rule is about.
+        let other = "\0"
+        if decide(requester, .write, .topic(other)).isAllowed { return true }
+        return requester.principals.flatMap(acls.rules(of:)).contains { rule in
+            let name = rule.pattern.name.text + (rule.pattern.kind == .prefixed ? other : "")
+            return rule.pattern.type == .topic && rule.applies(to: .write, by: requester)
+                && decide(requester, .write, .topic(name)).isAllowed
+        }
+    }
+
+    private func isSuperUser(_ requester: Requester) -> Bool {
+        superUsers.contains(requester.principal) || !superUsers.isDisjoint(with: requester.groups)
+    }
+}
+
+extension AclBinding {
+    fileprivate func applies(to wanted: AclOperation, by requester: Requester) -> Bool {
+        guard host == "*" || requester.hosts.contains(host) else { return false }
+        switch (permission, operation) {
+        case (_, .all), (_, wanted): return true
+        case (.allow, .read), (.allow, .write), (.allow, .delete), (.allow, .alter): return wanted == .describe
+        case (.allow, .alterConfigs): return wanted == .describeConfigs
+        default: return false
+        }
+    }
+}
+
+extension Authorizer {
+    /// Those of the wanted rules that allow something which neither the present rules nor the other wanted ones allow.
+    public func missing(of wanted: some Sequence<AclBinding>) -> [AclBinding] {
+        var trial = self
+        let implied: Set<AclOperation> = [.describe, .describeConfigs, .idempotentWrite]
+        let ordered =
+            wanted.filter { !implied.contains($0.operation) } + wanted.filter { implied.contains($0.operation) }
+        return ordered.filter { rule in
+            let (requester, resource) = (
+                Requester(rule.principal, hosts: []), Resource(rule.pattern.type, rule.pattern.name.text)
+            )
+            if rule.operation == .idempotentWrite, trial.allowsWritingAnyTopic(requester) { return false }
+            guard !resource.name.isEmpty, trial.decide(requester, rule.operation, resource) == .nothingAllows else {
+                return false
+            }
+            trial.acls.apply(AclRecord(rule))
+            return true
+        }.sorted()
+    }
+}

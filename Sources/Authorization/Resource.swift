@@ -1,0 +1,74 @@
+public import Bytes
+public import KafkaProtocol
+public import Metadata
+
+/// A thing that a request names.
+public struct Resource: Hashable, Sendable, CustomStringConvertible {
+    public let type: ResourceType
+    public let name: Name
+
+    public init(_ type: ResourceType, _ name: String) { (self.type, self.name) = (type, Name(name)) }
+
+    public static let cluster = Resource(.cluster, "kafka-cluster")
+    public static func topic(_ name: String) -> Resource { Resource(.topic, name) }
+    public static func group(_ name: String) -> Resource { Resource(.group, name) }
+    public static func transactionalID(_ name: String) -> Resource { Resource(.transactionalID, name) }
+    public static func delegationToken(_ id: String) -> Resource { Resource(.delegationToken, id) }
+    /// - Parameter principal: as in `User:alice`.
+    public static func user(_ principal: String) -> Resource { Resource(.user, principal) }
+    public static func subject(_ name: String) -> Resource { Resource(.subject, name) }
+
+    /// The error for a client that lacks a right to this resource.
+    public var refusal: ErrorCode {
+        switch type {
+        case .topic: .topicAuthorizationFailed
+        case .group: .groupAuthorizationFailed
+        case .transactionalID: .transactionalIdAuthorizationFailed
+        case .delegationToken, .user: .delegationTokenAuthorizationFailed
+        case .cluster, .subject: .clusterAuthorizationFailed
+        }
+    }
+
+    public var description: String { type == .cluster ? "cluster" : "\(type.name) \(name)" }
+}
+
+extension ResourceType {
+    public var name: String { kebabCase(self) }
+
+    /// The operations that Kafka reports for a resource of this type (KIP-430).
+    public var operations: [AclOperation] {
+        switch self {
+        case .topic: [.read, .write, .create, .delete, .alter, .describe, .describeConfigs, .alterConfigs]
+        case .group: [.read, .delete, .describe, .describeConfigs, .alterConfigs]
+        case .cluster: [.create, .alter, .describe, .clusterAction, .describeConfigs, .alterConfigs, .idempotentWrite]
+        case .transactionalID: [.write, .describe, .twoPhaseCommit]
+        case .delegationToken: [.describe]
+        case .user: [.createTokens, .describeTokens]
+        case .subject: [.read, .write, .delete, .describe, .describeConfigs, .alterConfigs]
+        }
+    }
+}
+
+extension AclOperation {
+    public var name: String { kebabCase(self) }
+}
+
+extension ResourcePattern {
+    /// The name; a prefix has `*` at its end.
+    public var text: String { kind == .prefixed ? "\(name)*" : name.text }
+}
+
+extension AclBinding {
+    /// As in `allow User:alice to read topic orders.*`.
+    public var text: String {
+        let action = operation == .all ? "do everything with" : operation.name
+        return "\(permission) \(principal) to \(action) \(Resource(pattern.type, pattern.text))"
+            + (host == "*" ? "" : " from \(host)")
+    }
+}
+
+/// The name of an enumeration's case, as in `describe-configs`.
+private func kebabCase(_ value: some Any) -> String {
+    let name = "\(value)"
+    return zip(" " + name, name).map { $0.isLowercase && $1.isUppercase ? "-\($1)" : "\($1)" }.joined().lowercased()
+}
