@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The user instructions and the system calls of one request, which no neighbour of the machine can change.
 
-    Benchmarks/instructions.py [--binary .build/release/martlet] [--cells produce-1k,…] [--functions N]
+    Benchmarks/instructions.py [--binary .build/release/martlet] [--cells produce-1k,…] [--functions N] [--acls N]
 
 Instructions: callgrind counts a short and a long run, and the difference is divided by the requests between them. The
 binary is stripped for it, as valgrind cannot read Swift's debug information. System calls: strace over one run. --functions
@@ -21,14 +21,17 @@ import tempfile
 import run
 
 FEW, MANY = 1_000, 20_000
+AUTHORIZER = [
+    "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "--set", "allow.everyone.if.no.acl.found=true"]
 
 
 class Server:
-    def __init__(self, words, binary, data):
+    def __init__(self, words, binary, data, acls):
         self.process = subprocess.Popen(
             words + [binary, "server", "--listen", "127.0.0.1:0", "--data", data,
-                     "--set", "log.flush.interval.messages=9223372036854775807"],
-            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+                     "--set", "log.flush.interval.messages=9223372036854775807", *(AUTHORIZER if acls else [])],
+            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, env=os.environ | {"SWIFT_DETERMINISTIC_HASHING": "1"})
         self.port = int(self.process.stdout.readline().rsplit(":", 1)[1])
 
     def stop(self):
@@ -39,13 +42,17 @@ class Server:
         self.process.wait()
 
 
-def prepared(words, folder, binary, cell, requests):
+def prepared(words, folder, binary, cell, requests, acls=0):
     """A server that has answered so many requests of the cell, and is stopped."""
     with tempfile.TemporaryDirectory(dir=folder) as data:
-        server = Server(words, binary, data)
+        server = Server(words, binary, data, acls)
         try:
             subprocess.run([binary, "topic", "create", "t", "--bootstrap", f"127.0.0.1:{server.port}", "--timeout", "60"],
                            check=True, stdout=subprocess.DEVNULL)
+            if acls:
+                patterns = ["t", *(f"t{number}" + "*" * (number % 2) for number in range(1, acls))]
+                subprocess.run([binary, "acl", "grant", "ANONYMOUS", "admin", *patterns, "--bootstrap", f"127.0.0.1:{server.port}",
+                                "--timeout", "60"], check=True, stdout=subprocess.DEVNULL)
             if cell[0] == "fetch":
                 run.load(folder, server.port, cell, "produce", 512)
             run.load(folder, server.port, cell, requests=requests)
@@ -53,10 +60,10 @@ def prepared(words, folder, binary, cell, requests):
             server.stop()
 
 
-def count(folder, binary, cell, requests):
+def count(folder, binary, cell, requests, acls=0):
     """Instructions by function, as callgrind names them."""
     out = folder / f"callgrind.{requests}"
-    prepared(["valgrind", "--tool=callgrind", f"--callgrind-out-file={out}"], folder, binary, cell, requests)
+    prepared(["valgrind", "--tool=callgrind", f"--callgrind-out-file={out}"], folder, binary, cell, requests, acls)
     text = subprocess.run(["callgrind_annotate", "--threshold=100", out], capture_output=True, text=True).stdout
     counts = collections.Counter()
     for line in text.splitlines():
@@ -81,8 +88,8 @@ class Symbols:
         return self.all[at][1] if at >= 0 else place
 
 
-def instructions(folder, binary, stripped, cell, functions):
-    few, many = count(folder, stripped, cell, FEW), count(folder, stripped, cell, MANY)
+def instructions(folder, binary, stripped, cell, functions, acls):
+    few, many = count(folder, stripped, cell, FEW, acls), count(folder, stripped, cell, MANY, acls)
     symbols = Symbols(binary)
     by_name = collections.Counter()
     for place in many.keys() | few.keys():
@@ -113,6 +120,7 @@ def main():
     parser.add_argument("--binary", default=str(run.HERE.parent / ".build/release/martlet"))
     parser.add_argument("--cells", default=",".join(run.CELLS))
     parser.add_argument("--functions", type=int, default=0)
+    parser.add_argument("--acls", type=int, default=0, help="count instructions with an authorizer that has this many rules")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(dir=run.HERE.parent) as name:
         folder = pathlib.Path(name)
@@ -120,7 +128,7 @@ def main():
         stripped = folder / "martlet"
         subprocess.run(["strip", "-o", stripped, options.binary], check=True)
         for cell in options.cells.split(","):
-            total = instructions(folder, options.binary, stripped, run.CELLS[cell], options.functions)
+            total = instructions(folder, options.binary, stripped, run.CELLS[cell], options.functions, options.acls)
             calls = system_calls(folder, options.binary, run.CELLS[cell])
             listed = ", ".join(f"{name} {number:.2f}" for name, number in sorted(calls.items(), key=lambda item: -item[1])
                                if number >= 0.01)

@@ -185,6 +185,9 @@ import Testing
             request.topics = [.init()]
             request.topics[0].partitions = [.init()]
         }
+        try asker.ask(DescribeAclsRequest.self)
+        try asker.ask(CreateAclsRequest.self) { $0.creations = [.init()] }
+        try asker.ask(DeleteAclsRequest.self) { $0.filters = [.init()] }
         try asker.ask(DescribeTransactionsRequest.self) { $0.transactionalIds = ["missing"] }
         try asker.ask(ListTransactionsRequest.self)
     }

@@ -22,21 +22,21 @@ import Testing
     @Test func theRefusalNamesTheKeyItsLineAndWhatToDo() {
         let file = """
             node.id=4
-            authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+            authorizer.class.name=com.example.Authorizer
             super.users=User:ann
             """
         #expect(
             refusals(file) == [
-                "authorizer.class.name (server.properties:2): is not served yet: there is no access control, and every "
-                    + "client may do everything. Remove the setting to start the broker without it",
-                "super.users (server.properties:3): is not served yet: there is no access control, and every client may "
-                    + "do what these users may. Remove the setting to start the broker without it",
+                "super.users (server.properties:3): protects nothing without authorizer.class.name="
+                    + BrokerKeys.standardAuthorizer,
+                "authorizer.class.name (server.properties:2): is not served yet: no Java class is loaded; "
+                    + "\(BrokerKeys.standardAuthorizer) turns Martlet's ACLs on. Remove the setting to start the broker without it",
             ])
     }
 
     @Test(arguments: [
-        "authorizer.class.name=com.example.Authorizer", "super.users=User:ann;User:bob",
-        "allow.everyone.if.no.acl.found=false", "principal.builder.class=com.example.Builder",
+        "authorizer.class.name=com.example.Authorizer",
+        "principal.builder.class=com.example.Builder",
         "security.inter.broker.protocol=SASL_PLAINTEXT", "ssl.engine.factory.class=com.example.Engines",
         "sasl.enabled.mechanisms=SCRAM-SHA-512", "sasl.enabled.mechanisms=GSSAPI,PLAIN",
         "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_ann=\"x\";",

@@ -41,6 +41,10 @@ import Testing
             ConfigurationRecord(
                 resource: ConfigurationResource(kind: .group, name: "g"), key: "",
                 value: String(repeating: "é", count: 40_000))),
+        .acl(
+            AclRecord(
+                AclBinding(.deny, .user("ü"), .write, ResourcePattern(.topic, "a", .prefixed), host: "::1"),
+                isRemoval: true)),
         .producerIds(ProducerIdsRecord(brokerId: 1, brokerEpoch: 7, nextId: 1000)),
         .clientQuota(
             ClientQuotaRecord(

@@ -18,6 +18,7 @@ public struct DescribeAclsRequest: KafkaRequest {
     public var hostFilter: String? = ""
     public var operation: Int8 = 0
     public var permissionType: Int8 = 0
+    public var suggested = false
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -30,7 +31,15 @@ public struct DescribeAclsRequest: KafkaRequest {
         hostFilter = try cursor.nullableString(compact: compact)
         operation = try cursor.int8()
         permissionType = try cursor.int8()
-        if compact { try cursor.skipTaggedFields() }
+        if compact {
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 10000: suggested = try field.bool()
+                default: return false
+                }
+                return true
+            }
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -43,7 +52,15 @@ public struct DescribeAclsRequest: KafkaRequest {
         try writer.write(hostFilter, compact: compact)
         writer.write(operation)
         writer.write(permissionType)
-        if compact { writer.writeUnsignedVarint(0) }
+        if compact {
+            let hasSuggested = suggested
+            writer.writeTagCount(hasSuggested)
+            if hasSuggested {
+                let start = writer.beginTaggedField(10000)
+                writer.write(suggested)
+                writer.insertSize(at: start)
+            }
+        }
     }
 }
 

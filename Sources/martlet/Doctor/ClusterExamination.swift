@@ -54,7 +54,10 @@ final class ClusterExamination {
     private func askFenced(_ cluster: ClusterMetadata) {
         session.client.describeBrokers { result in
             if case .success(let brokers) = result { self.facts.fenced = brokers.filter(\.isFenced) }
-            self.askMinimums(cluster)
+            self.session.client.describeAcls { result in
+                self.facts.acls = (try? result.get()) ?? []
+                self.askMinimums(cluster)
+            }
         }
     }
 

@@ -34,6 +34,7 @@ extension Diagnosis {
         }
         for broker in cluster.fenced { examineFenced(broker) }
         examineVersions(cluster.nodes)
+        for rule in cluster.acls { examine(rule) }
         examine(cluster.partitions)
         if let skew = cluster.skew { examine(skew) }
     }

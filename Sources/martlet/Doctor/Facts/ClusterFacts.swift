@@ -2,6 +2,7 @@ import BrokerLinks
 import Bytes
 import KafkaClientCore
 import KafkaProtocol
+import Metadata
 
 /// The facts about a running cluster, as seen by a client.
 struct ClusterFacts: Sendable {
@@ -60,6 +61,7 @@ struct ClusterFacts: Sendable {
     var id: String?
     var nodes: [Node] = []
     /// Brokers that the cluster takes for dead.
+    var acls: [AclBinding] = []
     var fenced: [RegisteredBroker] = []
     var partitions = Partitions()
     var skew: Skew?

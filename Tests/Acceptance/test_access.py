@@ -1,0 +1,162 @@
+"""Roles, explanations, suggestions and the audit, as an operator uses them. test_authorization_matrix.py has each API."""
+import json
+import shlex
+
+import pytest
+
+import brokers
+import clients
+import clusters
+import hostile
+import secured
+import transactions
+from authorization import rule_filter
+from hostile import Peer
+from secured import AUTHORIZER, Secured
+from transaction_protocol import Request, errors
+
+pytestmark = pytest.mark.martlet
+TOPIC_AUTHORIZATION_FAILED = 29
+
+
+@pytest.fixture
+def broker(tmp_path):
+    """It has the users admin and alice. A `Peer` has no login."""
+    broker = Secured(tmp_path, transactions.SETTINGS | {"sasl.enabled.mechanisms": "SCRAM-SHA-512", "martlet.shards": 3})
+    with broker:
+        broker.add_users("admin", "alice")
+        broker.ask("topic", "create", "orders.eu", "orders.cards")
+        broker.stop()
+        broker.settings |= AUTHORIZER | {"martlet.audit.file": tmp_path / "audit"}
+        broker.start().port = broker.ports["PLAINTEXT"]
+        yield broker
+
+
+def run(broker, line, user="admin", stdin=""):
+    return broker.run(*shlex.split(line), client=broker.client(user=user), stdin=stdin)
+
+
+def ask(broker, line, **options):
+    return secured.output(run(broker, line, **options))
+
+
+def audited(broker, message):
+    lines = broker.settings["martlet.audit.file"].read_text().split("\n")[:-1]
+    return [line for line in map(json.loads, lines) if line["message"] == message]
+
+
+def test_a_role_is_granted_explained_kept_and_revoked(broker):
+    read = "consume orders.eu --group billing-1 --from beginning --until-end"
+    ask(broker, "produce orders.eu", stdin="one\n")
+    assert "martlet acl grant alice reader --group" in run(broker, "acl grant alice reader 'orders.*'").stderr
+    assert run(broker, read, user="alice").returncode == 1
+    ask(broker, "acl grant alice reader --group 'billing*'")
+    ask(broker, "acl deny alice reader orders.cards")
+    broker.restart_after_kill()
+    assert ask(broker, read, user="alice") == "one\n"
+    for question, status, reason in [
+            ("alice describe orders.eu", 0, "allow User:alice to read topic orders.*"),
+            ("alice read orders.cards", 1, "deny User:alice to read topic orders.cards"),
+            ("alice write orders.eu", 1, "no rule allows it"), ("admin alter --cluster", 0, "super.users")]:
+        done = run(broker, f"acl explain {question}")
+        assert (done.returncode, done.stdout.splitlines()[1]) == (status, f"  because: {reason}")
+    assert [run(broker, "acl revoke alice reader 'orders.*'").returncode for _ in range(2)] == [0, 1]
+    assert run(broker, read, user="alice").returncode == 1
+
+
+def test_a_denial_of_any_group_wins(broker):
+    ask(broker, "acl grant Group:staff reader orders.eu")
+    ask(broker, "acl deny Group:guests reader '*'")
+    question = "acl explain alice read orders.eu --member-of staff"
+    assert [run(broker, question + more).returncode for more in ("", " --member-of guests")] == [0, 1]
+
+
+def test_kafkas_filters_leave_subjects_alone_and_doctor_finds_rules_that_match_nothing(broker):
+    ask(broker, "acl grant ANONYMOUS admin --cluster --subject 'com.shop.*'")
+    mistake = {"resourceType": 2, "resourceName": "orders.*", "principal": "User:bob", "host": "*", "operation": 3, "permissionType": 2}
+    Request("CreateAcls", 3, creations=[mistake]).done(Peer(broker))
+    assert "no request can match the rule to deny User:bob" in run(broker, "doctor").stdout
+    Request("DeleteAcls", 3, filters=[rule_filter()]).done(Peer(broker))
+    assert json.loads(ask(broker, "acl list --json"))["pattern"] == "com.shop.*"
+
+
+def test_a_waiting_fetch_gets_no_record_that_was_written_after_its_right_was_revoked(broker):
+    ask(broker, "acl grant ANONYMOUS reader orders.eu")
+    reader, fetch = Peer(broker), Request(
+        "Fetch", 11, replicaId=-1, maxWaitMs=600_000, minBytes=1, maxBytes=1_000,
+        topics=[{"topic": "orders.eu", "partitions": [{"partitionMaxBytes": 1_000}]}])
+    reader.send(fetch.frame)
+    ask(broker, "acl revoke ANONYMOUS reader orders.eu")
+    ask(broker, "produce orders.eu", stdin="secret\n")
+    assert errors(fetch.answer(reader)) == {TOPIC_AUTHORIZATION_FAILED}
+
+
+def test_suggestions_are_the_fewest_rules_and_no_wider_than_what_was_done(broker):
+    assert "observes nothing" in run(broker, "acl suggest").stderr
+    broker.stop()
+    broker.settings["martlet.authorizer.mode"] = "observe"
+    broker.start().port = broker.ports["PLAINTEXT"]
+    ask(broker, "produce orders.eu", user="alice", stdin="one\n")
+    for group in ("billing", "'*'", "'b*'"):
+        ask(broker, f"consume orders.eu --group {group} --from beginning --until-end", user="alice")
+    Request("Metadata", 4, topics=[{"name": "orders.cards"}]).done(Peer(broker))
+    assert ask(broker, "acl suggest --apply").splitlines() == [
+        "# not suggested: allow User:ANONYMOUS to describe topic orders.cards",
+        "# not suggested: allow User:alice to read group b*",
+        "added: allow User:alice to read topic orders.eu", "added: allow User:alice to write topic orders.eu",
+        "added: allow User:alice to read group billing"]
+
+
+def test_the_audit_has_each_change_and_the_number_of_equal_refusals_but_no_secret(broker):
+    ask(broker, "acl grant alice admin 'team.*'")
+    topics = [f"team.{number}" for number in range(30)]
+    ask(broker, f"topic create {' '.join(topics)}", user="alice")
+    ask(broker, "config set --broker 1 listener.name.ssl.ssl.key.password=s3cret")
+    broker.add_users("bob", client=broker.client())
+    broker.run("topic", "list", client=broker.client() | {"sasl.password": "wrong-s3cret"})
+    for peer in [Peer(broker) for _ in range(6)] * 100:
+        peer.ask(hostile.produce("orders.eu", hostile.batch(hostile.record(b"value"))))
+    broker.stop()
+    assert [(line["change"], line["host"], line["rule"]) for line in audited(broker, "changed") if line["principal"] == "User:alice"] == [
+        (f"create topic {name}", "127.0.0.1", "allow User:alice to do everything with topic team.*") for name in topics]
+    refusals = audited(broker, "refused")
+    assert {(line["request"], line["operation"], line["resource"]) for line in refusals} == {("Produce", "write", "topic orders.eu")}
+    assert len(refusals) < sum(line["count"] for line in refusals) == 600
+    assert {line["principal"] for line in audited(broker, "login")} == {"User:admin", "User:alice"}
+    assert {line["principal"] for line in audited(broker, "login failed")} == {"User:admin"}
+    text = broker.settings["martlet.audit.file"].read_text()
+    assert "ssl.key.password" in text and "bob" in text and "s3cret" not in text
+
+
+def test_a_flood_of_different_refusals_is_counted(broker):
+    Request("Metadata", 4, topics=[{"name": f"t{number}"} for number in range(1_000)]).ask(Peer(broker))
+    broker.stop()
+    assert len(audited(broker, "refused")) == 200
+    assert [(line["host"], line["count"]) for line in audited(broker, "further logins and refusals")] == [("127.0.0.1", 800)]
+
+
+def test_lines_wait_for_a_file_that_cannot_be_written_and_go_to_the_log_at_the_stop(make_broker, tmp_path):
+    folder = tmp_path / "logs"
+    broker = make_broker(settings={"martlet.audit.file": folder / "audit"})
+    with pytest.raises(brokers.StartFailed, match="logs/audit"):
+        broker.start()
+    folder.mkdir()
+    broker.start()
+    folder.rename(tmp_path / "away")
+    clients.create_topic(broker, "first")
+    clients.wait_until(lambda: "the audit cannot be stored" in broker.log_text())
+    (tmp_path / "away").rename(folder)
+    clients.wait_until(lambda: audited(broker, "changed"))
+    folder.rename(tmp_path / "away")
+    clients.create_topic(broker, "second")
+    assert broker.stop() == 0 and "create topic second" in broker.log_text()
+
+
+def test_all_brokers_write_to_the_topic_of_the_audit(tmp_path):
+    with clusters.Cluster(tmp_path, {"martlet.audit.topic": "audit"}) as cluster:
+        for node, broker in enumerate(cluster.brokers, 1):
+            Request("Metadata", 4, topics=[{"name": f"t{node}"}], allowAutoTopicCreation=True).ask(Peer(broker))
+        transactions.settled_ends(cluster.brokers, "audit")
+        with transactions.Reader(cluster, "audit") as reader:
+            clients.wait_until(lambda: {(line["broker"], line["change"]) for line in map(json.loads, reader.values[0])} == {
+                (node, f"create topic t{node}") for node in (1, 2, 3)})
