@@ -52,6 +52,8 @@ extension MetadataRecord {
         switch self {
         case .brokerRegistration, .brokerFencing, .brokerUnregistration, .partition, .leaderEpochRise, .topicRemoval:
             true
+        // A right can always be taken away.
+        case .acl(let record): record.isRemoval || record.rule.permission == .deny
         case .topic, .configuration, .featureLevel, .producerIds, .clientQuota: false
         }
     }
