@@ -71,7 +71,7 @@ final class TLSDesk {
         guard let user = mapping.user(for: certificate.subject) else {
             throw TLSError("no rule of ssl.principal.mapping.rules matches its name")
         }
-        session.identity.login = Login(.user(user), mechanism: "SSL")
+        session.logIn(Login(.user(user), mechanism: "SSL"))
     }
 
     private func tls(of session: ClientSession) -> ListenerTLS {
