@@ -66,6 +66,8 @@ public final class Transact {
                     producer.beginTransaction();
                     producer.send(new ProducerRecord<>(topic, partition, null, VALUE));
                     double ending = now();
+                    // Without it the client may send the commit before the record: see docs/TRANSACTIONS.md.
+                    producer.flush();
                     producer.commitTransaction();
                     times.add(new double[] {now() - due, now() - ending});
                     due = rate > 0 ? due + all.size() / rate : now();

@@ -68,7 +68,7 @@ class Server:
         subprocess.run(
             [brokers.BINARY, "topic", "create", "written", "read", "--partitions", str(PARTITIONS), "--bootstrap",
              self.broker.address, "--timeout", "60"], check=True, stdout=subprocess.DEVNULL)
-        self.connection, self.buffer = wire.Connection(self.broker.port), bytearray(2 << 20)
+        self.connection, self.buffer = None, bytearray(2 << 20)
         self.committed = {"read": int(clients.java("fill", self.broker.port, "read", PARTITIONS, 1600)), "written": 0}
 
     def cpu_seconds(self):
@@ -102,6 +102,7 @@ class Server:
         return offset, stable
 
     def read(self, seconds):
+        self.connection = wire.Connection(self.broker.port)
         cpu, fetches, deadline = [0, 0], [0, 0], time.monotonic() + seconds
         while time.monotonic() < deadline:
             for isolation in (0, 1, 1, 0):

@@ -72,6 +72,8 @@ public enum TransactionNews: Sendable {
     case markersDue(Name, Transaction)
     /// The abort of a transaction that was ongoing for longer than its timeout is stored.
     case timedOut(Name, Transaction)
+    /// The abort of a transaction whose id another client has initialized is stored.
+    case fenced(Name, Transaction, by: TransactionClient)
     /// A request was refused because `TransactionRules.maximumBytes` is reached.
     case full(Name)
 }

@@ -63,6 +63,9 @@ public struct TransactionMachine: CoordinatorMachine {
                 return effects.reply(token, .refused(.policyViolation))
             }
             change(command.id, to: transaction, &effects)
+            if case .initialize(nil, _, let client) = command.action, transaction.state == .prepareAbort {
+                effects.note(.fenced(command.id, transaction, by: client))
+            }
             effects.reply(token, reply)
         }
     }

@@ -6,6 +6,7 @@ import pytest
 
 import brokers
 import clients
+import clusters
 import group_protocol
 import transaction_protocol as protocol
 import transactions
@@ -209,3 +210,12 @@ def test_a_long_pattern_over_long_ids_is_refused(broker):
     assert len(listed(broker)) == 1
     for pattern, errors in (("a+", set()), ("[bc]" + "b" * 20_000, {invalid_regular_expression})):
         assert Request("ListTransactions", 2, durationFilter=-1, transactionalIdPattern=pattern).errors(peer) == errors
+
+
+def test_a_reader_is_told_of_an_open_transaction_and_the_log_of_who_aborts_it(broker):
+    clients.create_topic(broker, "t")
+    Producer(broker).write("a")
+    read = clusters.run(broker, "consume", "t", "--from", "beginning", "--until-end", "--isolation", "read_committed")
+    assert "an open transaction holds t-0 back from offset 0 on" in read.stderr
+    clusters.run(broker, "txn", "abort", "shop")
+    clients.wait_until(lambda: "taken over its id id=shop client=till host=127.0.0.1 new_client=martlet" in broker.log_text())

@@ -29,6 +29,7 @@ struct TransactionTranscripts: TranscriptAdapter {
             case .markersDue(let id, let transaction): news.lines.append("markers for \(id): \(transaction.text)")
             case .timedOut(let id, let transaction):
                 news.lines.append("\(id) of client \(transaction.client.id) timed out")
+            case .fenced: break
             case .full(let id): news.lines.append("no memory for \(id)")
             }
         }

@@ -73,6 +73,13 @@ final class TransactionHost {
                     "host": "\(transaction.client.host)", "timeout_ms": .init(transaction.timeoutMs),
                     "partitions": "\(transaction.partitions)",
                 ])
+        case .fenced(let id, let transaction, let other):
+            log.info(
+                "aborted a transaction because a client has taken over its id",
+                metadata: [
+                    "id": "\(id.shortened)", "client": "\(transaction.client.id)", "host": "\(transaction.client.host)",
+                    "new_client": "\(other.id)", "new_host": "\(other.host)", "partitions": "\(transaction.partitions)",
+                ])
         case .full(let id):
             guard let suppressed = refusals.admit(at: loop.nowMs) else { return }
             log.error(

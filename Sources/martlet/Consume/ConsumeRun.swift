@@ -88,7 +88,20 @@ final class ConsumeRun: ConsumerDelegate {
         guard untilEnd else { return assign(starts) }
         offsets(of: Array(starts.keys), .latest) { ends in
             self.ends = ends
-            self.assign(starts)
+            self.noteHeldRecords { self.assign(starts) }
+        }
+    }
+
+    /// Says so if the output will end at an open transaction.
+    private func noteHeldRecords(then: @escaping () -> Void) {
+        guard isolationLevel == .readCommitted else { return then() }
+        session.client.openTransactions(in: Array(ends.keys)) { [self] result in
+            if let open = try? result.get().transactions.first(where: { $0.startOffset == ends[$0.partition] }) {
+                session.terminal.writeError(
+                    "an open transaction holds \(open.partition) back from offset \(open.startOffset) on: "
+                        + "\(session.hint("martlet txn describe --topic \(topic)"))\n")
+            }
+            then()
         }
     }
 

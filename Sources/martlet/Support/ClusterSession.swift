@@ -153,7 +153,9 @@ final class ClusterSession {
         case .broker(.groupIdNotFound):
             return "'\(hint("martlet group list"))' shows the existing groups."
         case .broker(.transactionalIdNotFound):
-            return "'\(hint("martlet txn list --all"))' shows the existing ids."
+            return "'\(hint("martlet txn list --all"))' shows the existing ids. For a topic, use --topic."
+        case .broker(.unstableOffsetCommit):
+            return "An open transaction has offsets of this group; '\(hint("martlet txn list"))' shows whose it is."
         case .broker(.producerFenced), .broker(.invalidProducerEpoch), .broker(.invalidTxnState):
             return """
                 The transaction took longer than its timeout (--transaction-timeout), another producer uses the same \

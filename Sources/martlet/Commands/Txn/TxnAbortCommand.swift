@@ -27,6 +27,7 @@ struct TxnAbortCommand: ParsableCommand {
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
     func validate() throws {
+        if id == "" { throw ValidationError("the transactional id is empty") }
         let given = [scope.topic != nil, scope.partition != nil, startOffset != nil]
         guard given.allSatisfy({ $0 == (id == nil) }) else {
             throw ValidationError("give either a transactional id, or --topic, --partition and --start-offset")
