@@ -58,7 +58,8 @@ let package = Package(
         room("Logging", ["CSystem"]),
         .target(
             name: "Cryptography", dependencies: ["COpenSSL"], exclude: ["README.md"], swiftSettings: strict,
-            linkerSettings: [.linkedLibrary(":libcrypto.a")]),
+            // A library is linked where it is first named, and that of TLS has to come before this one.
+            linkerSettings: [.linkedLibrary(":libssl.a"), .linkedLibrary(":libcrypto.a")]),
         room("Files", ["Bytes", "CSystem"]),
 
         // Protocol and records
@@ -81,7 +82,7 @@ let package = Package(
 
         // Cores and their shells
         room("SASL", ["Cryptography", "TextFormats"]),
-        room("Configuration"),
+        room("Configuration", ["Cryptography", "SASL"]),
         room("Runtime", ["Bytes", "CSystem", "Collections", "Logging", "Metrics"]),
         .target(
             name: "TLS", dependencies: ["COpenSSL", "Files", "RegularExpressions", "Runtime"], exclude: ["README.md"],
@@ -90,7 +91,7 @@ let package = Package(
         room("HTTPClient", ["CCurl", "Runtime"]),
         room("LogStorage", ["Bytes", "Collections", "Records", "Files"]),
         room("DiskScheduler", ["Bytes", "Files", "LogStorage", "Metrics", "Runtime"]),
-        room("Metadata", ["Bytes", "Collections", "KafkaProtocol", "Configuration"]),
+        room("Metadata", ["Bytes", "Collections", "KafkaProtocol", "Configuration", "Cryptography", "SASL"]),
         .target(
             name: "SchemaRegistry",
             dependencies: [
@@ -101,7 +102,8 @@ let package = Package(
         room("Authorization", ["Bytes", "KafkaProtocol", "KafkaProtocolMore", "Metadata"]),
         room("Quotas", ["Metadata"]),
         room(
-            "Controller", ["Authorization", "Bytes", "Metadata", "KafkaProtocol", "KafkaProtocolMore", "Configuration"]),
+            "Controller",
+            ["Authorization", "Bytes", "Metadata", "SASL", "KafkaProtocol", "KafkaProtocolMore", "Configuration"]),
         room("EmbeddedStore", ["Bytes", "CSystem", "Files", "Metadata"]),
         room("EtcdStore", ["Bytes", "CSystem", "Files", "Metadata"]),
         room("EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"]),
@@ -138,7 +140,7 @@ let package = Package(
                 "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer",
                 "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Metadata", "Metrics", "Partitions",
                 "Quotas", "Re2Patterns", "Records", "RegularExpressions", "Replication", "Runtime", "SchemaRegistry",
-                "Schemas", "TLS",
+                "Schemas", "Cryptography", "SASL", "TLS",
                 "TransactionCoordinator",
             ]),
         room("MartletTesting", ["Broker", "Configuration"]),

@@ -28,6 +28,7 @@ public struct BrokerConfiguration: Sendable {
     public private(set) var compaction: Compaction
     public private(set) var network: Network
     public private(set) var quotas: Quotas
+    public let sasl: SaslSettings
     public let replication: Replication
     public let observability: Observability
     /// Where the schema registry is served; empty for nowhere.
@@ -105,6 +106,7 @@ public struct BrokerConfiguration: Sendable {
         var reader = ListenerReader(settings)
         let listeners = reader.listeners()
         let advertised = reader.advertisedListeners(of: listeners)
+        sasl = reader.sasl(of: listeners)
         var problems = reader.problems
         let safeguards = settings.checkSafeguards(listeners)
         problems += safeguards.problems

@@ -60,18 +60,6 @@ extension BrokerKeys {
         int(
             "telemetry.max.bytes", 1_048_576, .atLeast(1),
             about: "Largest size in bytes of the metrics that a client may push to the broker at a time."),
-        password(
-            "delegation.token.secret.key",
-            about: "Secret key with which brokers create and check delegation tokens; the same on all brokers."),
-        long(
-            "delegation.token.max.lifetime.ms", 604_800_000, .atLeast(1),
-            about: "Milliseconds after which a delegation token can no longer be renewed."),
-        long(
-            "delegation.token.expiry.time.ms", 86_400_000, .atLeast(1),
-            about: "Milliseconds that a delegation token is valid unless it is renewed."),
-        long(
-            "delegation.token.expiry.check.interval.ms", 3_600_000, .atLeast(1),
-            about: "Milliseconds between two searches for expired delegation tokens."),
         long(
             "socket.connection.setup.timeout.ms", 10_000,
             about: "Milliseconds that the broker waits for a connection to another broker; more after each failure."),

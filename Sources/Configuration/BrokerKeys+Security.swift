@@ -5,30 +5,15 @@ extension BrokerKeys {
             "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
             update: .perBroker,
             about: "Java class that derives the user of a connection from its authentication."),
-        int(
-            "connection.failed.authentication.delay.ms", 100, .atLeast(0),
-            about: "Milliseconds until the broker closes a connection whose authentication failed."),
-        long(
-            "connections.max.reauth.ms", 0,
-            about: "Milliseconds after which a client must authenticate again; 0: never."),
         string("security.providers", nil, about: "Java classes that add security algorithms."),
-        list(
-            "sasl.enabled.mechanisms", "GSSAPI", update: .perBroker,
-            about: "SASL mechanisms with which clients may authenticate, comma separated."),
         string(
             "sasl.mechanism.inter.broker.protocol", "GSSAPI", update: .perBroker,
             about: "SASL mechanism with which brokers authenticate to each other."),
         string(
             "sasl.mechanism.controller.protocol", "GSSAPI",
             about: "SASL mechanism with which brokers authenticate to controllers."),
-        password(
-            "sasl.jaas.config", update: .perBroker,
-            about: "Login module for SASL and its options, in the format of Java's JAAS files."),
         className(
             "sasl.server.callback.handler.class", about: "Java class that checks the SASL credentials of clients."),
-        int(
-            "sasl.server.max.receive.size", 524_288,
-            about: "Largest message in bytes that a client may send before it is authenticated by SASL."),
         className(
             "sasl.client.callback.handler.class",
             about: "Java class that supplies the credentials for the broker's SASL connections to other brokers."),
@@ -76,33 +61,10 @@ extension BrokerKeys {
         double(
             "sasl.kerberos.ticket.renew.window.factor", "0.8", update: .perBroker,
             about: "Share of a Kerberos ticket's lifetime after which the ticket is renewed, from 0 to 1."),
-        list(
-            "sasl.oauthbearer.expected.audience", "",
-            about: "Audiences of which an OAuth token must name one in its claim aud; empty: any audience."),
-        string(
-            "sasl.oauthbearer.expected.issuer", nil,
-            about: "Issuer that an OAuth token must name in its claim iss; when not set, any issuer."),
-        string(
-            "sasl.oauthbearer.jwks.endpoint.url", nil,
-            about: "URL of the OAuth provider's public keys, with which the broker checks tokens."),
-        long(
-            "sasl.oauthbearer.jwks.endpoint.refresh.ms", 3_600_000,
-            about: "Milliseconds between two reads of the OAuth provider's public keys."),
-        long(
-            "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", 100,
-            about: "Milliseconds before a failed read of the OAuth provider's keys is tried again; doubles each time."),
-        long(
-            "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", 10_000,
-            about: "Longest time in ms before a failed read of the OAuth provider's keys is tried again."),
-        int(
-            "sasl.oauthbearer.clock.skew.seconds", 30,
-            about: "Seconds that the clocks of the OAuth provider and the broker may differ."),
         string("sasl.oauthbearer.scope", nil, about: "Scope that the broker asks for when it gets an OAuth token."),
         string(
             "sasl.oauthbearer.scope.claim.name", "scope",
             about: "Name of the claim in an OAuth token that holds the scope."),
-        string(
-            "sasl.oauthbearer.sub.claim.name", "sub", about: "Name of the claim in an OAuth token that holds the user."),
         string("sasl.oauthbearer.token.endpoint.url", nil, about: "URL at which the OAuth provider issues tokens."),
         className(
             "sasl.oauthbearer.jwt.retriever.class", "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever",

@@ -11,7 +11,7 @@ public enum BrokerKeys {
             tls, javaTLS,
             access,
             identity, log, network, replication, cleaner, groups, shareAndStreamsGroups, coordinators, quorum, tiered,
-            quotas, operations, security, observability, cluster, followers, registry, transactions,
+            quotas, operations, security, sasl, observability, cluster, followers, registry, transactions,
         ]
         return Dictionary(uniqueKeysWithValues: tables.joined().map { ($0.name, $0) })
     }()

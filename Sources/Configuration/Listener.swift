@@ -26,6 +26,7 @@ public enum SecurityProtocol: String, Sendable {
     case saslPlaintext = "SASL_PLAINTEXT"
     case saslTLS = "SASL_SSL"
 
+    public var usesSASL: Bool { self == .saslPlaintext || self == .saslTLS }
     public var usesTLS: Bool { self == .tls || self == .saslTLS }
 
     /// Kafka's number for it.

@@ -1,8 +1,8 @@
 /// Reads a broker's listeners from its settings.
 struct ListenerReader {
-    private let settings: BrokerSettings
+    let settings: BrokerSettings
     private(set) var problems: [ConfigurationProblem] = []
-    private(set) var warnings: [ConfigurationProblem] = []
+    var warnings: [ConfigurationProblem] = []
 
     init(_ settings: BrokerSettings) { self.settings = settings }
 
@@ -48,10 +48,6 @@ struct ListenerReader {
             }
             guard let security = protocols[address.name] else {
                 fail(key, "\(address.name) has no protocol in listener.security.protocol.map")
-                continue
-            }
-            guard security == .plaintext || security == .tls else {
-                fail(key, "\(address.name) asks for \(security.rawValue), which is not served yet; use PLAINTEXT")
                 continue
             }
             listeners.append(
@@ -114,11 +110,11 @@ struct ListenerReader {
 
     private func list(_ key: String) -> [String] { settings.value(of: key)?.list ?? [] }
 
-    private mutating func fail(_ key: String, _ message: String) {
+    mutating func fail(_ key: String, _ message: String) {
         problems.append(ConfigurationProblem(key: key, origin: settings.origin(of: key), message: message))
     }
 
-    private mutating func noteUnused(_ key: String, _ message: String) {
+    mutating func noteUnused(_ key: String, _ message: String) {
         warnings.append(
             ConfigurationProblem(key: key, origin: settings.origin(of: key), message: message, kind: .unused))
     }

@@ -41,6 +41,9 @@ extension LiveSettings {
     /// version may have accepted them.
     private func refuseSafeguards(_ texts: [String: String], before: [String: String]) throws(SettingRefusal) {
         for (name, text) in texts.sorted(by: { $0.key < $1.key }) where text != before[name] {
+            if let key = BrokerKeys.definition(name), BrokerKeys.sasl.contains(where: { $0.name == key.name }) {
+                throw SettingRefusal(message: "\(name) changes at a restart only")
+            }
             guard let value = try? BrokerKeys.definition(name)?.parse(text),
                 let safeguard = Safeguard.asked(by: value, of: name), safeguard.treatment == .refused
             else { continue }

@@ -23,6 +23,7 @@ extension AlterClientQuotasResponse.EntryData: Outcome {}
 extension AlterConfigsResponse.AlterConfigsResourceResponse: Outcome {}
 extension AlterPartitionReassignmentsResponse: Outcome {}
 extension AlterPartitionReassignmentsResponse.ReassignablePartitionResponse: Outcome {}
+extension AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult: Outcome {}
 extension ConsumerGroupDescribeResponse.DescribedGroup: Outcome {}
 extension ConsumerGroupHeartbeatResponse: Outcome {}
 extension CreateAclsResponse.AclCreationResult: Outcome {}
@@ -37,3 +38,5 @@ extension IncrementalAlterConfigsResponse.AlterConfigsResourceResponse: Outcome 
 extension ListPartitionReassignmentsResponse: Outcome {}
 extension UnregisterBrokerResponse: Outcome {}
 extension UpdateFeaturesResponse: Outcome {}
+extension DescribeUserScramCredentialsResponse: Outcome {}
+extension DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult: Outcome {}

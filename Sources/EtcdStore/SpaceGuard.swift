@@ -54,7 +54,8 @@ extension MetadataRecord {
             true
         // A right can always be taken away.
         case .acl(let record): record.isRemoval || record.rule.permission == .deny
-        case .topic, .configuration, .featureLevel, .producerIds, .clientQuota: false
+        case .account(.credentialRemoval), .account(.tokenRemoval): true
+        case .topic, .configuration, .featureLevel, .producerIds, .clientQuota, .account: false
         }
     }
 }

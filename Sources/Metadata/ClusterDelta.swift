@@ -57,6 +57,7 @@ public struct ClusterDelta: Sendable {
     public var isEmpty: Bool {
         changedTopics.isEmpty && removedTopics.isEmpty && changedConfigurations.isEmpty && changedBrokers.isEmpty
             && !aclsChanged && !featuresChanged && !clientQuotasChanged && image.nextProducerId == base.nextProducerId
+            && image.accounts == base.accounts
     }
 
     /// Applies the record at a position of the metadata log.
@@ -127,6 +128,7 @@ public struct ClusterDelta: Sendable {
         case .configuration(let record): apply(record)
         case .producerIds(let record): image.nextProducerId = record.nextId
         case .clientQuota(let record): apply(record)
+        case .account(let record): image.accounts.apply(record)
         }
     }
 

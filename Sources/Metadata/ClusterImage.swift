@@ -42,6 +42,7 @@ public struct ClusterImage: Sendable, Equatable {
     public internal(set) var topics = TopicsImage()
     public internal(set) var brokers: [NodeID: BrokerImage] = [:]
     public internal(set) var acls = AclsImage()
+    public internal(set) var accounts = Accounts()
     /// Settings made at run time.
     public internal(set) var configurations: PersistentMap<ConfigurationResource, [String: String]> = [:]
     /// The quotas of clients, by Kafka's names of the quotas.
@@ -120,6 +121,7 @@ public struct ClusterImage: Sendable, Equatable {
             }
         }
         records += clientQuotaRecords()
+        records += accounts.snapshotRecords.map { .account($0) }
         if nextProducerId > 0 {
             records.append(
                 .producerIds(ProducerIdsRecord(brokerId: .none, brokerEpoch: .unknown, nextId: nextProducerId)))

@@ -24,6 +24,7 @@ private enum RecordType: UInt16 {
     case producerIds = 21
     case clientQuota = 22
     case acl = 30
+    case account = 31
 
     var newestVersion: UInt8 {
         switch self {
@@ -55,6 +56,7 @@ extension MetadataRecord {
         case .configuration: .configuration
         case .producerIds: .producerIds
         case .clientQuota: .clientQuota
+        case .account: .account
         }
     }
 
@@ -96,6 +98,7 @@ extension MetadataRecord {
         case .configuration(let record): record.encode(into: &writer)
         case .producerIds(let record): record.encode(into: &writer)
         case .clientQuota(let record): record.encode(into: &writer)
+        case .account(let record): record.encode(into: &writer)
         }
     }
 
@@ -142,6 +145,7 @@ extension MetadataRecord {
         case .configuration: .configuration(try ConfigurationRecord(from: &cursor))
         case .producerIds: .producerIds(try ProducerIdsRecord(from: &cursor))
         case .clientQuota: .clientQuota(try ClientQuotaRecord(from: &cursor))
+        case .account: .account(try AccountRecord(from: &cursor))
         }
     }
 }
@@ -360,7 +364,7 @@ extension ByteCursor {
         try elements(minimumSize: 4) { cursor throws(DecodeError) in NodeID(try cursor.int32()) }
     }
 
-    fileprivate mutating func elements<Element>(
+    mutating func elements<Element>(
         minimumSize: Int, _ read: (inout ByteCursor) throws(DecodeError) -> Element
     ) throws(DecodeError) -> [Element] {
         let count = Int(try unsignedVarint())

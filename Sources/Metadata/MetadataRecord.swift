@@ -14,6 +14,7 @@ public enum MetadataRecord: Sendable, Equatable {
     case configuration(ConfigurationRecord)
     case producerIds(ProducerIdsRecord)
     case clientQuota(ClientQuotaRecord)
+    case account(AccountRecord)
 }
 
 /// The cluster's level of a feature; 0 removes it.

@@ -199,6 +199,11 @@ import Testing
         }
         try asker.ask(SaslHandshakeRequest.self)
         try asker.ask(SaslAuthenticateRequest.self)
+        try asker.ask(CreateDelegationTokenRequest.self)
+        try asker.ask(RenewDelegationTokenRequest.self)
+        try asker.ask(ExpireDelegationTokenRequest.self)
+        try asker.ask(DescribeDelegationTokenRequest.self)
+        try asker.ask(AlterUserScramCredentialsRequest.self) { $0.deletions = [.init()] }
         try asker.ask(InitProducerIdRequest.self) { $0.transactionalId = nil }
         try asker.ask(DescribeConfigsRequest.self) { request in
             request.resources = ["t", "missing"].map { name in

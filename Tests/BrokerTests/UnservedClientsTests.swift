@@ -23,7 +23,7 @@ import Testing
         for second in 0..<600 { clients.warn(of: client(.sasl), at: Int64(second) * 1_000) }
         #expect(
             lines.all == [
-                "WARNING broker: a client wants to authenticate with SASL, which is not served yet address=10.0.0.7 "
+                "WARNING broker: a client wants to authenticate with SASL on a listener without it address=10.0.0.7 "
                     + "client=app software=\"librdkafka 2.3.0\" "
                     + "advice=\"set security.protocol=PLAINTEXT at the client\""
             ])
@@ -92,7 +92,7 @@ extension BrokerLogTests {
 
         #expect(
             warnings("vain-sasl") == [
-                "WARNING broker: a client wants to authenticate with SASL, which is not served yet address=127.0.0.1 "
+                "WARNING broker: a client wants to authenticate with SASL on a listener without it address=127.0.0.1 "
                     + "client=vain-sasl software=\"vain-library 1.2\" "
                     + "advice=\"set security.protocol=PLAINTEXT at the client\""
             ])

@@ -16,6 +16,7 @@ extension MetadataRecord {
                 "set partition \($0.name)-\(record.partition) to replicas \(record.state.replicas), leader \(record.state.leader)"
             }
         case .acl(let record): "\(record.isRemoval ? "remove" : "add") rule: \(record.rule.text)"
+        case .account(let record): record.description
         case .configuration(let record): record.auditText
         case .clientQuota(let record):
             assignment(

@@ -16,7 +16,8 @@ final class ConnectionDesk {
 
     private let view: ClusterView
     private let services: SessionServices
-    private let server: any RequestServer
+    private let server: RequestDispatcher
+    let logins: LoginDesk
     private let peers: Peers<ConnectionDesk>
     private let log = Logger(label: "broker")
     private(set) var sessions = SessionTable()
@@ -33,12 +34,13 @@ final class ConnectionDesk {
 
     /// - Parameter server: gets the requests of all connections.
     init(
-        _ view: ClusterView, _ services: SessionServices, _ server: any RequestServer, _ peers: Peers<ConnectionDesk>
+        _ view: ClusterView, _ services: SessionServices, _ server: RequestDispatcher, _ peers: Peers<ConnectionDesk>
     ) {
         self.view = view
         self.services = services
         self.server = server
         self.peers = peers
+        logins = LoginDesk(services.loop, view, peers.map { $0.logins })
         let configuration = view.context.configuration
         limits = ConnectionLimits(
             configuration.network, maximum: view.context.connectionLimit,
@@ -144,16 +146,17 @@ final class ConnectionDesk {
 
     private func accept(_ connection: Connection, _ listener: ListenerInfo, ordinal: UInt64) -> any ConnectionHandler {
         log.debug("connection opened", metadata: ["peer": "\(connection.peer)", "listener": "\(listener.name)"])
+        let gate = logins.settings.listeners[listener.name].map { SaslGate($0, server, logins) }
         let session = sessions.open { number in
             ClientSession(
-                services, server, connection: connection,
+                services, gate ?? server, connection: connection,
                 SessionIdentity(
                     number: number, ordinal: ordinal, listener: listener,
                     access: Access(services.access, peer: connection.peer, listener: listener.name),
                     isRestricted: services.access.authorizer != nil))
         }
         services.tls.opened(session)
-        return session
+        return gate.map { GatedConnection($0, session) } ?? session
     }
 
     private func closed(_ session: ClientSession) {

@@ -22,12 +22,14 @@ final class BrokerContext: Sendable {
     let resolvers: BlockingPool
     /// A thread for searches whose cost a client chooses, so that nothing else waits for them.
     let searches: BlockingPool
+    /// Threads that check passwords and signatures.
+    let logins: BlockingPool
     let registryWorkers: RegistryWorkers
 
     init(
         configuration: BrokerConfiguration, build: BuildInfo, cluster: ClusterSettings?,
         makeEtcdClient: EtcdClientMaker?, status: BrokerStatus, connectionLimit: Int, partitions: PartitionEnvironment,
-        resolvers: BlockingPool, searches: BlockingPool, registryWorkers: RegistryWorkers
+        resolvers: BlockingPool, searches: BlockingPool, logins: BlockingPool, registryWorkers: RegistryWorkers
     ) {
         self.makeEtcdClient = makeEtcdClient
         self.configuration = configuration
@@ -38,6 +40,7 @@ final class BrokerContext: Sendable {
         self.partitions = partitions
         self.resolvers = resolvers
         self.searches = searches
+        self.logins = logins
         self.registryWorkers = registryWorkers
     }
 

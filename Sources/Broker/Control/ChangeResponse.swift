@@ -113,3 +113,19 @@ extension UnregisterBrokerResponse: ChangeResponse {
         errorMessage = reason
     }
 }
+
+extension AlterUserScramCredentialsResponse: ChangeResponse {
+    mutating func notStored(because reason: String) { results.failWhatWasToBeDone(reason) }
+}
+
+extension CreateDelegationTokenResponse: ChangeResponse {
+    mutating func notStored(because reason: String) { (errorCode, hmac) = (storageError, []) }
+}
+
+extension RenewDelegationTokenResponse: ChangeResponse {
+    mutating func notStored(because reason: String) { errorCode = storageError }
+}
+
+extension ExpireDelegationTokenResponse: ChangeResponse {
+    mutating func notStored(because reason: String) { errorCode = storageError }
+}

@@ -102,6 +102,7 @@ final class ControlPlane {
             cluster?.followChange()
         }
         scheduleUpkeep()
+        decider.keepRemovingExpiredTokens()
     }
 
     /// Makes a broker that was alone a member of its cluster. It goes on serving, with the registration that it has.

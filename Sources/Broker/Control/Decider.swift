@@ -35,8 +35,22 @@ final class Decider {
     ///   - isShared: whether other brokers decide over the same metadata.
     ///   - then: is told whether that succeeded.
     func bootstrap(isShared: Bool, then: @escaping (Bool) -> Void) {
-        decide { controller, _ in
-            Decision(records: controller.bootstrap(isShared: isShared).records, conclude: then)
+        decide { controller, random in
+            let records = controller.bootstrap(isShared: isShared).records + controller.initialUsers(using: &random)
+            return Decision(records: records, conclude: then)
+        }
+    }
+
+    /// Removes expired delegation tokens from now on. They are refused whether they are removed or not.
+    func keepRemovingExpiredTokens() {
+        let settings = configuration.sasl.delegationTokens
+        guard settings.secretKey != nil else { return }
+        loop.schedule(after: .milliseconds(settings.expiryCheckIntervalMs)) { [self] in
+            decide { [self] controller, _ in
+                Decision(records: controller.removeExpiredTokens(nowMs: loop.expiryClockMs)) { [self] _ in
+                    keepRemovingExpiredTokens()
+                }
+            }
         }
     }
 

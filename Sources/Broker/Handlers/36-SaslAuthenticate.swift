@@ -1,12 +1,11 @@
 import KafkaProtocol
 import KafkaProtocolMore
 
-/// SaslAuthenticate, versions 0 to 2. Version 1 added the lifetime of the session; 2 flexible encoding. Refused, as a
-/// plaintext listener of Kafka does.
+/// SaslAuthenticate, versions 0 to 2. Version 1 added the lifetime of the session; 2 flexible encoding.
 enum SaslAuthenticateHandler {
     static func handle(_ context: RequestContext) throws {
-        _ = try context.decode(SaslAuthenticateRequest.self)
-        context.warn(of: .sasl)
+        let body = try context.decode(SaslAuthenticateRequest.self)
+        if context.gate()?.authenticate(body.authBytes, context.reply, context.session) == true { return }
         var response = SaslAuthenticateResponse()
         response.errorCode = ErrorCode.illegalSaslState.rawValue
         response.errorMessage = "SaslAuthenticate request received after successful authentication"

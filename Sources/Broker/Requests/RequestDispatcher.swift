@@ -12,11 +12,20 @@ final class RequestDispatcher: RequestServer {
         _ head: RequestHead, _ cursor: inout ByteCursor, _ frame: UnsafeMutableRawBufferPointer,
         _ session: ClientSession
     ) {
+        serve(head, &cursor, frame, session, isMeasured: true)
+    }
+
+    /// - Parameter isMeasured: whether the request counts for the client's quotas.
+    @inline(__always)
+    func serve(
+        _ head: RequestHead, _ cursor: inout ByteCursor, _ frame: UnsafeMutableRawBufferPointer,
+        _ session: ClientSession, isMeasured: Bool
+    ) {
         guard let api = desks.dispatch[head.apiKey] else {
             session.warn(of: .api(head.apiKey), clientID: head.clientID)
             return session.close("api \(head.apiKey) is not served")
         }
-        session.measure(head, bytes: frame.count)
+        if isMeasured { session.measure(head, bytes: frame.count) } else { session.usage.exempt() }
         guard api.versions.contains(head.version) else {
             guard let refuse = api.refuse else {
                 session.warn(of: .version(api.key, head.version, served: api.versions), clientID: head.clientID)

@@ -57,7 +57,7 @@ final class ClientSession: ConnectionHandler {
     // object would count references.
     let requests: RequestMetrics
     let quotas: ShardQuotas
-    private let server: any RequestServer
+    let server: any RequestServer
     let connection: Connection
     var identity: SessionIdentity
     private(set) var isClosed = false

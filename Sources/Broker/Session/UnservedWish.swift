@@ -34,7 +34,7 @@ enum UnservedWish: Sendable, Equatable {
     /// The log message: what the client does.
     var message: String {
         switch self {
-        case .sasl: "a client wants to authenticate with SASL, which is not served yet"
+        case .sasl: "a client wants to authenticate with SASL on a listener without it"
         case .tls: "a client speaks TLS to a listener that is plaintext"
         case .http: "a client speaks HTTP to a listener of Kafka's protocol"
         case .version(_, let version, let served) where version < served.lowerBound:

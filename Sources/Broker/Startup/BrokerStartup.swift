@@ -139,7 +139,9 @@ struct BrokerStartup {
                 pool: pool, compactors: compactors, directories: directories.all, syncThreads: threads.sync,
                 openFileLimit: limits.logs, progress: status.progress),
             resolvers: try BlockingPool(name: "resolver", threads: 2),
-            searches: try BlockingPool(name: "search", threads: 1), registryWorkers: try RegistryWorkers())
+            searches: try BlockingPool(name: "search", threads: 1),
+            logins: try BlockingPool(name: "login", threads: 1 + ProcessSetup.processorCount / 8, queueCapacity: 512),
+            registryWorkers: try RegistryWorkers())
     }
 
     /// Marks the broker as running, and logs its start.

@@ -1,0 +1,39 @@
+import Authorization
+import Bytes
+import Controller
+import KafkaProtocol
+import KafkaProtocolMore
+import Metadata
+import Runtime
+
+/// CreateDelegationToken, versions 1 to 3. Version 2 added flexible encoding; 3 tokens for other users (KIP-373).
+enum CreateDelegationTokenHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(CreateDelegationTokenRequest.self, maximumElements: RequestLimits.settings)
+        let (requester, name) = (context.principal, Name(body.ownerPrincipalName ?? ""))
+        let owner = name.isEmpty ? requester : Principal(type: Name(body.ownerPrincipalType ?? ""), name: name)
+        let renewers = body.renewers.map { Principal(type: Name($0.principalType), name: Name($0.principalName)) }
+        func refuse(_ error: ErrorCode) {
+            var response = CreateDelegationTokenResponse(error, owner: owner, requester: requester)
+            (response.issueTimestampMs, response.expiryTimestampMs, response.maxTimestampMs) = (-1, -1, -1)
+            context.answer(response)
+        }
+        guard context.session.identity.login.mayManageTokens else { return refuse(.delegationTokenRequestNotAllowed) }
+        guard owner == requester || context.may(.createTokens, .user(owner.description)) else {
+            return refuse(.delegationTokenAuthorizationFailed)
+        }
+        // A token logs in as a user, so an owner of another type would become the user of that name.
+        guard ([owner] + renewers).allSatisfy({ $0.type == "User" }) else { return refuse(.invalidPrincipalType) }
+        let nowMs = context.desks.services.loop.wallClockMs
+        context.decide { controller, random in
+            controller.createDelegationToken(
+                owner: owner, requester: requester, renewers: renewers, lifetimeMs: body.maxLifetimeMs, nowMs: nowMs,
+                using: &random)
+        }
+    }
+}
+
+extension Login {
+    /// Requests about delegation tokens need a login, and one that is not by such a token.
+    var mayManageTokens: Bool { mechanism != nil && !isByDelegationToken }
+}

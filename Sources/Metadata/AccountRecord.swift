@@ -1,0 +1,112 @@
+import Bytes
+import SASL
+
+/// A change of who may log in.
+public enum AccountRecord: Sendable, Equatable, CustomStringConvertible {
+    /// Comes with the first user; see `Accounts.secret`.
+    case secret([UInt8])
+    case credential(user: Name, ScramCredential)
+    case credentialRemoval(user: Name, ScramMechanism)
+    /// A new token, or one with another expiry.
+    case token(DelegationToken)
+    case tokenRemoval(id: Name)
+
+    /// Holds no secret.
+    public var description: String {
+        switch self {
+        case .secret: "prepare for users"
+        case .credential(let user, let credential): "set \(credential.mechanism.sasl.rawValue) password of \(user)"
+        case .credentialRemoval(let user, let mechanism): "delete \(mechanism.sasl.rawValue) password of \(user)"
+        case .token(let token): "let delegation token \(token.id) of \(token.owner) last until \(token.expiryMs)"
+        case .tokenRemoval(let id): "delete delegation token \(id)"
+        }
+    }
+}
+
+extension AccountRecord {
+    /// The first byte of the stored record.
+    private enum Kind: UInt8 {
+        case secret, credential, credentialRemoval, token, tokenRemoval
+    }
+
+    func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .secret(let secret):
+            writer.write(Kind.secret.rawValue)
+            writer.writeField(secret)
+        case .credential(let user, let credential):
+            writer.write(Kind.credential.rawValue)
+            writer.writeField(user.text)
+            writer.write(credential.mechanism.rawValue)
+            writer.write(credential.salting.iterations)
+            for bytes in [credential.salting.salt, credential.storedKey, credential.serverKey] {
+                writer.writeField(bytes)
+            }
+        case .credentialRemoval(let user, let mechanism):
+            writer.write(Kind.credentialRemoval.rawValue)
+            writer.writeField(user.text)
+            writer.write(mechanism.rawValue)
+        case .token(let token):
+            writer.write(Kind.token.rawValue)
+            writer.writeField(token.id.text)
+            writer.writeField(token.owner)
+            writer.writeField(token.requester)
+            writer.writeUnsignedVarint(UInt32(token.renewers.count))
+            for renewer in token.renewers { writer.writeField(renewer) }
+            writer.writeField(token.fingerprint)
+            for time in [token.issuedMs, token.expiryMs, token.latestExpiryMs] { writer.write(time) }
+        case .tokenRemoval(let id):
+            writer.write(Kind.tokenRemoval.rawValue)
+            writer.writeField(id.text)
+        }
+    }
+
+    init(from cursor: inout ByteCursor) throws(DecodeError) {
+        switch Kind(rawValue: try cursor.uint8()) {
+        case .secret: self = .secret(try cursor.bytes(compact: true))
+        case .credential: self = try .credential(user: Name(cursor.field()), cursor.credential())
+        case .credentialRemoval: self = try .credentialRemoval(user: Name(cursor.field()), cursor.mechanism())
+        case .token: self = .token(try cursor.token())
+        case .tokenRemoval: self = .tokenRemoval(id: Name(try cursor.field()))
+        case nil: throw .unsupportedVersion
+        }
+    }
+}
+
+extension ByteWriter {
+    fileprivate mutating func writeField(_ bytes: [UInt8]) {
+        writeUnsignedVarint(UInt32(bytes.count) + 1)
+        for byte in bytes { write(byte) }
+    }
+
+    fileprivate mutating func writeField(_ principal: Principal) {
+        writeField(principal.type.text)
+        writeField(principal.name.text)
+    }
+}
+
+extension ByteCursor {
+    fileprivate mutating func principal() throws(DecodeError) -> Principal {
+        try Principal(type: Name(field()), name: Name(field()))
+    }
+
+    fileprivate mutating func mechanism() throws(DecodeError) -> ScramMechanism {
+        guard let mechanism = ScramMechanism(rawValue: try int8()) else { throw .unsupportedVersion }
+        return mechanism
+    }
+
+    fileprivate mutating func credential() throws(DecodeError) -> ScramCredential {
+        let (mechanism, iterations) = try (mechanism(), int32())
+        guard ScramMechanism.iterations.contains(iterations) else { throw .invalidNumber }
+        return try ScramCredential(
+            mechanism, ScramSalting(salt: bytes(compact: true), iterations: iterations),
+            storedKey: bytes(compact: true), serverKey: bytes(compact: true))
+    }
+
+    fileprivate mutating func token() throws(DecodeError) -> DelegationToken {
+        try DelegationToken(
+            id: Name(field()), owner: principal(), requester: principal(),
+            renewers: elements(minimumSize: 2) { cursor throws(DecodeError) in try cursor.principal() },
+            fingerprint: bytes(compact: true), issuedMs: int64(), expiryMs: int64(), latestExpiryMs: int64())
+    }
+}
