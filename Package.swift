@@ -205,6 +205,7 @@ let package = Package(
         tests("EtcdGateway", ["EtcdStore", "HTTPClient", "Metadata", "Runtime", "TextFormats"]),
         tests("HTTPClient", ["HTTPServer", "Runtime"]),
         tests("TextFormats", []),
+        tests("SASL", ["TextFormats"]),
         tests("AvroSchemas", ["Bytes", "Schemas", "TextFormats"], exclude: ["Tables"]),
         tests("ProtobufSchemas", ["Schemas", "TextFormats"], exclude: ["Tables"]),
         tests("JSONSchemas", ["Schemas", "TextFormats"], exclude: ["Tables"]),
@@ -255,7 +256,7 @@ let package = Package(
 // see Fuzz/README.md.
 let fuzzed: [Target.Dependency] = [
     "Bytes", "Configuration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaProtocol",
-    "LogStorage", "MessageCodecs", "Metadata", "Records",
+    "LogStorage", "MessageCodecs", "Metadata", "Records", "SASL", "TextFormats",
 ]
 if Context.environment["MARTLET_FUZZ"] != nil {
     package.targets.append(

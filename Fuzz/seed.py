@@ -147,6 +147,24 @@ def metadata(seeds, files):
     seeds.add("journals", b"\1" + content)
 
 
+def logins(seeds):
+    key = "A" * 43 + "="
+    for mechanism, *steps in (
+            (0, "u\0u\0p"), (1, "n,,n=u=2C,r=x,tokenauth=true", f"c=biws,r=xAAAA,p={key}"), (2, "n,a=u,n=u,r=x"),
+            (1, "r=AAAAx,s=AAAA,i=4096", f"v={key}"), (3, "n,,\1auth=Bearer eyJhbGciOiJSUzI1NiJ9.e30.AA\1\1", "\1")):
+        seeds.add("sasl", bytes([mechanism]) + b"".join(part(step.encode()) for step in steps))
+    rsa = {"kty": "RSA", "n": "_" * 342, "e": "AQAB", "use": "sig"}
+    point = {"x": "axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY", "y": "T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"}
+    claims = {"sub": "u", "aud": ["a"], "exp": 1e9, "nbf": 0, "iat": -1, "realm": {"roles": ["r"]}}
+    for algorithm, public, size in (
+            ("RS256", rsa, 256), ("PS512", rsa, 256), ("ES256", {"kty": "EC", "crv": "P-256"} | point, 64),
+            ("EdDSA", {"kty": "OKP", "crv": "Ed25519"} | point, 64)):
+        texts = ({"keys": [public | {"kid": "k"}]}, {"alg": algorithm, "kid": "k"}, claims)
+        seeds.add("jwt", b"".join(part(json.dumps(text).encode()) for text in texts) + part(b"\1" * size))
+    seeds.add("jaas", rb"""a.B required /* c */ d=e f="\"\101\n" g='h'; // i""")
+    seeds.add("jaas", f"u=3D=SCRAM-SHA-256$4096:AAAA${key}:{key}".encode())
+
+
 def properties(seeds, files):
     for path, content in files.items():
         if path.endswith("meta.properties"):
@@ -167,6 +185,7 @@ def properties(seeds, files):
 def main():
     seeds = Seeds(sys.argv[1])
     messages(seeds)
+    logins(seeds)
     for files in archives():
         logs(seeds, files)
         metadata(seeds, files)

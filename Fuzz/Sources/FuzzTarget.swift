@@ -16,6 +16,9 @@ enum FuzzTarget: String, CaseIterable {
     case producers
     case journals
     case metadata
+    case sasl
+    case jwt
+    case jaas
     case properties
     case etcd
 
@@ -36,6 +39,9 @@ enum FuzzTarget: String, CaseIterable {
         case .producers: SmallFiles.runProducers(&input)
         case .journals: Journals.run(&input)
         case .metadata: MetadataRecords.run(&input)
+        case .sasl: Logins.runExchange(&input)
+        case .jwt: Logins.runToken(&input)
+        case .jaas: Logins.runSetting(&input)
         case .properties: Properties.run(&input)
         case .etcd: EtcdAnswers.run(&input)
         }

@@ -34,6 +34,17 @@ Not among the scenarios, and different as long as there is one broker:
 * The time of a request, for `request_percentage`, is that of its shard without the disk's.
 * A classic group that has not had a generation yet is not written to `__consumer_offsets`.
 * An address's `connection_creation_rate` counts for this machine's own addresses too; other limits of connections do not.
+
+Logins by SASL:
+
+* A user who does not exist gets a salt and iterations that look like a real user's, and is refused at the last step of SCRAM. Kafka
+  refuses at the first, which tells everybody which users there are. The text of a refusal never says why.
+* PLAIN accepts the users of SCRAM, and needs TLS unless `martlet.sasl.plain.without.tls=true`.
+* GSSAPI and OAuth tokens without a signature are not served. Settings for SASL change at a restart only.
+* In the middle of a login any request but SaslAuthenticate closes the connection; Kafka answers ILLEGAL_SASL_STATE first.
+* Before a login a frame may have 32 KiB, not 512, unless `sasl.server.max.receive.size` is set.
+* A user's name and a salt have at most 1,024 bytes. The owner of a delegation token must be a `User`. There are at most 20,000 tokens,
+  2,000 of one requester, each with 2,048 bytes of principals; a further one gets POLICY_VIOLATION.
 """
 
 

@@ -53,7 +53,7 @@ import Testing
     @Test func everyRangeIsTheReferences() throws {
         guard let golden = try golden() else { return }
         let response = try advertised(version: 4)
-        #expect(response.apiKeys.count == 54)
+        #expect(response.apiKeys.count == 59)
         for row in response.apiKeys {
             let reference = try #require(golden.apiKeys.first { $0.apiKey == row.apiKey })
             #expect(row.minVersion == reference.minVersion, "minimum of \(row.apiKey)")

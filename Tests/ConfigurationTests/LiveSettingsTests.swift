@@ -107,7 +107,7 @@ import Testing
         ),
         (
             "listener.name.plaintext.scram-sha-256.sasl.jaas.config", "x", false,
-            "listener.name.plaintext.scram-sha-256.sasl.jaas.config is not served yet: no client has to authenticate"
+            "listener.name.plaintext.scram-sha-256.sasl.jaas.config changes at a restart only"
         ),
         (
             "num.io.threads", "100", false,

@@ -38,10 +38,8 @@ import Testing
         "authorizer.class.name=com.example.Authorizer",
         "principal.builder.class=com.example.Builder",
         "security.inter.broker.protocol=SASL_PLAINTEXT", "ssl.engine.factory.class=com.example.Engines",
-        "sasl.enabled.mechanisms=SCRAM-SHA-512", "sasl.enabled.mechanisms=GSSAPI,PLAIN",
-        "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_ann=\"x\";",
-        "sasl.server.callback.handler.class=com.example.Handler", "connections.max.reauth.ms=3600000",
-        "delegation.token.secret.key=secret", "create.topic.policy.class.name=com.example.Policy",
+        "sasl.server.callback.handler.class=com.example.Handler",
+        "create.topic.policy.class.name=com.example.Policy",
         "alter.config.policy.class.name=com.example.Policy", "client.quota.callback.class=com.example.Quotas",
         "listener.name.plaintext.plain.sasl.server.callback.handler.class=com.example.Handler",
     ])
@@ -76,8 +74,7 @@ import Testing
 
     @Test(arguments: [
         ("ssl.provider=Other", "all algorithms are OpenSSL's"),
-        ("sasl.mechanism.inter.broker.protocol=PLAIN", "there is no SASL yet"),
-        ("delegation.token.max.lifetime.ms=5", "there are no delegation tokens yet"),
+        ("sasl.kerberos.service.name=kafka", "there is no GSSAPI"),
         ("security.providers=com.example.Provider", "all algorithms are OpenSSL's"),
         ("config.providers=file", "variables in values are not replaced"),
         ("remote.log.storage.system.enable=true", "records are kept in the log directories only"),

@@ -1,4 +1,5 @@
 import Bytes
+import SASL
 import Testing
 
 @testable import Metadata
@@ -46,6 +47,17 @@ import Testing
                 AclBinding(.deny, .user("ü"), .write, ResourcePattern(.topic, "a", .prefixed), host: "::1"),
                 isRemoval: true)),
         .producerIds(ProducerIdsRecord(brokerId: 1, brokerEpoch: 7, nextId: 1000)),
+        .account(.secret([1, 2])),
+        .account(
+            .credential(
+                user: "ü", ScramCredential(.sha512, ScramSalting(salt: [1], iterations: 8_192), saltedPassword: [2]))),
+        .account(.credentialRemoval(user: "ü", .sha256)),
+        .account(
+            .token(
+                DelegationToken(
+                    id: "t", owner: .user("a"), requester: .user("b"), renewers: [.user("c")], hmac: [3], issuedMs: 4,
+                    lifetimeMs: .max))),
+        .account(.tokenRemoval(id: "t")),
         .clientQuota(
             ClientQuotaRecord(
                 entity: ClientQuotaEntity([.init(kind: .clientId, name: nil), .init(kind: .user, name: "ü")]),
@@ -154,6 +166,16 @@ import Testing
             entity: ClientQuotaEntity([.init(kind: .user, name: "u")]), key: "producer_byte_rate", value: value)
         #expect(throws: MetadataRecordError.malformed(type: 22, .invalidNumber)) {
             try decode(bytes(.clientQuota(record)))
+        }
+    }
+
+    @Test func aSnapshotHasTheAccounts() throws {
+        var delta = ClusterDelta(base: .empty)
+        for case .account(let record) in Self.samples + [.account(.credentialRemoval(user: "ü", .sha512))] {
+            try delta.replay(.account(record), at: .start)
+            var restored = ClusterDelta(base: .empty)
+            for record in delta.image.snapshotRecords() { try restored.replay(record, at: .start) }
+            #expect(restored.image == delta.image && !delta.isEmpty)
         }
     }
 
