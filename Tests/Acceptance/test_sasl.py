@@ -156,7 +156,7 @@ def test_tools_of_kafka_manage_users_and_tokens(shared):
     created = run("kafka-delegation-tokens", "--create --max-life-time-period -1")
     name, hmac = re.search(r"(\S{22}) (\S{86}==) +User:alice", created).groups()
     assert f"'erin' are {SHA512}=iterations=8192" in run("kafka-configs", "--describe --entity-type users", name, hmac, tokenauth="true")
-    assert name in run("kafka-delegation-tokens", "--describe")
+    assert name in run("kafka-delegation-tokens", "--describe --owner-principal User:alice")
     assert "Completed renew" in run("kafka-delegation-tokens", f"--renew --renew-time-period -1 --hmac {hmac}")
     assert "Completed expire" in run("kafka-delegation-tokens", f"--expire --expiry-time-period -1 --hmac {hmac}")
     assert refusal(Peer(shared).scram, name, hmac, extension=",tokenauth=true")
@@ -350,8 +350,8 @@ def test_who_may_do_what_with_a_token(shared):
 
 def test_expired_tokens_are_removed(make_broker):
     peer = Peer(make_broker(settings=SETTINGS | {"delegation.token.expiry.check.interval.ms": 20}).start()).scram("alice")
-    _, kept = (peer.ask("CreateDelegationToken", 3, maxLifetimeMs=lifetime)["tokenId"] for lifetime in (1, -1))
-    wait_until(lambda: [row["tokenId"] for row in peer.ask("DescribeDelegationToken", 3, owners=None)["tokens"]] == [kept])
+    _, kept = (peer.ask("CreateDelegationToken", 1, maxLifetimeMs=lifetime)["tokenId"] for lifetime in (1, -1))
+    wait_until(lambda: [row["tokenId"] for row in peer.ask("DescribeDelegationToken", 1, owners=None)["tokens"]] == [kept])
 
 
 # OAuth

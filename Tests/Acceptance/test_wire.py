@@ -12,7 +12,7 @@ from conftest import need
 
 AREAS = (
     "framing,apiversions,metadata,produce,idempotence,fetch,fetchsession,offsets,topics,configs,cluster,"
-    "coordinator,group,groupoffsets,consumergroup,txninit,txn1,txn2,txnoffsets")
+    "coordinator,group,groupoffsets,consumergroup,txninit,txn1,txn2,txnoffsets,security")
 SETTINGS = {
     "num.partitions": 1, "offsets.topic.replication.factor": 1, "transaction.state.log.replication.factor": 1,
     "transaction.state.log.min.isr": 1, "share.coordinator.state.topic.replication.factor": 1,

@@ -13,9 +13,13 @@ enum CreateDelegationTokenHandler {
         let (requester, name) = (context.principal, Name(body.ownerPrincipalName ?? ""))
         let owner = name.isEmpty ? requester : Principal(type: Name(body.ownerPrincipalType ?? ""), name: name)
         let renewers = body.renewers.map { Principal(type: Name($0.principalType), name: Name($0.principalName)) }
+        let fitToVersion = { [version = context.version] (response: inout CreateDelegationTokenResponse) in
+            if version < 3 { (response.tokenRequesterPrincipalType, response.tokenRequesterPrincipalName) = ("", "") }
+        }
         func refuse(_ error: ErrorCode) {
             var response = CreateDelegationTokenResponse(error, owner: owner, requester: requester)
             (response.issueTimestampMs, response.expiryTimestampMs, response.maxTimestampMs) = (-1, -1, -1)
+            fitToVersion(&response)
             context.answer(response)
         }
         guard context.session.identity.login.mayManageTokens else { return refuse(.delegationTokenRequestNotAllowed) }
@@ -29,6 +33,8 @@ enum CreateDelegationTokenHandler {
             controller.createDelegationToken(
                 owner: owner, requester: requester, renewers: renewers, lifetimeMs: body.maxLifetimeMs, nowMs: nowMs,
                 using: &random)
+        } amend: {
+            fitToVersion(&$0)
         }
     }
 }

@@ -22,7 +22,7 @@ enum DescribeDelegationTokenHandler {
             }
             response.tokens = context.image.accounts.tokens.values
                 .filter { named?.isDisjoint(with: $0.principals) != true && isVisible($0, context) }
-                .sorted { $0.id < $1.id }.compactMap { row($0, secretKey: key) }
+                .sorted { $0.id < $1.id }.compactMap { row($0, secretKey: key, version: context.version) }
         } else {
             response.errorCode = ErrorCode.delegationTokenAuthDisabled.rawValue
         }
@@ -34,13 +34,17 @@ enum DescribeDelegationTokenHandler {
             || context.sees(.describeTokens, .user(token.owner.description))
     }
 
-    private static func row(_ token: DelegationToken, secretKey: [UInt8]) -> Response.DescribedDelegationToken? {
+    private static func row(_ token: DelegationToken, secretKey: [UInt8], version: Int16) -> Response
+        .DescribedDelegationToken?
+    {
         guard let hmac = token.hmac(secretKey: secretKey) else { return nil }
         var row = Response.DescribedDelegationToken()
         (row.tokenId, row.hmac) = (token.id.text, hmac)
         (row.principalType, row.principalName) = (token.owner.type.text, token.owner.name.text)
-        row.tokenRequesterPrincipalType = token.requester.type.text
-        row.tokenRequesterPrincipalName = token.requester.name.text
+        if version >= 3 {
+            row.tokenRequesterPrincipalType = token.requester.type.text
+            row.tokenRequesterPrincipalName = token.requester.name.text
+        }
         row.issueTimestamp = token.issuedMs
         (row.expiryTimestamp, row.maxTimestamp) = (token.expiryMs, token.latestExpiryMs)
         row.renewers = token.renewers.map { principal in
