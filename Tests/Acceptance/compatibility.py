@@ -45,6 +45,12 @@ Logins by SASL:
 * Before a login a frame may have 32 KiB, not 512, unless `sasl.server.max.receive.size` is set.
 * A user's name and a salt have at most 1,024 bytes. The owner of a delegation token must be a `User`. There are at most 20,000 tokens,
   2,000 of one requester, each with 2,048 bytes of principals; a further one gets POLICY_VIOLATION.
+
+With an authorizer ([the comparison](../Tests/Acceptance/test_authorization_matrix.py) has each difference):
+
+* A fetch session serves only the user who has opened it.
+* A rule or filter with a wrong code is answered by itself, where Kafka fails the whole request or closes the connection.
+* A topic that is named twice without the right to it is refused for the lack of that right.
 """
 
 

@@ -21,6 +21,11 @@ PLAYS = {each.name: each.play for each in SCENARIOS} | {each.__name__: each for 
 
 # Differences that are meant: the scenario or story, a regular expression for "step: difference", and the reason.
 ACCEPTED = [
+    *((f"{api} twice", r"'errorCode': 29.*Kafka's .*'errorCode': 42", "rights are checked before repeated names")
+      for api in ("CreateTopics", "CreatePartitions")),
+    ("ListPartitionReassignments", r"\.topics is \[\], Kafka's .*'replicas': \[\]", "a refusal does not repeat the request"),
+    ("ElectLeaders of all", r"\.replicaElectionResults is \[\],", "topics that need no election are left out"),
+    ("Fetch of a replica", r"\.nodeEndpoints is ", "a broker that is no replica is told where the leader is"),
     ("fetch_session", r"of another user: \.(errorCode is 70|responses is \[\]|sessionId is False),",
      "a fetch session is its user's alone; Kafka tells its topics to whoever has its id"),
     ("rule_validation", r"^\{'\w+': [12]\}: ",

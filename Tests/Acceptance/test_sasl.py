@@ -381,6 +381,7 @@ def test_groups_of_a_token_have_rights(shared, keys):
     for roles, error in ((["guests"], 31), (["guests", "staff"], 0)):
         peer = Peer(shared).bearer(keys[0].token(sub="frank", realm={"roles": roles}))
         assert peer.ask("DescribeUserScramCredentials", 0)["errorCode"] == error
+        assert peer.ask("CreateDelegationToken", 2)["errorCode"] == 64, "a token would shed the groups"
 
 
 def test_keys_follow_the_provider(make_broker, root):

@@ -79,7 +79,9 @@ enum MetadataHandler {
                 } else {
                     let isValid = TopicName.problem(with: name) == nil
                     if isValid { missing.append(name) }
-                    rows.append(failed(isValid ? .unknownTopicOrPartition : .invalidTopicException, name: name))
+                    var row = failed(isValid ? .unknownTopicOrPartition : .invalidTopicException, name: name)
+                    if operations { row.topicAuthorizedOperations = context.access.operations(on: .topic(name)) }
+                    rows.append(row)
                 }
             }
         }

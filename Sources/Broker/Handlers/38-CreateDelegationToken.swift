@@ -22,7 +22,10 @@ enum CreateDelegationTokenHandler {
             fitToVersion(&response)
             context.answer(response)
         }
-        guard context.session.identity.login.mayManageTokens else { return refuse(.delegationTokenRequestNotAllowed) }
+        // A token has no groups, so it would escape what is denied to them.
+        guard context.access.login.mayManageTokens, context.access.login.groups.isEmpty else {
+            return refuse(.delegationTokenRequestNotAllowed)
+        }
         guard owner == requester || context.may(.createTokens, .user(owner.description)) else {
             return refuse(.delegationTokenAuthorizationFailed)
         }
