@@ -17,7 +17,7 @@ enum DescribeUserScramCredentialsHandler {
         if let denial = context.denial(.describe, .cluster) {
             return context.answer(Response(denial) { $0.results = named.map { _ in .init(denial) } })
         }
-        var response = Response(nil)
+        var response = Response()
         let users = context.image.accounts.users
         let counts = Dictionary((named.isEmpty ? users.keys : named).map { ($0, 1) }, uniquingKeysWith: +)
         response.results = counts.sorted { $0.key < $1.key }.map { user, count in
