@@ -125,12 +125,18 @@ let package = Package(
                 "Logging", "Metadata", "Records", "Replication", "Runtime",
             ]),
         room("Re2Patterns", ["GroupCoordinator", "RegularExpressions"]),
-        room("BrokerLinks", ["Bytes", "Collections", "KafkaProtocol", "Runtime"]),
+        room(
+            "BrokerLinks",
+            [
+                "Bytes", "Collections", "Configuration", "Cryptography", "Files", "HTTPClient", "KafkaProtocol",
+                "KafkaProtocolMore",
+                "Runtime", "SASL", "TLS", "TextFormats",
+            ]),
         room(
             "KafkaClientCore",
             [
                 "Authorization", "Metadata", "BrokerLinks", "Bytes", "Collections", "KafkaProtocol",
-                "KafkaProtocolMore", "Records", "Runtime",
+                "KafkaProtocolMore", "Records", "Runtime", "SASL",
             ]),
         room(
             "Broker",

@@ -38,6 +38,8 @@ package final class BrokerConnection {
     private var deadline: (timer: ClientTimer, at: MonotonicTime)?
     /// Told when the connection could not be made or broke.
     package var onDisconnect: ((_ reason: String) -> Void)?
+    /// Told when a certificate, the login or the security protocol is wrong, before the requests fail.
+    package var onRefusal: ((_ reason: String) -> Void)?
     /// Told when it can be used.
     package var onReady: (() -> Void)?
     /// Told when it could not be made or broke, and somebody waited for it.
@@ -209,6 +211,12 @@ extension BrokerConnection: ClientLinkHandler {
         case .violation(let reason):
             fail(.disconnected, reason)
         }
+    }
+
+    package func linkRefused(_ reason: String) {
+        onRefusal?(reason)
+        if case .shut = link { return }
+        fail(.refused, reason)
     }
 
     package func linkClosed(_ reason: String) {

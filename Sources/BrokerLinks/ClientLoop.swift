@@ -42,4 +42,6 @@ public protocol ClientLinkHandler: AnyObject {
     func linkReceived(_ frame: UnsafeMutableRawBufferPointer)
     /// It could not be made, or broke. Told once.
     func linkClosed(_ reason: String)
+    /// In place of `linkClosed`, if the same settings would fail again: a certificate, a login, or the protocol is wrong.
+    func linkRefused(_ reason: String)
 }

@@ -3,6 +3,8 @@ package struct RequestError: Error, Equatable, Sendable, CustomStringConvertible
     package enum Code: Equatable, Sendable {
         /// No connection could be made, or it broke before the answer came.
         case disconnected
+        /// A certificate, the login or the security protocol is wrong.
+        case refused
         /// The answer did not come in time.
         case timedOut
         /// The two sides share no version of the request, or the version cannot say what was asked.

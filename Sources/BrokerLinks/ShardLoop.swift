@@ -5,14 +5,16 @@ import Runtime
 public final class ShardLoop: ClientLoop {
     private let shard: Shard
     private let resolvers: BlockingPool
+    private let securer: LinkSecurer
     private var timers: [ClientTimer: DeadlineToken] = [:]
     private var nextTimer = 0
     private var endOfTick: [() -> Void] = []
 
-    /// - Parameter resolvers: threads on which names are resolved.
-    public init(shard: Shard, resolvers: BlockingPool) {
+    /// - Parameter resolvers: threads on which names are resolved, and passwords salted.
+    public init(shard: Shard, resolvers: BlockingPool, security: LinkSecurity = .plaintext) {
         self.shard = shard
         self.resolvers = resolvers
+        securer = LinkSecurer(security, on: shard, pool: resolvers)
         shard.onEndOfTick { [unowned self] in runEndOfTick() }
     }
 
@@ -49,31 +51,35 @@ public final class ShardLoop: ClientLoop {
         to endpoint: BrokerAddress, timeout: Interval, maximumFrameSize: Int, handler: any ClientLinkHandler
     ) -> any ClientLink {
         let link = ShardLink(
-            shard: shard, endpoint: endpoint, timeout: timeout, maximumFrameSize: maximumFrameSize, handler: handler)
+            shard: shard, securer, endpoint: endpoint, timeout: timeout, maximumFrameSize: maximumFrameSize,
+            handler: handler)
         link.start(resolvers)
         return link
     }
 }
 
 /// A connection of a client on a shard: resolves the name, tries its addresses one after another.
-private final class ShardLink: ClientLink, ConnectionHandler {
+private final class ShardLink: ClientLink {
     private let shard: Shard
+    private let securer: LinkSecurer
     private let endpoint: BrokerAddress
     private let timeout: Interval
-    private var options = ConnectionOptions()
+    private var options: ConnectionOptions
     private weak var handler: (any ClientLinkHandler)?
     private var addresses: ArraySlice<SocketAddress> = []
     private var attempt: ConnectionAttempt?
-    private var connection: Connection?
+    private var connection: SecuredLink?
 
     init(
-        shard: Shard, endpoint: BrokerAddress, timeout: Interval, maximumFrameSize: Int,
+        shard: Shard, _ securer: LinkSecurer, endpoint: BrokerAddress, timeout: Interval, maximumFrameSize: Int,
         handler: any ClientLinkHandler
     ) {
         self.shard = shard
         self.endpoint = endpoint
         self.timeout = timeout
         self.handler = handler
+        self.securer = securer
+        options = securer.options(for: endpoint.host)
         options.maximumFrameSize = maximumFrameSize
         // The client has deadlines of its own for what it waits for.
         options.idleTimeout = .seconds(540)
@@ -115,9 +121,8 @@ private final class ShardLink: ClientLink, ConnectionHandler {
                 return nil
             case .success(let connection):
                 guard let handler = self.handler else { return nil }
-                self.connection = connection
-                self.shard.perform { if self.connection != nil { handler.linkOpened() } }
-                return self
+                self.connection = SecuredLink(connection, self.securer, handler: handler)
+                return self.connection
             }
         }
     }
@@ -125,43 +130,18 @@ private final class ShardLink: ClientLink, ConnectionHandler {
     private func fail(_ reason: String) {
         let handler = handler
         self.handler = nil
-        connection = nil
         handler?.linkClosed(reason)
     }
 
     func send(_ frames: consuming ByteWriter) {
-        connection?.send(frames.finish().all)
+        connection?.send(frames)
     }
 
     func close() {
         handler = nil
         attempt?.cancel()
         attempt = nil
-        connection?.close(afterFlush: false)
+        connection?.close()
         connection = nil
-    }
-
-    func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition {
-        handler?.linkReceived(frame)
-        return .consumed
-    }
-
-    func closed(_ reason: CloseReason) {
-        fail(reason.text)
-    }
-}
-
-extension CloseReason {
-    /// For people, as the end of "the connection broke: …".
-    fileprivate var text: String {
-        switch self {
-        case .closedHere: "closed"
-        case .closedByPeer, .closedByPeerInFrame: "the broker closed it"
-        case .failed(let code): SystemError.text(of: code)
-        case .invalidFrameLength(let length): "a frame of \(length) bytes (is this a Kafka broker's plaintext port?)"
-        case .idle: "nothing moved for a long time"
-        case .noFirstFrame, .frameStalled: "the broker stopped in the middle of an answer"
-        case .flushTimedOut, .fileEnded, .drained, .shardEnded: "closed (\(self))"
-        }
     }
 }

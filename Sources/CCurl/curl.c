@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define SONAME "libcurl.so.4"
 
@@ -120,6 +121,8 @@ static bool add_headers(martlet_curl_request *request, const char *const *lines)
 #define SET(option, value) (library.curl_easy_setopt(request->easy, option, value) == CURLE_OK)
 
 static bool prepare(martlet_curl_request *request, const martlet_curl_settings *settings) {
+    const char *text = settings->authorities_text;
+    struct curl_blob authorities = {(void *)text, text ? strlen(text) : 0, CURL_BLOB_COPY};
     return SET(CURLOPT_URL, settings->url) && SET(CURLOPT_PROTOCOLS_STR, "http,https") &&
         SET(CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) && SET(CURLOPT_HTTPHEADER, request->headers) &&
         SET(CURLOPT_NOSIGNAL, 1L) && SET(CURLOPT_PROXY, "") && SET(CURLOPT_TCP_KEEPALIVE, 1L) &&
@@ -130,6 +133,7 @@ static bool prepare(martlet_curl_request *request, const martlet_curl_settings *
                              SET(CURLOPT_POSTFIELDS, settings->body))) &&
         (!settings->method || SET(CURLOPT_CUSTOMREQUEST, settings->method)) &&
         (!settings->authorities || SET(CURLOPT_CAINFO, settings->authorities)) &&
+        (!text || SET(CURLOPT_CAINFO_BLOB, &authorities)) &&
         (!settings->certificate || SET(CURLOPT_SSLCERT, settings->certificate)) &&
         (!settings->key || SET(CURLOPT_SSLKEY, settings->key));
 }

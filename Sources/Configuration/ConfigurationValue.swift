@@ -97,7 +97,7 @@ struct ConfigurationReason: Error, Equatable, ExpressibleByStringInterpolation {
 
 extension String {
     /// The text without the characters up to U+0020 at both ends.
-    var trimmed: String {
+    package var trimmed: String {
         let scalars = unicodeScalars
         guard let first = scalars.firstIndex(where: { $0.value > 0x20 }),
             let last = scalars.lastIndex(where: { $0.value > 0x20 })

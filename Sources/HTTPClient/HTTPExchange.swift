@@ -11,6 +11,8 @@ public struct HTTPClientRequest: Sendable {
     /// How long everything may take; nil for a request whose answer does not end.
     public var timeout: Interval?
     public var tls = TLSFiles()
+    /// Certificates in PEM by which the server is checked, in place of the file `tls.authorities`.
+    public var authorities: String?
     /// How many bytes of the answer are kept at a time.
     public var largestBody = 256 << 20
 
@@ -95,14 +97,18 @@ public final class HTTPExchange {
         settings.connect_timeout = Int(request.connectTimeout.milliseconds)
         settings.timeout = request.timeout.map { Int($0.milliseconds) } ?? 0
         let texts =
-            [request.url, request.tls.authorities, request.tls.certificate, request.tls.key, request.method] + lines
+            [
+                request.url, request.tls.authorities, request.tls.certificate, request.tls.key, request.method,
+                request.authorities,
+            ] + lines
         handle = HTTPExchange.withCStrings(texts) { texts in
             settings.url = texts[0]
             settings.authorities = texts[1]
             settings.certificate = texts[2]
             settings.key = texts[3]
             settings.method = texts[4]
-            return (Array(texts[5...]) + [nil]).withUnsafeBufferPointer { headers in
+            settings.authorities_text = texts[5]
+            return (Array(texts[6...]) + [nil]).withUnsafeBufferPointer { headers in
                 settings.headers = headers.baseAddress
                 return martlet_curl_begin(library, number, &settings)
             }

@@ -20,7 +20,7 @@ struct Martlet: ParsableCommand {
             subcommands: [
                 ServerCommand.self, TopicCommand.self, ConfigCommand.self, ProduceCommand.self, ConsumeCommand.self,
                 GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, QuotaCommand.self,
-                AclCommand.self,
+                UserCommand.self, AclCommand.self, ProfileCommand.self,
                 LogCommand.self, DoctorCommand.self, BenchCommand.self, CompletionCommand.self, ManualCommand.self,
             ],
             version: Version.text)
@@ -55,6 +55,9 @@ struct Martlet: ParsableCommand {
             return .success
         } catch let code as ExitCode {
             return code
+        } catch let error as ValidationError {
+            terminal.writeError("\(terminal.errorStyle.red("error")): \(error.message)\n")
+            return .usage
         } catch {
             terminal.writeError("\(terminal.errorStyle.red("error")): \(error)\n")
             return .failure

@@ -20,7 +20,7 @@ struct CommandLineTests {
         ["config", "set", "-h"], ["config", "unset", "-h"], ["cluster", "-h"], ["cluster", "show", "-h"],
         ["cluster", "brokers", "-h"], ["cluster", "move", "-h"], ["cluster", "drain", "-h"],
         ["cluster", "balance", "-h"], ["cluster", "cancel", "-h"], ["cluster", "remove", "-h"], ["quota", "-h"],
-        ["quota", "get", "-h"],
+        ["quota", "get", "-h"], ["user", "add", "-h"], ["profile", "use", "-h"],
         ["quota", "set", "-h"], ["quota", "unset", "-h"], ["log", "-h"], ["log", "dump", "-h"],
         ["log", "verify", "-h"], ["doctor", "-h"], ["bench", "-h"], ["bench", "produce", "-h"],
         ["bench", "consume", "-h"], ["bench", "latency", "-h"],

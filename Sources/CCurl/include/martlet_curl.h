@@ -48,6 +48,8 @@ typedef struct martlet_curl_settings {
     const char *authorities;
     const char *certificate;
     const char *key;
+    /* Authorities as text in PEM, in place of their file; or NULL. */
+    const char *authorities_text;
 } martlet_curl_settings;
 
 /* Begins a request. `number` names it in the callbacks. NULL if the settings are wrong, or there is no memory. */

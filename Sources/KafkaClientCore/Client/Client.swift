@@ -37,6 +37,8 @@ public final class Client {
     var coordinators: [CoordinatorKey: Int32] = [:]
     /// Told what becomes of connections. What is asked is tried again all the same, so this is for people to read.
     public var onConnectionChange: ((ConnectionChange) -> Void)?
+    /// Told of each error `refused`. Calls end with it, but producers and consumers go on asking for metadata.
+    public var onRefusal: ((ClientError) -> Void)?
 
     /// A fetch waits on the broker for data, and a broker answers a connection's requests one after another: it gets a
     /// connection of its own, so that nothing else waits behind it.
@@ -126,6 +128,7 @@ extension Client {
             endpoint: endpoint, loop: loop, configuration: configuration.connection, seed: generator.next())
         connection.onReady = { [weak self] in self?.onConnectionChange?(.ready(endpoint)) }
         connection.onRequestsLost = { [weak self] in self?.onConnectionChange?(.failed(endpoint, reason: $0)) }
+        connection.onRefusal = { [weak self] in self?.onRefusal?(ClientError(.refused, "\(endpoint): \($0)")) }
         // A broker that goes away often takes leaderships with it.
         connection.onDisconnect = { [weak self] _ in
             guard let self, !metadata.topics.isEmpty else { return }

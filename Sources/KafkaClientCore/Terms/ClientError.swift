@@ -8,6 +8,8 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         case broker(ErrorCode)
         /// No connection could be made, or it broke before the answer came.
         case disconnected
+        /// A certificate, the login or the security protocol is wrong.
+        case refused
         /// The answer did not come in time.
         case timedOut
         /// The partition has no leader that is known.
@@ -52,6 +54,7 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         code =
             switch error.code {
             case .disconnected: .disconnected
+            case .refused: .refused
             case .timedOut: .timedOut
             case .unsupportedVersion: .unsupportedVersion
             case .closed: .closed
@@ -100,7 +103,8 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         switch code {
         case .broker(let error): error.isRetriable
         case .disconnected, .timedOut, .leaderUnavailable: true
-        case .unsupportedVersion, .malformedResponse, .recordTooLarge, .closed, .abandoned, .invalidState: false
+        case .refused, .unsupportedVersion, .malformedResponse, .recordTooLarge, .closed, .abandoned, .invalidState:
+            false
         }
     }
 

@@ -5,8 +5,10 @@ import TextFormats
 public struct RegistryError: Error, Equatable, Sendable, CustomStringConvertible {
     public enum Code: Int, Sendable {
         case badRequest = 400
+        case unauthorized = 401
         case noSuchPath = 404
         case methodNotAllowed = 405
+        case forbidden = 40301
         case subjectNotFound = 40401
         case versionNotFound = 40402
         case schemaNotFound = 40403

@@ -19,21 +19,19 @@ final class ClusterExamination {
         facts = ClusterFacts(bootstrap: configuration.bootstrapServers)
     }
 
-    /// - Parameter timeout: seconds for each request.
-    static func facts(_ bootstrap: BootstrapServers, timeout: Int) throws -> ClusterFacts {
-        let options = ConnectionOptions()
-        options.bootstrap = bootstrap
-        options.timeout = timeout
+    static func facts(_ options: ConnectionOptions) throws -> ClusterFacts {
         var examination: ClusterExamination?
         try ClusterSession.run(options) { session in
             let started = ClusterExamination(session, options.clientConfiguration)
             examination = started
             started.start()
         }
-        return examination?.facts ?? ClusterFacts(bootstrap: bootstrap.endpoints)
+        return examination?.facts ?? ClusterFacts(bootstrap: options.bootstrap.endpoints)
     }
 
     private func start() {
+        // A refusal is a finding here.
+        session.client.onRefusal = nil
         session.client.describeCluster { result in
             switch result {
             case .failure(let error):

@@ -27,6 +27,10 @@ struct DoctorCommand: ParsableCommand {
         name: .customLong("bootstrap", short: "b", aliases: ["bootstrap-server"]), valueName: "HOST:PORT",
         help: "A running cluster to check: one broker, or several separated by commas.")
     var bootstrap: BootstrapServers?
+    @Option(valueName: "FILE", kind: .file, help: "Kafka's client settings for the cluster to check.")
+    var commandConfig: String?
+    @Option(valueName: "NAME", help: "A cluster of 'martlet profile list' to check.")
+    var profile: String?
     @Option(valueName: "SECONDS", help: "How long to wait for each broker.")
     var timeout = 10
     @Flag(help: "End with status 1 for warnings, too.")
@@ -40,9 +44,13 @@ struct DoctorCommand: ParsableCommand {
 
     func run() throws {
         var diagnosis = Diagnosis()
-        if bootstrap == nil || !broker.isEmpty { diagnosis.examineHere(broker) }
-        if let bootstrap {
-            diagnosis.examine(try ClusterExamination.facts(bootstrap, timeout: timeout))
+        let namesCluster = bootstrap != nil || commandConfig != nil || profile != nil
+        if !namesCluster || !broker.isEmpty { diagnosis.examineHere(broker) }
+        if namesCluster {
+            var connection = ConnectionOptions()
+            (connection.commandConfig, connection.profile, connection.timeout) = (commandConfig, profile, timeout)
+            try connection.chooseCluster(given: bootstrap)
+            diagnosis.examine(try ClusterExamination.facts(connection))
         }
         let terminal = Terminal.current()
         try terminal.write(json ? diagnosis.json : Array(diagnosis.text(terminal.outputStyle).utf8))

@@ -24,6 +24,10 @@ struct SchemaFailure: Error, CustomStringConvertible {
         if code == .subjectNotFound {
             return "'martlet schema list' shows the subjects. That of a topic's values is called TOPIC-value."
         }
+        if code == .unauthorized || code == .forbidden {
+            return
+                "The login is that of --command-config. A topic's ACLs cover its subjects; others need 'martlet acl grant --subject'."
+        }
         guard text.contains("Invalid schema") else { return nil }
         if text.contains("references") {
             return "Register what it imports under a subject of its own, and add --reference NAME=SUBJECT each time."
@@ -55,6 +59,7 @@ struct RegisteredSchema {
 struct RegistryClient {
     let url: String
     let timeout: Interval
+    let access: RegistryAccess
 
     /// - Parameter path: its segments, which are escaped here.
     @discardableResult
@@ -65,6 +70,7 @@ struct RegistryClient {
             url: url + (url.hasSuffix("/") ? "" : "/") + target, body: body?.serialized, timeout: timeout)
         (request.method, request.connectTimeout) = (method, timeout)
         request.headers = [("Content-Type", "application/vnd.schemaregistry.v1+json")]
+        try access.prepare(&request)
         let answer = try exchange(request)
         guard let json = try? JSON(answer.body) else {
             throw SchemaFailure("\(place) answers with status \(answer.status) and no JSON: is it a schema registry?")
@@ -150,15 +156,5 @@ struct RegistryClient {
         } catch {
             throw failure ?? SchemaFailure("the schema is invalid: \(error)", code: .invalidSchema)
         }
-    }
-}
-
-extension String {
-    fileprivate var percentEncoded: String {
-        utf8.map { byte in
-            let character = Character(Unicode.Scalar(byte))
-            let isPlain = character.isASCII && (character.isLetter || character.isNumber || "-_.".contains(character))
-            return isPlain ? String(character) : "%" + String(byte >> 4, radix: 16) + String(byte & 15, radix: 16)
-        }.joined()
     }
 }

@@ -11,8 +11,11 @@ struct RegistryOptions: ParsableArguments {
     var registry: String?
 
     func client(_ connection: ConnectionOptions) throws -> RegistryClient {
-        RegistryClient(
-            url: try registry ?? RegistryOptions.find(connection), timeout: .seconds(Int64(connection.timeout)))
+        let configured = connection.settings["schema.registry.url"].map { String($0.prefix { $0 != "," }) }
+        let url = try registry ?? configured ?? RegistryOptions.find(connection)
+        return RegistryClient(
+            url: url, timeout: .seconds(Int64(connection.timeout)),
+            access: try RegistryAccess(to: url, connection.settings))
     }
 
     /// The registry of the first broker that serves one; those named by `--bootstrap` come first.
@@ -50,9 +53,10 @@ struct RegistryOptions: ParsableArguments {
         guard let listener = listeners.split(separator: ",").first, let colon = listener.lastIndex(of: ":"),
             let port = UInt16(listener[colon...].filter(\.isNumber)), port != 0
         else { return nil }
-        let host = listener[..<colon].filter { $0 != " " }
+        let scheme = listener.contains("https://") ? "https://" : "http://"
+        let host = listener[..<colon].filter { $0 != " " }.replacing(scheme, with: "")
         // The broker's "localhost" is not that of this machine, where another registry may run.
         let isRelative = ["", "0.0.0.0", "[::]", "localhost", "127.0.0.1", "[::1]"].contains(host)
-        return isRelative ? "http://\(BrokerAddress(host: brokerHost, port: port))" : "http://\(host):\(port)"
+        return scheme + (isRelative ? "\(BrokerAddress(host: brokerHost, port: port))" : "\(host):\(port)")
     }
 }

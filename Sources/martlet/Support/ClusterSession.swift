@@ -19,6 +19,7 @@ final class ClusterSession {
     private var exitCode = ExitCode.success
     private var hasOutputFailed = false
     private var hasFinished = false
+    private var isRefused = false
     private let outage: OutageNotice
 
     private init(
@@ -28,12 +29,13 @@ final class ClusterSession {
         self.pool = pool
         self.terminal = terminal
         self.options = options
-        loop = ShardLoop(shard: shard, resolvers: pool)
+        loop = ShardLoop(shard: shard, resolvers: pool, security: options.settings.security)
         var configuration = options.clientConfiguration
         configuration.allowAutoTopicCreation = createsTopics
         client = Client(loop: loop, configuration: configuration, seed: .random(in: 0 ... .max))
         outage = OutageNotice(options, shard: shard, terminal: terminal)
         client.onConnectionChange = outage.connectionChanged
+        client.onRefusal = { [weak self] in self?.refused($0) }
     }
 
     /// Runs `body`, then the loop until `finish` is called.
@@ -85,6 +87,7 @@ final class ClusterSession {
 
     /// Closes the client and ends the command with this status.
     func finish(_ code: ExitCode = .success) {
+        if isRefused { return }
         exitCode = hasOutputFailed && code == .success ? .failure : code
         hasFinished = true
         client.close()
@@ -112,6 +115,7 @@ final class ClusterSession {
     ///
     /// - Parameter remark: printed directly after the error.
     func report(_ error: ClientError, _ remark: String = "") {
+        if isRefused { return }
         let style = terminal.errorStyle
         terminal.writeError("\(style.red("error")): \(error)\(remark)\n")
         if let advice = advice(on: error) { terminal.writeError("\(advice)\n") }
@@ -119,6 +123,14 @@ final class ClusterSession {
 
     /// Returns a command line that uses the same cluster, to suggest it to the user.
     func hint(_ command: String) -> String { options.hint(command) }
+
+    /// Ends the command, whatever it makes of the requests that fail with that.
+    private func refused(_ error: ClientError) {
+        report(error)
+        (exitCode, hasFinished, isRefused) = (.failure, true, true)
+        client.close()
+        shard.stop()
+    }
 
     private func interrupted() {
         if let onInterrupt { return onInterrupt() }
@@ -131,6 +143,15 @@ final class ClusterSession {
             return """
                 Is a broker running at \(options.bootstrap.argumentText)? Name another with --bootstrap HOST:PORT, or start \
                 one: martlet server --listen localhost:9092 --data ./data
+                """
+        case .refused:
+            return "TLS and the login are set by --command-config FILE, or by a profile: see 'martlet profile --help'."
+        case .broker(.topicAuthorizationFailed), .broker(.groupAuthorizationFailed),
+            .broker(.clusterAuthorizationFailed),
+            .broker(.transactionalIdAuthorizationFailed):
+            return """
+                The cluster's ACLs do not allow this user that. An administrator sees why by 'martlet acl explain', and \
+                allows it by 'martlet acl grant'.
                 """
         case .broker(.kafkaStorageError):
             return "The broker's log has the reason; 'martlet doctor' on the broker's machine can find it, too."

@@ -83,9 +83,9 @@ struct GroupStoryTests {
 
 struct HintTests {
     @Test func hintsAskTheSameCluster() throws {
-        let options = ConnectionOptions()
+        var options = ConnectionOptions()
         #expect(options.hint("martlet group list") == "martlet group list")
-        options.bootstrap = try BootstrapServers(argument: "far:9093,other:9094")
+        try options.chooseCluster(given: BootstrapServers(argument: "far:9093,other:9094"))
         #expect(options.hint("martlet group list") == "martlet group list -b far:9093,other:9094")
     }
 

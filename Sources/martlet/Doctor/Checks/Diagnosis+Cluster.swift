@@ -12,7 +12,9 @@ extension Diagnosis {
             observe("cluster", "\(asked): no answer")
             find(
                 .error, "cluster.unreachable", "\(failure)", why: "No client can connect through \(asked).",
-                fix: """
+                fix: failure.code == .refused
+                    ? "give the settings of TLS and of the login by --command-config FILE"
+                    : """
                     start a broker there (martlet server --listen HOST:PORT), or check the network: \
                     nc -vz \(cluster.bootstrap[0].host) \(cluster.bootstrap[0].port)
                     """)

@@ -1,0 +1,33 @@
+import Configuration
+import TLS
+
+/// How connections to brokers are encrypted, and how they log in.
+public struct LinkSecurity: Sendable {
+    public static let plaintext = LinkSecurity(tls: nil, login: nil)
+
+    /// Is asked for each new connection, so that certificates can be renewed.
+    let tls: (@Sendable () -> TLSContext)?
+    package let login: LoginMethod?
+
+    package init(tls: (@Sendable () -> TLSContext)?, login: LoginMethod?) { (self.tls, self.login) = (tls, login) }
+
+    /// Takes `security.protocol`, `ssl.*` and `sasl.*` in the names of Java's client or of librdkafka. Reads files.
+    ///
+    /// - Throws: an error that names the setting, and no secret.
+    public init(clientProperties properties: [String: String]) throws {
+        let mechanism = properties["sasl.mechanism"] ?? properties["sasl.mechanisms"]
+        // Kafka would ignore these settings without a protocol, and speak plain text.
+        let wantsSecurity = properties.keys.contains { $0.hasPrefix("ssl.") || $0.hasPrefix("sasl.") }
+        let name = properties["security.protocol"]?.uppercased() ?? (wantsSecurity ? "" : "PLAINTEXT")
+        guard let chosen = SecurityProtocol(rawValue: name) else {
+            throw TLSError("security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
+        }
+        login = chosen.usesSASL ? try LoginMethod(mechanism, setBy: "sasl.mechanism", { properties[$0] }) : nil
+        if chosen.usesTLS {
+            let context = try TLSContext(client: TLSSettings { properties[$0] })
+            tls = { context }
+        } else {
+            tls = nil
+        }
+    }
+}

@@ -1,0 +1,136 @@
+import Files
+import HTTPClient
+import Runtime
+import SASL
+import TextFormats
+
+/// Where the credentials of a login come from.
+package enum LoginMethod: Sendable {
+    case password(SaslCredentials)
+    /// Is read for each login, so that another program can renew the token.
+    case tokenFile(String)
+    /// The grant of client credentials (RFC 6749, section 4.4).
+    case tokenEndpoint(HTTPClientRequest)
+
+    /// - Parameters:
+    ///   - key: the setting that names the mechanism.
+    ///   - setting: returns the value of a setting; nil if it is not set.
+    package init(_ mechanism: String?, setBy key: String, _ setting: (String) -> String?) throws(SaslError) {
+        guard let mechanism = mechanism.flatMap(SaslMechanism.init) else {
+            throw SaslError("\(key) must be one of \(SaslMechanism.allCases.map(\.rawValue).joined(separator: ", "))")
+        }
+        let entry: JAASEntry?
+        do throws(SaslError) {
+            entry = try setting("sasl.jaas.config").map(JAASEntry.init)
+        } catch {
+            throw SaslError("sasl.jaas.config: \(error)")
+        }
+        if mechanism == .oauthBearer {
+            self = try LoginMethod.token(entry?.options ?? [:], setting)
+        } else if let entry, let credentials = try? SaslCredentials(mechanism, entry) {
+            self = .password(credentials)
+        } else if let user = setting("sasl.username"), let password = setting("sasl.password") {
+            self = .password(
+                mechanism.scram.map { .scram($0, user: user, password: password) }
+                    ?? .plain(user: user, password: password))
+        } else {
+            throw SaslError("\(mechanism.rawValue) needs sasl.jaas.config with the options username and password")
+        }
+    }
+
+    private static func token(_ options: [String: String], _ setting: (String) -> String?) throws(SaslError)
+        -> LoginMethod
+    {
+        func own(_ name: String) -> String? { setting("sasl.oauthbearer." + name) }
+        guard let url = own("token.endpoint.url") else {
+            throw SaslError("OAUTHBEARER needs sasl.oauthbearer.token.endpoint.url")
+        }
+        if url.hasPrefix("file:") { return .tokenFile(String(url.dropFirst(url.hasPrefix("file://") ? 7 : 5))) }
+        guard let id = own("client.credentials.client.id") ?? own("client.id") ?? options["clientId"],
+            let secret = own("client.credentials.client.secret") ?? own("client.secret") ?? options["clientSecret"]
+        else { throw SaslError("the token endpoint needs sasl.oauthbearer.client.credentials.client.id and .secret") }
+        let scope = (own("scope") ?? options["scope"]).map { "&scope=\($0.percentEncoded)" } ?? ""
+        var request = HTTPClientRequest(
+            url: url, body: Array("grant_type=client_credentials\(scope)".utf8), timeout: .seconds(10))
+        request.headers = [("Authorization", "Basic " + Base64.encode("\(id):\(secret)".utf8))]
+        (request.connectTimeout, request.largestBody) = (.seconds(5), 1 << 20)
+        request.tls.authorities = options["ssl.truststore.location"] ?? setting("https.ca.location")
+        return .tokenEndpoint(request)
+    }
+}
+
+/// Why a connection has ended, or there are no credentials for it.
+package struct LinkFailure: Error, CustomStringConvertible {
+    package let description: String
+    /// Whether the same settings would fail again.
+    let isRefusal: Bool
+
+    static func refused(_ reason: String) -> LinkFailure { LinkFailure(description: reason, isRefusal: true) }
+    static func passing(_ reason: String) -> LinkFailure { LinkFailure(description: reason, isRefusal: false) }
+}
+
+/// Gets credentials without blocking its shard. An endpoint's token is used for 80 % of its life, as by Java's client.
+package final class CredentialSource {
+    package typealias Outcome = Result<SaslCredentials, LinkFailure>
+
+    private let method: LoginMethod
+    private let shard: Shard
+    private let pool: BlockingPool
+    private lazy var http = Result { [shard] () throws(HTTPClientError) in try HTTPClient(on: shard) }
+    private var token: (text: String, renewal: MonotonicTime)?
+    private var waiting: [(Outcome) -> Void] = []
+
+    package init(_ method: LoginMethod, on shard: Shard, pool: BlockingPool) {
+        (self.method, self.shard, self.pool) = (method, shard, pool)
+    }
+
+    /// `then` may run before this returns.
+    package func get(then: @escaping (Outcome) -> Void) {
+        switch method {
+        case .password(let credentials): then(.success(credentials))
+        case .tokenFile(let path): shard.run(patientlyOn: pool, job: { CredentialSource.read(path) }, then: then)
+        case .tokenEndpoint(let request):
+            if let token, shard.now < token.renewal { return then(.success(.bearer(token: token.text))) }
+            waiting.append(then)
+            if waiting.count == 1 { ask(request) }
+        }
+    }
+
+    /// A broker has refused the credentials.
+    func forget() { token = nil }
+
+    private static func read(_ path: String) -> Outcome {
+        guard let bytes = try? RealFileSystem().readAll(path) else {
+            return .failure(.refused("the token file \(path) cannot be read"))
+        }
+        return .success(.bearer(token: String(decoding: bytes.filter { $0 > UInt8(ascii: " ") }, as: UTF8.self)))
+    }
+
+    private func ask(_ request: HTTPClientRequest) {
+        switch http {
+        case .failure(let error): finish(.failure(.refused("\(error)")))
+        case .success(let client):
+            client.send(request) { [self] result in
+                finish(
+                    result.mapError { LinkFailure.passing("the token endpoint does not answer: \($0)") }.flatMap(take))
+            }
+        }
+    }
+
+    private func take(_ answer: HTTPAnswer) -> Outcome {
+        let json = try? JSON(answer.body)
+        guard answer.status == 200, let text = json?["access_token"]?.stringValue else {
+            let reason = "the token endpoint gives no token: status \(answer.status)"
+            return .failure(answer.status >= 500 || answer.status == 429 ? .passing(reason) : .refused(reason))
+        }
+        let seconds = UInt16(clamping: json?["expires_in"]?.integerValue ?? 0)
+        token = (text, shard.now + .milliseconds(Int64(seconds) * 800))
+        return .success(.bearer(token: text))
+    }
+
+    private func finish(_ outcome: Outcome) {
+        let all = waiting
+        waiting = []
+        for then in all { then(outcome) }
+    }
+}

@@ -1,0 +1,157 @@
+import Bytes
+import Cryptography
+import Runtime
+import TLS
+
+/// Gives the connections of one shard their `LinkSecurity`.
+package final class LinkSecurer {
+    fileprivate let shard: Shard
+    fileprivate let pool: BlockingPool
+    fileprivate let credentials: CredentialSource?
+    /// How many connections a broker has closed after nothing but ApiVersions; nil once one has got further.
+    fileprivate var rebuffs: Int? = 0
+    private let tls: (@Sendable () -> TLSContext)?
+
+    /// - Parameter pool: salts passwords and reads tokens.
+    package init(_ security: LinkSecurity, on shard: Shard, pool: BlockingPool) {
+        (self.shard, self.pool, tls) = (shard, pool, security.tls)
+        credentials = security.login.map { CredentialSource($0, on: shard, pool: pool) }
+    }
+
+    /// The options for a connection whose handler is to be a `SecuredLink`.
+    package func options(for host: String) -> ConnectionOptions {
+        var options = ConnectionOptions()
+        if let tls { options.secureTransport = { TLSTransport($0, connectingTo: host, tls()) } }
+        return options
+    }
+}
+
+/// An open connection that logs in before its first request, and again before its session ends (KIP-368). Requests wait
+/// meanwhile, and its handler sees nothing of that.
+package final class SecuredLink: ClientLink, ConnectionHandler {
+    private enum State {
+        /// Requests pass. From the given time on, the next one begins a login.
+        case passing(until: MonotonicTime)
+        /// The credentials or the next message are being made.
+        case working
+        case awaitingAnswer(LoginExchange)
+    }
+
+    private let securer: LinkSecurer
+    private let tls: TLSTransport?
+    private var connection: Connection?
+    private weak var handler: (any ClientLinkHandler)?
+    private var state: State
+    private var held: [Slice] = []
+    private var framesReceived = 0
+
+    package init(_ connection: Connection, _ securer: LinkSecurer, handler: any ClientLinkHandler) {
+        (self.connection, self.securer, self.handler) = (connection, securer, handler)
+        tls = connection.secureTransport as? TLSTransport
+        state = .passing(until: securer.credentials == nil ? .distantFuture : securer.shard.now)
+        securer.shard.perform { self.handler?.linkOpened() }
+    }
+
+    package func send(_ frames: consuming ByteWriter) {
+        let bytes = frames.finish().all
+        guard let connection else { return }
+        guard case .passing(let renewal) = state else { return held.append(bytes) }
+        if securer.shard.now < renewal { return connection.send(bytes) }
+        (state, held) = (.working, [bytes])
+        securer.shard.perform(logIn)
+    }
+
+    package func close() {
+        handler = nil
+        connection?.close(afterFlush: false)
+        connection = nil
+    }
+
+    package func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition {
+        framesReceived += 1
+        if framesReceived == 2 { securer.rebuffs = nil }
+        if case .awaitingAnswer(let exchange) = state,
+            let answer = LoginExchange.answer(in: UnsafeRawBufferPointer(frame))
+        {
+            state = .working
+            securer.shard.run(patientlyOn: securer.pool, job: { exchange.received(answer) }, then: take)
+        } else {
+            handler?.linkReceived(frame)
+        }
+        return .consumed
+    }
+
+    package func closed(_ reason: CloseReason) {
+        connection = nil
+        // A broker closes right after its refusal, which is still being read.
+        if case .working = state { return }
+        if handler != nil { fail(explain(reason)) }
+    }
+
+    private func fail(_ failure: LinkFailure) {
+        let handler = handler
+        close()
+        if failure.isRefusal { handler?.linkRefused("\(failure)") } else { handler?.linkClosed("\(failure)") }
+    }
+
+    private func logIn() {
+        securer.credentials?.get { [self] outcome in
+            switch outcome {
+            case .success(let credentials): take(LoginExchange.begin(credentials, nonce: .secureRandom(count: 18)))
+            case .failure(let failure): fail(failure)
+            }
+        }
+    }
+
+    private func take(_ step: LoginExchange.Step) {
+        switch (step, connection) {
+        case (.refused(let reason), _):
+            securer.credentials?.forget()
+            fail(.refused(reason))
+        case (_, nil): fail(.passing("it was closed during the login"))
+        case (.send(let frame, let exchange), let connection?):
+            state = .awaitingAnswer(exchange)
+            connection.withOutput { $0.write(frame) }
+        case (.done(let lifetimeMs), let connection?):
+            let used = Interval.milliseconds(Int64(UInt32(clamping: lifetimeMs)) * 85 / 100)
+            state = .passing(until: lifetimeMs > 0 ? securer.shard.now + used : .distantFuture)
+            for bytes in held { connection.send(bytes) }
+            held = []
+        }
+    }
+
+    /// A listener of another protocol mostly just closes, as a broker that stops does. The moment tells what is likely.
+    private func explain(_ reason: CloseReason) -> LinkFailure {
+        if let failure = tls?.failure {
+            return LinkFailure(description: "TLS failed: \(failure)", isRefusal: framesReceived == 0)
+        }
+        switch (reason, framesReceived) {
+        case (.invalidFrameLength(0x1503_0000...0x1503_FFFF), 0):
+            return .refused("the listener speaks TLS: security.protocol must be SSL or SASL_SSL")
+        case (.closedByPeer, 0), (.failed, 0):
+            guard let tls else { return .passing("\(reason.text) (does the listener want TLS?)") }
+            return .passing(reason.text + (tls.isEstablished ? "" : " (is it a listener without TLS?)"))
+        case (.closedByPeer, 1) where securer.credentials == nil, (.failed, 1) where securer.credentials == nil:
+            securer.rebuffs? += 1
+            guard securer.rebuffs ?? 0 >= 3 else { return .passing(reason.text) }
+            return .refused(
+                "the listener wants a login: security.protocol must be SASL_\(tls == nil ? "PLAINTEXT" : "SSL")")
+        default: return .passing(reason.text)
+        }
+    }
+}
+
+extension CloseReason {
+    /// For people, as the end of "the connection broke: …".
+    fileprivate var text: String {
+        switch self {
+        case .closedHere: "closed"
+        case .closedByPeer, .closedByPeerInFrame: "the broker closed it"
+        case .failed(let code): SystemError.text(of: code)
+        case .invalidFrameLength(let length): "a frame of \(length) bytes (is this a Kafka broker's port?)"
+        case .idle: "nothing moved for a long time"
+        case .noFirstFrame, .frameStalled: "the broker stopped in the middle of an answer"
+        case .flushTimedOut, .fileEnded, .drained, .shardEnded: "closed (\(self))"
+        }
+    }
+}

@@ -1,0 +1,148 @@
+"""Martlet's commands as clients of secured listeners."""
+import http.server
+import json
+import subprocess
+import threading
+from types import SimpleNamespace
+
+import pytest
+
+import brokers
+import sasl
+from certificates import Identity
+from clients import wait_until
+from programs import Program
+from secured import AUTHORIZER, Secured, martlet, output, password_of, trusting
+
+pytestmark = pytest.mark.martlet
+
+KEY = sasl.Key("ES256")
+
+
+@pytest.fixture(scope="module")
+def broker(tmp_path_factory):
+    place = tmp_path_factory.mktemp("secured")
+    settings = AUTHORIZER | trusting(KEY, place) | {
+        "sasl.enabled.mechanisms": ",".join(sasl.MECHANISMS), "listener.name.sasl_plaintext.sasl.enabled.mechanisms": sasl.SHA512,
+        "ssl.client.auth": "required", "delegation.token.secret.key": "key", "martlet.audit.file": place / "audit",
+        "listener.name.sasl_ssl.scram-sha-256.connections.max.reauth.ms": 2000}
+    with Secured(place, settings) as broker:
+        broker.certified = broker.client("SSL") | {"ssl.keystore.location": broker.authority.issue("CN=broker").file}
+        broker.add_users("admin", "nobody", client=broker.certified)
+        broker.ask("topic", "create", "orders")
+        yield broker
+
+
+class TokenEndpoint(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        asked = self.headers["Authorization"], self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_response(200 if asked == ("Basic " + sasl.text(b"app:right"), b"grant_type=client_credentials&scope=a%20b") else 401)
+        self.end_headers()
+        self.wfile.write(json.dumps({"access_token": KEY.token(sub="admin"), "expires_in": 3600}).encode())
+
+
+@pytest.fixture(scope="module")
+def oauth(broker):
+    with http.server.HTTPServer(("127.0.0.1", 0), TokenEndpoint) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield broker.client() | {
+            "sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": f"http://127.0.0.1:{server.server_port}",
+            "sasl.oauthbearer.client.credentials.client.id": "app", "sasl.oauthbearer.client.credentials.client.secret": "right",
+            "sasl.oauthbearer.scope": "a b"}
+        server.shutdown()
+
+
+def token_file(broker, **claims):
+    return {"sasl.oauthbearer.token.endpoint.url": broker.authority.write(f"{KEY.token(**claims)}\n".encode()).as_uri()}
+
+
+def test_each_login(broker, oauth):
+    peer = sasl.Peer(SimpleNamespace(host=broker.host, port=broker.ports["SASL_PLAINTEXT"]))
+    token = peer.scram("admin", password_of("admin"), sasl.SHA512).ask("CreateDelegationToken", 3)
+    java = broker.client(user="unused")
+    clients = [
+        broker.certified, broker.client(), broker.client("SASL_PLAINTEXT"), oauth, oauth | token_file(broker, sub="admin"),
+        java | {"sasl.mechanism": "PLAIN", "sasl.jaas.config": sasl.jaas("Plain", username="admin", password=password_of("admin"))},
+        java | {"sasl.jaas.config": sasl.jaas("Scram", username=token["tokenId"], password=sasl.text(token["hmac"]), tokenauth="true")}]
+    line = "x" * 300_000 + "\n"
+    for client in clients:
+        broker.ask("produce", "logins", stdin=line, client=client)
+    assert broker.ask("consume", "logins", "--from", "beginning", "--until-end") == line * len(clients)
+    assert broker.address_of("SASL_SSL") in broker.run("doctor").stdout
+
+
+def test_commands_outlive_their_sessions(broker):
+    def logins():
+        lines = (broker.directory / "audit").read_text().split("\n")[:-1]
+        return sum(line["count"] for line in map(json.loads, lines) if line.get("mechanism") == sasl.SHA256)
+
+    settings = broker.file(broker.client() | {"sasl.mechanism": sasl.SHA256})
+    with (Program(brokers.BINARY, "produce", "orders", "--command-config", settings, stdin=subprocess.PIPE) as idle,
+          Program(brokers.BINARY, "consume", "orders", "--from", "beginning", "--command-config", settings) as busy):
+        print("early", file=idle.process.stdin, flush=True)
+        # Three connections, and two renewals of the one that fetches.
+        wait_until(lambda: logins() >= 5)
+        print("late", file=idle.process.stdin, flush=True)
+        busy.wait_for("late")
+        assert busy.lines == ["early", "late"] and not idle.lines
+
+
+def test_refusals_end_a_command_with_their_reason(broker, oauth, tmp_path):
+    good = broker.client()
+    for client, reason in [
+        (good | {"sasl.password": "wrong"}, "the login by SCRAM-SHA-512 failed"),
+        (broker.client("SASL_PLAINTEXT") | {"sasl.mechanism": "PLAIN"}, "the listener offers SCRAM-SHA-512"),
+        (good | {"ssl.ca.location": Identity(tmp_path, "CN=foreign").chain_file}, "certificate of the other side is refused"),
+        (good | {"security.protocol": "SSL"}, "the listener wants a login"),
+        (good | {"security.protocol": "SASL_PLAINTEXT", "bootstrap.servers": broker.address_of("PLAINTEXT")}, "takes no login"),
+        (broker.client("SSL"), "certificate required"),
+        (oauth | {"sasl.oauthbearer.client.credentials.client.secret": "wrong"}, "status 401"),
+        (oauth | token_file(broker, exp=1), "the login by OAUTHBEARER failed"),
+        (broker.client(user="nobody"), "ACLs do not allow"),
+    ]:
+        for command in ("topic describe orders", "produce orders", "consume orders", "consume orders --group g"):
+            done = broker.run(*command.split(), "--timeout", "1000", stdin="line", client=client)
+            assert done.returncode == 1 and done.stderr.count(reason) == 1, (command, reason, done.stderr)
+
+
+def test_mixed_up_protocols_and_wrong_settings_are_told(broker):
+    good = broker.client()
+    for client, reason in [
+        (good | {"security.protocol": "PLAINTEXT"}, "TLS"),
+        (good | {"bootstrap.servers": broker.address_of("PLAINTEXT")}, "without TLS"),
+        ({"ssl.ca.location": "ca.pem"}, "security.protocol must be"),
+        (good | {"sasl.mechanism": "GSSAPI"}, "sasl.mechanism must be one of"),
+        (good | {"sasl.jaas.config": 'Module required password="s3cret"'}, "a semicolon"),
+    ]:
+        errors = broker.run("topic", "list", "--timeout", "2", client=client).stderr
+        assert reason in errors and "s3cret" not in errors
+
+
+def test_users(broker):
+    assert "the password is empty" in broker.run("user", "add", "alice").stderr
+    broker.add_users("alice", client=broker.client())
+    broker.ask("topic", "list", client=broker.client(user="alice"))
+    assert '{"user":"alice","mechanisms":["SCRAM-SHA-256","SCRAM-SHA-512"]}' in broker.ask("user", "list", "--json")
+    broker.ask("user", "delete", "alice")
+    assert "alice" not in broker.ask("user", "list")
+    assert "there is no user alice" in broker.run("user", "delete", "alice").stderr
+
+
+def test_profiles(broker, tmp_path):
+    def run(*arguments, **environment):
+        return martlet(*arguments, XDG_CONFIG_HOME=str(tmp_path / "config"), **environment)
+
+    def is_admin(*arguments, **environment):
+        return "orders" in output(run("topic", "list", *arguments, **environment))
+
+    anonymous = broker.address_of("PLAINTEXT")
+    output(run("profile", "add", "production", "--command-config", broker.file(broker.client())))
+    output(run("profile", "add", "open", "-b", anonymous))
+    output(run("profile", "use", "open"))
+    assert not is_admin() and is_admin("--profile", "production")
+    output(run("profile", "use", "production"))
+    assert is_admin() and not is_admin("-b", anonymous) and not is_admin(MARTLET_BOOTSTRAP=anonymous)
+    assert "*  production" in output(run("profile", "list"))
+    assert "there is no profile 'other'" in run("profile", "use", "other").stderr
+    output(run("profile", "use", "--none"))
+    assert "*" not in output(run("profile", "list"))
