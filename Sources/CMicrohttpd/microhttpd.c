@@ -1,21 +1,27 @@
 #include "martlet_microhttpd.h"
 #include "martlet_library.h"
 
+#include <gnutls/abstract.h>
 #include <microhttpd.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define SONAME "libmicrohttpd.so.12"
+/* TLS 1.3, and 1.2 with forward secrecy and authenticated ciphers. */
+#define PRIORITIES "PFS:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-MAC-ALL:+AEAD"
 
-/* What is used of the library. The header gives each its type, so that a wrong call does not compile. */
+/* What is used of the library and its GnuTLS. The headers give each its type, so that a wrong call does not compile. */
 #define FUNCTIONS(X) \
     X(MHD_start_daemon) X(MHD_quiesce_daemon) X(MHD_stop_daemon) X(MHD_suspend_connection) X(MHD_resume_connection) \
     X(MHD_get_connection_values) X(MHD_get_connection_info) X(MHD_create_response_from_buffer) \
-    X(MHD_create_response_from_callback) X(MHD_add_response_header) X(MHD_queue_response) X(MHD_destroy_response)
+    X(MHD_create_response_from_callback) X(MHD_add_response_header) X(MHD_queue_response) X(MHD_destroy_response) \
+    X(gnutls_certificate_allocate_credentials) X(gnutls_certificate_set_x509_key_mem) \
+    X(gnutls_certificate_free_credentials) X(gnutls_credentials_set)
 
 static struct {
 #define DECLARE(name) __typeof__(&name) name;
@@ -59,8 +65,7 @@ static void on_connection(void *argument, struct MHD_Connection *connection, voi
         settings->callbacks.closed(settings->owner, connection);
         return;
     }
-    const union MHD_ConnectionInfo *info = library.MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
-    settings->callbacks.opened(settings->owner, connection, info ? info->connect_fd : -1);
+    settings->callbacks.opened(settings->owner, connection, martlet_http_descriptor(connection));
 }
 
 static void *on_request_line(void *argument, const char *target, struct MHD_Connection *connection) {
@@ -99,14 +104,24 @@ static void on_message(void *argument, const char *format, va_list values) {
     settings->callbacks.says(settings->owner, text);
 }
 
+/* The library wants a source of certificates, but could not renew one. Connections get theirs when they are opened. */
+static int no_certificate(gnutls_session_t session, const gnutls_datum_t *authorities, int authority_count,
+                          const gnutls_pk_algorithm_t *algorithms, int algorithm_count, gnutls_pcert_st **chain,
+                          unsigned int *length, gnutls_privkey_t *key) {
+    (void)session, (void)authorities, (void)authority_count, (void)algorithms, (void)algorithm_count;
+    (void)chain, (void)length, (void)key;
+    return -1;
+}
+
 martlet_http_daemon *martlet_http_start(int listener, const martlet_http_settings *given) {
     martlet_http_daemon *started = malloc(sizeof *started);
     if (!started) return NULL;
     started->settings = *given;
     martlet_http_settings *settings = &started->settings;
+    /* With epoll, version 0.9.75 keeps a processor busy for as long as a handshake waits for its client. */
+    unsigned int mode = given->secure ? MHD_USE_TLS | MHD_USE_POLL_INTERNAL_THREAD : MHD_USE_EPOLL_INTERNAL_THREAD;
     started->daemon = library.MHD_start_daemon(
-        MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_ERROR_LOG, 0, on_admission, settings,
-        on_request, settings,
+        mode | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_ERROR_LOG, 0, on_admission, settings, on_request, settings,
         /* First, so that it hears of the others. */
         MHD_OPTION_EXTERNAL_LOGGER, on_message, settings,
         MHD_OPTION_LISTEN_SOCKET, listener,
@@ -117,6 +132,9 @@ martlet_http_daemon *martlet_http_start(int listener, const martlet_http_setting
         MHD_OPTION_URI_LOG_CALLBACK, on_request_line, settings,
         MHD_OPTION_NOTIFY_COMPLETED, on_completion, settings,
         MHD_OPTION_UNESCAPE_CALLBACK, leave_escaped, NULL,
+        /* Without TLS the options end here. */
+        given->secure ? MHD_OPTION_HTTPS_PRIORITIES : MHD_OPTION_END, PRIORITIES,
+        MHD_OPTION_HTTPS_CERT_CALLBACK, no_certificate,
         MHD_OPTION_END);
     if (started->daemon) return started;
     free(started);
@@ -136,6 +154,35 @@ void martlet_http_stop(martlet_http_daemon *daemon) {
 void martlet_http_suspend(martlet_http_connection *connection) { library.MHD_suspend_connection(connection); }
 void martlet_http_resume(martlet_http_connection *connection) { library.MHD_resume_connection(connection); }
 void martlet_http_shut(int fd) { shutdown(fd, SHUT_RDWR); }
+
+martlet_http_certificate *martlet_http_read_certificate(const char *chain, const char *key) {
+    gnutls_datum_t texts[] = {{(unsigned char *)chain, strlen(chain)}, {(unsigned char *)key, strlen(key)}};
+    martlet_http_certificate *read;
+    if (library.gnutls_certificate_allocate_credentials(&read) < 0) return NULL;
+    if (library.gnutls_certificate_set_x509_key_mem(read, &texts[0], &texts[1], GNUTLS_X509_FMT_PEM) >= 0) return read;
+    martlet_http_free_certificate(read);
+    return NULL;
+}
+
+void martlet_http_free_certificate(martlet_http_certificate *certificate) {
+    library.gnutls_certificate_free_credentials(certificate);
+}
+
+static gnutls_session_t session_of(martlet_http_connection *connection) {
+    const union MHD_ConnectionInfo *info = library.MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+    return info ? info->tls_session : NULL;
+}
+
+bool martlet_http_is_secure(martlet_http_connection *connection) { return session_of(connection) != NULL; }
+
+void martlet_http_show_certificate(martlet_http_connection *connection, martlet_http_certificate *certificate) {
+    library.gnutls_credentials_set(session_of(connection), GNUTLS_CRD_CERTIFICATE, certificate);
+}
+
+int martlet_http_descriptor(martlet_http_connection *connection) {
+    const union MHD_ConnectionInfo *info = library.MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
+    return info ? info->connect_fd : -1;
+}
 
 struct header_visit {
     void *argument;

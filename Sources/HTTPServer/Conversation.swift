@@ -41,8 +41,9 @@ final class Conversation {
         case .receiving(let route, let method, let target, let headers, let parameters):
             if bytes.isEmpty {
                 guard !isTooLarge else { return refuse(.contentTooLarge, connection) }
-                let request = HTTPRequest(
+                var request = HTTPRequest(
                     method: method, target: target, headers: headers, body: body, parameters: parameters)
+                (request.peer, request.isSecure) = (connection.peer, connection.isSecure)
                 return dispatch(request, to: route, connection)
             }
             return append(bytes, limit: route.maximumBodyBytes)

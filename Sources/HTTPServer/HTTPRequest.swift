@@ -1,3 +1,5 @@
+import Runtime
+
 /// A complete request.
 public struct HTTPRequest: Sendable {
     public let method: HTTPMethod
@@ -7,6 +9,10 @@ public struct HTTPRequest: Sendable {
     public let body: [UInt8]
     /// The parts of the path for which the route has a name in braces, by that name.
     public let parameters: [String: String]
+    /// nil if the client has gone already.
+    public internal(set) var peer: SocketAddress?
+    /// Whether it came by TLS.
+    public internal(set) var isSecure = false
 
     public init(
         method: HTTPMethod, target: RequestTarget, headers: HTTPHeaders = HTTPHeaders(), body: [UInt8] = [],

@@ -31,26 +31,25 @@ public final class HTTPServer: Sendable {
 
     /// Starts the server.
     ///
-    /// - Parameter hosts: the addresses on which to listen. A host name stands for all its addresses, and port 0 for
-    ///   any free port.
+    /// - Parameters:
+    ///   - hosts: the addresses on which to listen. A host name stands for all its addresses, and port 0 for any free
+    ///     port.
+    ///   - tls: the indices of the hosts that speak TLS, and their certificate.
     public static func start(
-        on hosts: [HostPort], routes: HTTPRoutes, limits: HTTPLimits = HTTPLimits()
+        on hosts: [HostPort], tls: (hosts: [Int], certificate: HTTPCertificate.Source)? = nil, routes: HTTPRoutes,
+        limits: HTTPLimits = HTTPLimits()
     ) throws(HTTPServerError) -> HTTPServer {
-        if let reason = martlet_http_load() {
-            throw HTTPServerError(
-                description: "libmicrohttpd cannot be loaded (Debian package libmicrohttpd12): "
-                    + String(cString: reason))
-        }
+        try loadLibrary()
         let log = Logger(label: "http")
-        let core = ServerCore(routes: routes, limits: limits, log: log)
+        let core = ServerCore(routes: routes, limits: limits, certificate: tls?.certificate, log: log)
         var daemons: [Daemon] = []
         var endpoints: [HostPort] = []
         do throws(HTTPServerError) {
-            for host in hosts {
+            for (number, host) in hosts.enumerated() {
                 let sockets = try listen(on: host, log)
                 endpoints.append(HostPort(host: host.host, port: sockets.first?.localAddress.port ?? host.port))
                 for (index, socket) in sockets.enumerated() {
-                    guard let daemon = start(socket, core) else {
+                    guard let daemon = start(socket, core, isSecure: tls?.hosts.contains(number) == true) else {
                         for other in sockets[index...] { other.close() }
                         throw HTTPServerError(description: "cannot start a thread for \(socket.localAddress)")
                     }
@@ -62,6 +61,14 @@ public final class HTTPServer: Sendable {
             throw error
         }
         return HTTPServer(endpoints: endpoints, core: core, daemons: daemons)
+    }
+
+    static func loadLibrary() throws(HTTPServerError) {
+        if let reason = martlet_http_load() {
+            throw HTTPServerError(
+                description: "libmicrohttpd cannot be loaded (Debian package libmicrohttpd12): "
+                    + String(cString: reason))
+        }
     }
 
     private init(endpoints: [HostPort], core: ServerCore, daemons: [Daemon]) {
@@ -105,11 +112,12 @@ public final class HTTPServer: Sendable {
     /// Extra connections that the library allows, for those that are accepted but not counted yet, or are being closed.
     private static let spareConnections = 64
 
-    private static func start(_ socket: ListeningSocket, _ core: ServerCore) -> OpaquePointer? {
+    private static func start(_ socket: ListeningSocket, _ core: ServerCore, isSecure: Bool) -> OpaquePointer? {
         var settings = martlet_http_settings()
         settings.connections = UInt32(clamping: core.limits.connections + spareConnections)
         settings.memory = max(core.limits.headerBytes, 2 << 10)
         settings.timeout = UInt32(clamping: max(core.limits.idleTimeout.milliseconds / 1_000, 1))
+        settings.secure = isSecure
         let owner = Unmanaged.passRetained(core)
         settings.owner = owner.toOpaque()
         settings.callbacks = libraryCallbacks

@@ -1,4 +1,5 @@
 import CMicrohttpd
+import Runtime
 
 /// A connection of the library. Any thread may have the value, but its functions have rules of their own.
 struct LibraryConnection: Sendable, Hashable {
@@ -16,6 +17,10 @@ struct LibraryConnection: Sendable, Hashable {
 
     /// Puts the connection back into the library's loop. Call it once after each `suspend`, from any thread.
     func resume() { martlet_http_resume(pointer) }
+
+    var isSecure: Bool { martlet_http_is_secure(pointer) }
+
+    var peer: SocketAddress? { SocketAddress.peer(of: martlet_http_descriptor(pointer)) }
 
     /// The header lines of the request that is being read.
     var headers: HTTPHeaders {

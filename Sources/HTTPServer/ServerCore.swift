@@ -8,10 +8,12 @@ final class ServerCore: Sendable {
     let routes: HTTPRoutes
     let limits: HTTPLimits
     let log: Logger
+    private let certificate: HTTPCertificate.Source?
 
     private struct State {
         var isStopping = false
         var connections = ConnectionTable()
+        var shownCertificates: [LibraryConnection: HTTPCertificate] = [:]
         /// The requests that handlers have, or whose answers are being sent.
         var exchanges: [ObjectIdentifier: Exchange] = [:]
         var statistics = HTTPStatistics()
@@ -22,7 +24,8 @@ final class ServerCore: Sendable {
 
     private let state = Mutex(State())
 
-    init(routes: HTTPRoutes, limits: HTTPLimits, log: Logger) {
+    init(routes: HTTPRoutes, limits: HTTPLimits, certificate: HTTPCertificate.Source?, log: Logger) {
+        self.certificate = certificate
         self.routes = routes
         self.limits = limits
         self.log = log
@@ -67,10 +70,20 @@ final class ServerCore: Sendable {
     }
 
     func opened(_ connection: LibraryConnection, descriptor: Int32) {
-        state.withLock { $0.connections.open(connection, descriptor: descriptor) }
+        let shown = connection.isSecure ? certificate?() : nil
+        shown?.show(on: connection)
+        state.withLock {
+            $0.connections.open(connection, descriptor: descriptor)
+            $0.shownCertificates[connection] = shown
+        }
     }
 
-    func closed(_ connection: LibraryConnection) { state.withLock { $0.connections.close(connection) } }
+    func closed(_ connection: LibraryConnection) {
+        state.withLock {
+            $0.connections.close(connection)
+            $0.shownCertificates[connection] = nil
+        }
+    }
 
     func isAtWork(_ connection: LibraryConnection, _ isAtWork: Bool) {
         state.withLock { $0.connections.mark(connection, isAtWork: isAtWork) }

@@ -138,6 +138,9 @@ extension SocketAddress {
         self = address
     }
 
+    /// The other end of a socket that a library owns; nil if it is not connected any more.
+    public static func peer(of descriptor: Int32) -> SocketAddress? { of(descriptor, getpeername) }
+
     /// Asks the kernel with `getsockname` or `getpeername`.
     static func of(
         _ descriptor: Int32,

@@ -9,6 +9,7 @@
 typedef struct martlet_http_daemon martlet_http_daemon;
 typedef struct MHD_Connection martlet_http_connection;
 typedef struct MHD_Response martlet_http_response;
+typedef struct gnutls_certificate_credentials_st martlet_http_certificate;
 
 /* Loads the library. NULL when it is there, else why it is not. */
 const char *martlet_http_load(void);
@@ -37,6 +38,8 @@ typedef struct martlet_http_settings {
     size_t memory;
     /* Seconds without any progress after which a connection is closed. */
     unsigned int timeout;
+    /* Whether connections speak TLS. Each has to be given its certificate when it is opened. */
+    bool secure;
     void *owner;
     martlet_http_callbacks callbacks;
 } martlet_http_settings;
@@ -55,6 +58,14 @@ void martlet_http_suspend(martlet_http_connection *connection);
 void martlet_http_resume(martlet_http_connection *connection);
 /* Makes the connection end; the library finds out by itself. */
 void martlet_http_shut(int fd);
+
+/* A chain of certificates with its key, both in PEM. NULL if GnuTLS cannot use them. */
+martlet_http_certificate *martlet_http_read_certificate(const char *chain, const char *key);
+void martlet_http_free_certificate(martlet_http_certificate *certificate);
+bool martlet_http_is_secure(martlet_http_connection *connection);
+/* Only from `opened`, for a secure connection. The certificate must live until `closed`. */
+void martlet_http_show_certificate(martlet_http_connection *connection, martlet_http_certificate *certificate);
+int martlet_http_descriptor(martlet_http_connection *connection);
 
 /* Calls `each` for every header line of the request. */
 void martlet_http_headers(martlet_http_connection *connection, void *argument,
