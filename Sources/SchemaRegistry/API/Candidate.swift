@@ -31,6 +31,7 @@ struct Candidate {
             content = latest.content
             content.contract = given.contract
         }
+        for reference in content.references { try call.require(.read, reference.target(from: subject.context).subject) }
         for (index, reference) in content.references.enumerated() where reference.version == -1 {
             let latest = call.image.versions(of: reference.target(from: subject.context).subject).last
             guard let latest else {
@@ -134,6 +135,7 @@ struct Candidate {
                     + "To mend it, use another subject, or set this one's compatibility to NONE."
             ]
         }
+        try call.requireReadableReferences(of: version.content, in: subject.context)
         let level = configuration.level
         let backward = (level.newReadsOld ? new.incompatibilities(withWriter: old) : []).map {
             $0.sentence(reader: "the new schema", writer: name, advice: $0.adviceForReader)

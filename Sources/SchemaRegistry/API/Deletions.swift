@@ -70,10 +70,10 @@ struct Deletions {
         let subject = call.subject
         try call.requireWritable(subject)
         guard isPermanent else {
-            try image.requireUnreferenced(versions, byDeleted: false)
+            try call.requireUnreferenced(versions, byDeleted: false)
             return call.answer(answer, storing: [record], "deleted \(name)")
         }
-        var records = try image.tombstones(for: versions)
+        var records = try call.tombstones(for: versions)
         if image.subjects[subject]?.count == versions.count {
             records += [.deleteSubject(subject, through: nil), .configuration(subject, nil), .mode(subject, nil)]
         }
@@ -81,19 +81,20 @@ struct Deletions {
     }
 }
 
-extension RegistryImage {
+extension RegistryCall {
     /// The records that delete these versions permanently.
     func tombstones(for versions: [SchemaVersion]) throws(RegistryError) -> [RegistryRecord] {
         try requireUnreferenced(versions, byDeleted: true)
-        return versions.isEmpty ? [] : [.highestIDs(highestIDs)] + versions.map { .schema($0.key, nil) }
+        return versions.isEmpty ? [] : [.highestIDs(image.highestIDs)] + versions.map { .schema($0.key, nil) }
     }
 
     /// Refuses if a version that stays refers to one of these.
     fileprivate func requireUnreferenced(_ versions: [SchemaVersion], byDeleted: Bool) throws(RegistryError) {
         let keys = Set(versions.map(\.key))
-        let staying = referrers(to: keys).filter { !keys.contains($0.key) && (byDeleted || !$0.isDeleted) }
+        let staying = image.referrers(to: keys).filter { !keys.contains($0.key) && (byDeleted || !$0.isDeleted) }
         guard staying.isEmpty else {
-            let names = staying.prefix(10).map(\.key.description).joined(separator: ", ")
+            let names = staying.prefix(10).map { sees($0.key.subject) ? "\($0.key)" : "another subject" }
+                .joined(separator: ", ")
             throw RegistryError(.referenceExists, "One or more references exist to the schema, from \(names)")
         }
     }

@@ -33,7 +33,7 @@ struct Registrations {
                 if let found = try match(&candidate, among: versions) { return call.answer(try describe(found)) }
             } catch {
                 // The references need not exist in the other contexts.
-                guard searched != subject, error.code == .invalidSchema else { throw error }
+                guard searched != subject, [.invalidSchema, .forbidden].contains(error.code) else { throw error }
             }
         }
         throw refusal
@@ -69,6 +69,9 @@ struct Registrations {
         guard !subject.isContext, subject.wholeContext != .allContexts else {
             throw RegistryError(.invalidSubject, "'\(subject)' names a context, and no subject that can have schemas.")
         }
+        if call.flag("force") { try call.require(.configure, subject) }
+        // The ids are shared by all subjects.
+        if wantedID != nil { try call.require(.cluster) }
         try given.contract.ruleSet?.check()
         let versions = image.versions(of: subject)
         let acceptable = versions.suffix(wantedVersion == -1 ? 1 : versions.count).filter {

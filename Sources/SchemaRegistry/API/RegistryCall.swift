@@ -17,6 +17,7 @@ struct RegistryCall {
     let context: Name
     let image: RegistryImage
     let parser: SchemaParser
+    let rights: (any RegistryRights)?
 
     // MARK: The request
 
@@ -32,8 +33,8 @@ struct RegistryCall {
 
     /// Where to look for a subject: a name without a context is also tried in all other contexts.
     func searched(for subject: SubjectName) -> [SubjectName] {
-        guard subject.isInDefaultContext else { return [subject] }
-        return [subject] + image.contexts.sorted().map { SubjectName(context: $0, name: subject.name) }
+        guard subject.isInDefaultContext else { return [subject].filter(sees) }
+        return ([subject] + image.contexts.sorted().map { SubjectName(context: $0, name: subject.name) }).filter(sees)
     }
 
     /// The version that the path names behind the subject; nil for the latest one.
@@ -85,6 +86,7 @@ struct RegistryCall {
     }
 
     func parse(_ content: SchemaContent, in context: Name) throws(RegistryError) -> any ParsedSchema {
+        try requireReadableReferences(of: content, in: context)
         do {
             return try parser.parse(content, in: context, of: image)
         } catch {

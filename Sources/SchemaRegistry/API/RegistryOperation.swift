@@ -20,12 +20,14 @@ public struct RegistryOperation: Sendable {
         let method: String
         let pattern: [String]
         let kind: Kind
+        let right: RouteRight
         let handle: Handler
 
-        init(_ method: String, _ path: String, _ kind: Kind, _ handle: @escaping Handler) {
+        init(_ method: String, _ path: String, _ kind: Kind, _ right: RouteRight, _ handle: @escaping Handler) {
             self.method = method
             pattern = path.split(separator: "/").map(String.init)
             self.kind = kind
+            self.right = right
             self.handle = handle
         }
 
@@ -36,44 +38,56 @@ public struct RegistryOperation: Sendable {
 
     private static let routes =
         [
-            Route("GET", "/schemas/ids/*", .lookup) { try SchemaQueries($0).byID() },
-            Route("GET", "/schemas/ids/*/schema", .read) { try SchemaQueries($0).textByID() },
-            Route("GET", "/schemas/ids/*/subjects", .read) { try SchemaQueries($0).subjectsOfID() },
-            Route("GET", "/schemas/ids/*/versions", .read) { try SchemaQueries($0).versionsOfID() },
-            Route("GET", "/schemas/guids/*", .lookup) { try SchemaQueries($0).byGUID() },
-            Route("GET", "/schemas/guids/*/ids", .read) { try SchemaQueries($0).idsOfGUID() },
-            Route("GET", "/schemas/types", .read) { $0.answer(list: SchemaType.allCases) { .string($0.rawValue) } },
-            Route("GET", "/schemas", .read) { SubjectQueries($0).schemas() },
-            Route("GET", "/subjects", .read) { SubjectQueries($0).subjects() },
-            Route("GET", "/subjects/*/metadata", .read) { try SubjectQueries($0).latestWithMetadata() },
-            Route("GET", "/subjects/*/versions", .read) { try SubjectQueries($0).versions() },
-            Route("GET", "/subjects/*/versions/*", .read) { try SubjectQueries($0).version() },
-            Route("GET", "/subjects/*/versions/*/schema", .read) { try SubjectQueries($0).text() },
-            Route("GET", "/subjects/*/versions/*/referencedby", .read) { try SubjectQueries($0).referrers() },
-            Route("POST", "/subjects/*", .read) { try Registrations($0).lookUp() },
-            Route("POST", "/subjects/*/versions", .write) { try Registrations($0).register() },
-            Route("POST", "/compatibility/subjects/*/versions", .check) { try Registrations($0).check() },
-            Route("POST", "/compatibility/subjects/*/versions/*", .check) { try Registrations($0).check() },
-            Route("DELETE", "/subjects/*", .write) { try Deletions($0).subject() },
-            Route("DELETE", "/subjects/*/versions/*", .write) { try Deletions($0).version() },
-            Route("GET", "/contexts", .read) { SubjectQueries($0).contexts() },
-            Route("DELETE", "/contexts/*", .write) { try Deletions($0).context() },
-            Route("GET", "/", .read) { $0.answer(.object([])) },
-            Route("POST", "/", .read) { $0.answer(.object([])) },
+            Route("GET", "/schemas/ids/*", .lookup, .filtered) { try SchemaQueries($0).byID() },
+            Route("GET", "/schemas/ids/*/schema", .read, .filtered) { try SchemaQueries($0).textByID() },
+            Route("GET", "/schemas/ids/*/subjects", .read, .filtered) { try SchemaQueries($0).subjectsOfID() },
+            Route("GET", "/schemas/ids/*/versions", .read, .filtered) { try SchemaQueries($0).versionsOfID() },
+            Route("GET", "/schemas/guids/*", .lookup, .filtered) { try SchemaQueries($0).byGUID() },
+            Route("GET", "/schemas/guids/*/ids", .read, .filtered) { try SchemaQueries($0).idsOfGUID() },
+            Route("GET", "/schemas/types", .read, .filtered) {
+                $0.answer(list: SchemaType.allCases) { .string($0.rawValue) }
+            },
+            Route("GET", "/schemas", .read, .filtered) { SubjectQueries($0).schemas() },
+            Route("GET", "/subjects", .read, .filtered) { SubjectQueries($0).subjects() },
+            Route("GET", "/subjects/*/metadata", .read, .subject(.read)) {
+                try SubjectQueries($0).latestWithMetadata()
+            },
+            Route("GET", "/subjects/*/versions", .read, .subject(.read)) { try SubjectQueries($0).versions() },
+            Route("GET", "/subjects/*/versions/*", .read, .subject(.read)) { try SubjectQueries($0).version() },
+            Route("GET", "/subjects/*/versions/*/schema", .read, .subject(.read)) { try SubjectQueries($0).text() },
+            Route("GET", "/subjects/*/versions/*/referencedby", .read, .subject(.read)) {
+                try SubjectQueries($0).referrers()
+            },
+            Route("POST", "/subjects/*", .read, .subject(.read)) { try Registrations($0).lookUp() },
+            Route("POST", "/subjects/*/versions", .write, .subject(.register)) { try Registrations($0).register() },
+            Route("POST", "/compatibility/subjects/*/versions", .check, .subject(.read)) {
+                try Registrations($0).check()
+            },
+            Route("POST", "/compatibility/subjects/*/versions/*", .check, .subject(.read)) {
+                try Registrations($0).check()
+            },
+            Route("DELETE", "/subjects/*", .write, .subject(.delete)) { try Deletions($0).subject() },
+            Route("DELETE", "/subjects/*/versions/*", .write, .subject(.delete)) { try Deletions($0).version() },
+            Route("GET", "/contexts", .read, .filtered) { SubjectQueries($0).contexts() },
+            Route("DELETE", "/contexts/*", .write, .cluster) { try Deletions($0).context() },
+            Route("GET", "/", .read, .filtered) { $0.answer(.object([])) },
+            Route("POST", "/", .read, .filtered) { $0.answer(.object([])) },
         ] + settingRoutes("") + settingRoutes("/*")
 
     private static func settingRoutes(_ subject: String) -> [Route] {
         [
-            Route("GET", "/config" + subject, .read) { try Settings($0).configuration() },
-            Route("PUT", "/config" + subject, .write) { try Settings($0).setConfiguration() },
-            Route("DELETE", "/config" + subject, .write) { try Settings($0).deleteConfiguration() },
-            Route("GET", "/mode" + subject, .read) { try Settings($0).mode() },
-            Route("PUT", "/mode" + subject, .write) { try Settings($0).setMode() },
-            Route("DELETE", "/mode" + subject, .write) { try Settings($0).deleteMode() },
+            Route("GET", "/config" + subject, .read, .scope(.read)) { try Settings($0).configuration() },
+            Route("PUT", "/config" + subject, .write, .scope(.configure)) { try Settings($0).setConfiguration() },
+            Route("DELETE", "/config" + subject, .write, .scope(.configure)) { try Settings($0).deleteConfiguration() },
+            Route("GET", "/mode" + subject, .read, .scope(.read)) { try Settings($0).mode() },
+            Route("PUT", "/mode" + subject, .write, .scope(.configure)) { try Settings($0).setMode() },
+            Route("DELETE", "/mode" + subject, .write, .scope(.configure)) { try Settings($0).deleteMode() },
         ]
     }
 
     public let request: RegistryRequest
+    /// nil if everything is allowed.
+    public var rights: (any RegistryRights)?
     private let route: Route
     private let arguments: [String]
     private var context = SubjectName.defaultContext
@@ -109,8 +123,10 @@ public struct RegistryOperation: Sendable {
     /// Decides over an image. Unless the operation is a lookup, this may parse schemas, and wait for that.
     public func decide(over image: RegistryImage, _ parser: SchemaParser) -> RegistryDecision {
         do {
-            return try route.handle(
-                RegistryCall(request: request, arguments: arguments, context: context, image: image, parser: parser))
+            let call = RegistryCall(
+                request: request, arguments: arguments, context: context, image: image, parser: parser, rights: rights)
+            try call.require(route.right)
+            return try route.handle(call)
         } catch {
             guard let error = error as? RegistryError else { preconditionFailure("handlers throw only RegistryError") }
             return RegistryDecision(response: RegistryResponse(error))

@@ -33,7 +33,7 @@ struct SchemaQueries {
     func versionsOfID() throws(RegistryError) -> RegistryDecision { call.answer(list: try uses().sorted(), \.json) }
 
     func byGUID() throws(RegistryError) -> RegistryDecision {
-        guard let version = try idsWithGUID().first.flatMap({ image[$0] }) else { throw notFound }
+        guard let version = try idsWithGUID().first.flatMap(call.visibleVersion) else { throw notFound }
         var decision = try answer(version)
         decision.isFinal = true
         return decision
@@ -67,17 +67,22 @@ struct SchemaQueries {
                 if let version = image.versions(of: subject, with: id).first { return version }
             }
         }
-        guard let version = image[SchemaID(context: subject.context, number: number)] else { throw notFound }
+        guard let version = call.visibleVersion(with: SchemaID(context: subject.context, number: number)) else {
+            throw notFound
+        }
         return version
     }
 
     private func uses() throws(RegistryError) -> [VersionKey] {
         let includesDeleted = call.flag("deleted")
         return (image.uses[try named().id]?.values ?? []).filter { includesDeleted || !$0.isDeleted }.map(\.key)
+            .filter { call.sees($0.subject) }
     }
 
     private func idsWithGUID() throws(RegistryError) -> [SchemaID] {
-        guard let guid = UUID(hyphenated: call.arguments[0]), let ids = image.idsByGUID[guid] else { throw notFound }
+        guard let guid = UUID(hyphenated: call.arguments[0]),
+            let ids = image.idsByGUID[guid]?.filter({ call.visibleVersion(with: $0) != nil }), !ids.isEmpty
+        else { throw notFound }
         return ids.sorted { ($0.context, $0.number) < ($1.context, $1.number) }
     }
 }

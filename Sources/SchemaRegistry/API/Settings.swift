@@ -31,6 +31,8 @@ struct Settings {
     func setConfiguration() throws(RegistryError) -> RegistryDecision {
         let change = try call.body().renaming("compatibility", to: SubjectConfiguration.levelName)
         let changed = try SubjectConfiguration((image.configurations[scope]?.json ?? .null) + change)
+        // An alias could lead a change elsewhere between its check here and its decision at the leader.
+        if changed.alias != image.configurations[scope]?.alias { try call.require(.cluster) }
         try changed.defaults.ruleSet?.check()
         try changed.overrides.ruleSet?.check()
         try call.requireValid(scope)
@@ -65,6 +67,7 @@ struct Settings {
                 .invalidMode, "Invalid mode. Valid values are READWRITE, READONLY, READONLY_OVERRIDE and IMPORT.")
         }
         try call.requireValid(scope)
+        if mode == .importing { try call.require(.cluster) }
         var records: [RegistryRecord] = []
         if mode == .importing, image.mode(for: scope) != .importing, !call.flag("force") {
             // An import brings its own ids and versions, so those of soft-deleted schemas have to become free.
@@ -72,7 +75,7 @@ struct Settings {
             guard versions.allSatisfy(\.isDeleted) else {
                 throw RegistryError(.notPermitted, "Cannot import since found existing subjects; force=true allows it")
             }
-            records = try image.tombstones(for: versions)
+            records = try call.tombstones(for: versions)
         }
         return call.answer(
             describe(mode), storing: records + [.mode(scope, mode)], "set the mode of \(name) to \(mode.rawValue)")

@@ -16,7 +16,9 @@ struct SubjectQueries {
     }
 
     func contexts() -> RegistryDecision {
-        let names = ([SubjectName.defaultContext] + image.contexts.sorted()).map(\.text)
+        var contexts = image.contexts
+        if !call.sees(.allContexts) { contexts.formIntersection(image.subjects.keys.filter(call.sees).map(\.context)) }
+        let names = ([SubjectName.defaultContext] + contexts.sorted()).map(\.text)
         return call.answer(list: names.filter { $0.hasPrefix(call.parameter("contextPrefix") ?? "") }, JSON.string)
     }
 
@@ -48,7 +50,8 @@ struct SubjectQueries {
 
     func referrers() throws(RegistryError) -> RegistryDecision {
         let key = try call.version(of: [call.subject], includingDeleted: true).key
-        let ids = image.referrers(to: [key]).filter { includesDeleted || !$0.isDeleted }.map(\.id.number)
+        let visible = image.referrers(to: [key]).filter { call.sees($0.key.subject) }
+        let ids = visible.filter { includesDeleted || !$0.isDeleted }.map(\.id.number)
         return call.answer(list: Set(ids).sorted()) { .integer($0) }
     }
 
@@ -83,6 +86,6 @@ struct SubjectQueries {
 
     private func subjects(orPrefix standard: String) -> [SubjectName] {
         let prefix = SubjectName(call.parameter("subjectPrefix") ?? standard, in: call.context)
-        return image.subjects.keys.filter(prefix.isPrefix).sorted()
+        return image.subjects.keys.filter(prefix.isPrefix).filter(call.sees).sorted()
     }
 }
