@@ -57,13 +57,28 @@ extension BrokerConfiguration {
     static func interBrokerListener(
         _ settings: BrokerSettings, _ listeners: [Listener], _ problems: inout [ConfigurationProblem]
     ) -> String? {
-        let key = "inter.broker.listener.name"
-        guard let name = settings.value(of: key)?.text, !name.isEmpty else { return listeners.first?.name }
+        guard let (key, name) = settings.chosenInterBrokerListener else { return listeners.first?.name }
+        let served = listeners.first { $0.name == name }?.securityProtocol.rawValue
+        if let served, let wanted = settings.written["security.inter.broker.protocol"], wanted.text != served {
+            problems.append(
+                ConfigurationProblem(
+                    key: "security.inter.broker.protocol", origin: wanted.origin,
+                    message: "the listener \(name) speaks \(served)"))
+        }
         if !listeners.contains(where: { $0.name == name }) {
             problems.append(
                 ConfigurationProblem(
                     key: key, origin: settings.origin(of: key), message: "\(name) is not a listener of this broker"))
         }
         return name
+    }
+}
+
+extension BrokerSettings {
+    /// The name of the listener that is chosen for brokers, and the key that chooses it. As in Kafka, a protocol stands for
+    /// the listener of its name.
+    var chosenInterBrokerListener: (key: String, name: String)? {
+        ["inter.broker.listener.name", "security.inter.broker.protocol"]
+            .map { (key: $0, name: written[$0]?.text.uppercased() ?? "") }.first { !$0.name.isEmpty }
     }
 }

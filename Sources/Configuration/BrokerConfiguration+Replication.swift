@@ -29,7 +29,7 @@ extension BrokerConfiguration {
             fetchBackoff = settings.number("replica.fetch.backoff.ms")
             requestTimeout = settings.number("replica.socket.timeout.ms")
             offersReplicasByRack = settings.value(of: "replica.selector.class") != nil
-            listener = settings.value(of: "inter.broker.listener.name")?.text
+            listener = settings.chosenInterBrokerListener?.name
         }
     }
 }

@@ -34,6 +34,9 @@ extension BrokerKeys {
             "inter.broker.listener.name", nil,
             about: "Listener for connections between brokers; when not set, the first of listeners."),
         string(
+            "security.inter.broker.protocol", "PLAINTEXT", .oneOf(["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]),
+            about: "Security protocol between brokers, used when inter.broker.listener.name is not set."),
+        string(
             "replica.selector.class", nil, .oneOf(["org.apache.kafka.common.replica.RackAwareReplicaSelector"]),
             about: "With this class, consumers that set client.rack read from a replica in their rack, if there is one "
                 + "in sync; when not set, all read from the leader."),

@@ -2,7 +2,9 @@ extension BrokerKeys {
     static let observability: [ConfigurationKey] = [
         list(
             "martlet.http.listeners", "",
-            about: "Addresses that serve /metrics and /health by HTTP: host:port, comma separated; empty: none."),
+            about:
+                "Addresses that serve /metrics and /health: host:port or https://host:port, comma separated; empty: none."
+        ),
         int(
             "martlet.metrics.topics", 1_000, .atLeast(0),
             about: "Number of topics with series of their own in /metrics; all others are summed up."),

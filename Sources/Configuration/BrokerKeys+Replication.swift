@@ -15,9 +15,6 @@ extension BrokerKeys {
         int(
             "controller.socket.timeout.ms", 30_000,
             about: "Milliseconds that a request between the controller and a broker may take."),
-        string(
-            "security.inter.broker.protocol", "PLAINTEXT", .oneOf(["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]),
-            about: "Security protocol between brokers, used when inter.broker.listener.name is not set."),
         long(
             "replica.high.watermark.checkpoint.interval.ms", 5000,
             about: "Milliseconds between two writes of the partitions' high watermarks to disk."),

@@ -5,8 +5,6 @@ extension BrokerKeys {
             "authorizer.class.name", unless: standardAuthorizer,
             "no Java class is loaded; \(standardAuthorizer) turns Martlet's ACLs on"),
         refused("principal.builder.class", "every client is User:ANONYMOUS"),
-        refused(
-            "security.inter.broker.protocol", "brokers speak PLAINTEXT, which is neither encrypted nor authenticated"),
         refused("ssl.engine.factory.class", "OpenSSL checks certificates, not the class"),
         refused(
             "sasl.server.callback.handler.class",

@@ -1,5 +1,5 @@
 extension BrokerKeys {
-    /// The keys of `SaslSettings`.
+    /// The keys of `SaslSettings`, and those of the login at other brokers.
     static let sasl: [ConfigurationKey] = [
         int(
             "connection.failed.authentication.delay.ms", 100, .atLeast(0),
@@ -63,5 +63,16 @@ extension BrokerKeys {
         string(
             "martlet.sasl.oauthbearer.jwks.ca.file", nil,
             about: "File with certificates in PEM that the OAuth provider is checked by; when not set, the system's."),
+        string(
+            "sasl.mechanism.inter.broker.protocol", "GSSAPI", update: .perBroker,
+            about: "SASL mechanism with which brokers authenticate to each other."),
+        string("sasl.oauthbearer.scope", nil, about: "Scope that the broker asks for when it gets an OAuth token."),
+        string("sasl.oauthbearer.token.endpoint.url", nil, about: "URL at which the OAuth provider issues tokens."),
+        string(
+            "sasl.oauthbearer.client.credentials.client.id", nil,
+            about: "Client id with which the broker gets tokens from the OAuth provider."),
+        password(
+            "sasl.oauthbearer.client.credentials.client.secret",
+            about: "Client secret with which the broker gets tokens from the OAuth provider."),
     ]
 }

@@ -7,9 +7,6 @@ extension BrokerKeys {
             about: "Java class that derives the user of a connection from its authentication."),
         string("security.providers", nil, about: "Java classes that add security algorithms."),
         string(
-            "sasl.mechanism.inter.broker.protocol", "GSSAPI", update: .perBroker,
-            about: "SASL mechanism with which brokers authenticate to each other."),
-        string(
             "sasl.mechanism.controller.protocol", "GSSAPI",
             about: "SASL mechanism with which brokers authenticate to controllers."),
         className(
@@ -61,23 +58,15 @@ extension BrokerKeys {
         double(
             "sasl.kerberos.ticket.renew.window.factor", "0.8", update: .perBroker,
             about: "Share of a Kerberos ticket's lifetime after which the ticket is renewed, from 0 to 1."),
-        string("sasl.oauthbearer.scope", nil, about: "Scope that the broker asks for when it gets an OAuth token."),
         string(
             "sasl.oauthbearer.scope.claim.name", "scope",
             about: "Name of the claim in an OAuth token that holds the scope."),
-        string("sasl.oauthbearer.token.endpoint.url", nil, about: "URL at which the OAuth provider issues tokens."),
         className(
             "sasl.oauthbearer.jwt.retriever.class", "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever",
             about: "Java class that gets tokens from the OAuth provider."),
         className(
             "sasl.oauthbearer.jwt.validator.class", "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator",
             about: "Java class that checks OAuth tokens."),
-        string(
-            "sasl.oauthbearer.client.credentials.client.id", nil,
-            about: "Client id with which the broker gets tokens from the OAuth provider."),
-        password(
-            "sasl.oauthbearer.client.credentials.client.secret",
-            about: "Client secret with which the broker gets tokens from the OAuth provider."),
         string(
             "sasl.oauthbearer.assertion.algorithm", "RS256", .oneOfIgnoringCase(["ES256", "RS256"]),
             about: "Algorithm that signs the assertion with which the broker asks the OAuth provider for tokens."),

@@ -4,19 +4,24 @@ public struct HTTPListener: Sendable, Equatable {
     public let host: String
     /// 0 for any free port.
     public let port: UInt16
+    /// Whether it is written with `https://`.
+    public let usesTLS: Bool
 }
 
 extension BrokerSettings {
     func httpListeners(_ key: String, _ problems: inout [ConfigurationProblem]) -> [HTTPListener] {
         (value(of: key)?.list ?? []).filter { !$0.isEmpty }.compactMap { element in
-            // The address has the same form as that of a Kafka listener, but no name.
-            if let address = ListenerAddress("HTTP://\(element)") {
-                return HTTPListener(host: address.host, port: address.port)
+            // The address has the same form as that of a Kafka listener, whose name may be left out.
+            if let address = ListenerAddress(element) ?? ListenerAddress("HTTP://\(element)"),
+                ["HTTP", "HTTPS"].contains(address.name)
+            {
+                return HTTPListener(host: address.host, port: address.port, usesTLS: address.name == "HTTPS")
             }
             problems.append(
                 ConfigurationProblem(
                     key: key, origin: origin(of: key),
-                    message: "\(element) is not host:port (an IPv6 host in brackets, ports to 65535)"))
+                    message:
+                        "\(element) is not host:port or https://host:port (an IPv6 host in brackets, ports to 65535)"))
             return nil
         }
     }

@@ -37,7 +37,7 @@ import Testing
     @Test(arguments: [
         "authorizer.class.name=com.example.Authorizer",
         "principal.builder.class=com.example.Builder",
-        "security.inter.broker.protocol=SASL_PLAINTEXT", "ssl.engine.factory.class=com.example.Engines",
+        "ssl.engine.factory.class=com.example.Engines",
         "sasl.server.callback.handler.class=com.example.Handler",
         "create.topic.policy.class.name=com.example.Policy",
         "alter.config.policy.class.name=com.example.Policy", "client.quota.callback.class=com.example.Quotas",

@@ -1,3 +1,4 @@
+import BrokerLinks
 import Bytes
 import Configuration
 internal import EtcdStore
@@ -20,6 +21,7 @@ final class Neighbours {
     private let doubted: (Set<NodeID>) -> Void
     private var inDoubt: Set<NodeID> = []
     private var links: [NodeID: PeerLink] = [:]
+    private lazy var securer = LinkSecurer(context.interBroker.links, on: loop, pool: context.resolvers)
     private let log = Logger(label: "cluster")
 
     /// - Parameters:
@@ -52,7 +54,7 @@ final class Neighbours {
         }
         for (id, peer) in peers where links[id] == nil {
             let link = PeerLink(
-                to: peer, from: context.nodeID, on: loop, resolvers: context.pool,
+                to: peer, from: context.nodeID, on: loop, resolvers: context.pool, securer,
                 judged: { [weak self] in self?.take($0, of: peer) }, doubted: { [weak self] in self?.tellDoubts() })
             links[id] = link
             link.open()

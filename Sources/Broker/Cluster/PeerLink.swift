@@ -1,4 +1,6 @@
+import BrokerLinks
 import Bytes
+import Logging
 import Metadata
 import Runtime
 
@@ -34,6 +36,7 @@ final class PeerLink {
     private var losses = 0
     private let loop: Shard
     private let resolvers: BlockingPool
+    private let securer: LinkSecurer
     private let clientID: String
     private let judged: (PeerHealth.Judgement) -> Void
     private let doubted: () -> Void
@@ -43,7 +46,9 @@ final class PeerLink {
     /// Where the last attempt went to. After a loss the name is not resolved again, as that would take time.
     private var address: SocketAddress?
     private var attempt: ConnectionAttempt?
-    private var connection: Connection?
+    private var connection: SecuredLink?
+    /// Why TLS or the login has failed since the newest answer.
+    private var refusal: String?
     private var isClosed = false
     /// Whether the broker can be reached.
     var isOpen: Bool { connection != nil }
@@ -52,12 +57,13 @@ final class PeerLink {
     ///   - judged: gets what the connection shows about the broker.
     ///   - doubted: runs when `isInDoubt` has changed.
     init(
-        to peer: Peer, from nodeID: NodeID, on loop: Shard, resolvers: BlockingPool,
+        to peer: Peer, from nodeID: NodeID, on loop: Shard, resolvers: BlockingPool, _ securer: LinkSecurer,
         judged: @escaping (PeerHealth.Judgement) -> Void, doubted: @escaping () -> Void
     ) {
         self.peer = peer
         self.loop = loop
         self.resolvers = resolvers
+        self.securer = securer
         self.judged = judged
         self.doubted = doubted
         clientID = "broker-\(nodeID)-watch"
@@ -77,24 +83,23 @@ final class PeerLink {
         isClosed = true
         attempt?.cancel()
         attempt = nil
-        connection?.close(afterFlush: false)
+        connection?.close()
         connection = nil
     }
 
     private func connect(to address: SocketAddress) {
         guard !isClosed else { return }
-        var options = ConnectionOptions()
+        var options = securer.options(for: peer.address.host)
         options.idleTimeout = nil
         attempt = loop.connect(to: address, timeout: PeerLink.connectTimeout, options: options) { [weak self] result in
             guard let self else { return nil }
             attempt = nil
             switch result {
             case .success(let connection):
-                self.connection = connection
-                keepAsking(connection)
+                let link = SecuredLink(connection, securer, handler: self)
+                self.connection = link
                 take(.opened)
-                return PeerLinkHandler(
-                    answered: { [weak self] in self?.answered($0) }, ended: { [weak self] in self?.lost() })
+                return link
             case .failure(let error):
                 if !error.isRefused { self.address = nil }
                 take(error.isRefused ? .refused : .failed)
@@ -103,20 +108,14 @@ final class PeerLink {
         }
     }
 
-    private func keepAsking(_ connection: Connection) {
+    private func keepAsking(_ connection: SecuredLink) {
         guard self.connection === connection else { return }
-        connection.withOutput { PeerView.ask(clientID: clientID, into: &$0) }
+        var writer = ByteWriter()
+        PeerView.ask(clientID: clientID, into: &writer)
+        connection.send(writer)
         loop.schedule(after: PeerLink.requestInterval) { [weak self, weak connection] in
             if let connection { self?.keepAsking(connection) }
         }
-    }
-
-    private func answered(_ answer: PeerView) { (view, losses) = (answer, 0) }
-
-    private func lost() {
-        connection = nil
-        losses += 1
-        if !isClosed { take(.closed) }
     }
 
     private func take(_ event: PeerHealth.Event) {
@@ -125,26 +124,33 @@ final class PeerLink {
         if isInDoubt != wasInDoubt { doubted() }
         if var wait = reaction.connectAfter {
             if losses > PeerLink.hastyAttempts { wait = max(wait, PeerHealth.shortestWait) }
+            if refusal != nil { wait = PeerHealth.longestWait }
             if wait == 0 { open() } else { loop.schedule(after: .milliseconds(wait)) { [weak self] in self?.open() } }
         }
         if let judgement = reaction.judgement { judged(judgement) }
     }
 }
 
-/// Reports the answers on a connection, and its end.
-private final class PeerLinkHandler: ConnectionHandler {
-    private let answered: (PeerView) -> Void
-    private let ended: () -> Void
+extension PeerLink: ClientLinkHandler {
+    func linkOpened() { if let connection { keepAsking(connection) } }
 
-    init(answered: @escaping (PeerView) -> Void, ended: @escaping () -> Void) {
-        self.answered = answered
-        self.ended = ended
+    func linkReceived(_ frame: UnsafeMutableRawBufferPointer) {
+        if let answer = PeerView(answer: UnsafeRawBufferPointer(frame)) { (view, losses, refusal) = (answer, 0, nil) }
     }
 
-    func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition {
-        if let view = PeerView(answer: UnsafeRawBufferPointer(frame)) { answered(view) }
-        return .consumed
+    func linkClosed(_ reason: String) {
+        connection = nil
+        losses += 1
+        take(.closed)
     }
 
-    func closed(_ reason: CloseReason) { ended() }
+    func linkRefused(_ reason: String) {
+        if reason != refusal {
+            Logger(label: "cluster").error(
+                "there is no secure connection to another broker",
+                metadata: ["broker": .init(peer.id.rawValue), "address": "\(peer.address)", "reason": "\(reason)"])
+        }
+        (connection, refusal) = (nil, reason)
+        take(.failed)
+    }
 }

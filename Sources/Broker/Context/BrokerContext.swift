@@ -13,6 +13,7 @@ final class BrokerContext: Sendable {
     let cluster: ClusterSettings?
     /// Makes the client for the etcd of a cluster; nil for one that uses etcd's HTTP gateway.
     private let makeEtcdClient: EtcdClientMaker?
+    let interBroker: InterBrokerSecurity
     let identity = ClusterIdentity()
     let status: BrokerStatus
     /// How many connections the process has file descriptors for.
@@ -33,6 +34,7 @@ final class BrokerContext: Sendable {
     ) {
         self.makeEtcdClient = makeEtcdClient
         self.configuration = configuration
+        interBroker = InterBrokerSecurity(configuration)
         self.build = build
         self.cluster = cluster
         self.status = status
@@ -53,7 +55,8 @@ final class BrokerContext: Sendable {
 
     /// The settings for a metadata store that the configuration does not name.
     func clusterSettings(at address: String) throws(StartupError) -> ClusterSettings {
-        try ClusterSettings(
+        if let problem = interBroker.problem { throw problem }
+        return try ClusterSettings(
             BrokerConfiguration.MetadataStore(address: address), makeClient: makeEtcdClient, partitions.fileSystem)
     }
 

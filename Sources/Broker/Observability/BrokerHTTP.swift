@@ -8,12 +8,12 @@ import Runtime
 enum BrokerHTTP {
     /// Starts the HTTP server on the configured addresses. Returns nil if there are none.
     static func start(
-        _ configuration: BrokerConfiguration.Observability, _ status: BrokerStatus
+        _ configuration: BrokerConfiguration.Observability, _ status: BrokerStatus, _ security: HTTPSecurity
     ) throws(StartupError) -> HTTPServer? {
         guard !configuration.httpListeners.isEmpty else { return nil }
         do {
-            return try HTTPServer.start(
-                on: configuration.httpListeners.map { HostPort(host: $0.host, port: $0.port) }, routes: routes(status))
+            return try security.serve(
+                routes(status), on: configuration.httpListeners, saying: "metrics and health are served")
         } catch {
             throw StartupError(.environment, "\(error)")
         }

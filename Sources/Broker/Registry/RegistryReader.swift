@@ -26,7 +26,7 @@ final class RegistryReader {
     private let loop: Shard
     private let view: ClusterView
     private let host: PartitionHost
-    private lazy var links = ShardLoop(shard: loop, resolvers: view.context.resolvers)
+    private lazy var links = ShardLoop(loop, view.context)
     private var term: SchemasTerm?
     /// Where the log starts, once the leader of this term has confirmed that its high watermark is current.
     private var logStart: Int64?
@@ -58,8 +58,7 @@ final class RegistryReader {
         let entry = host.topics[SchemasTerm.topic]
         guard let entry, let route = entry.route(0) else { return enter(nil, nil) }
         let configuration = view.context.configuration
-        let listeners = InterBrokerListeners(
-            chosen: configuration.replication.listener, own: configuration.listeners.map(\.name))
+        let listeners = InterBrokerListeners(configuration)
         let isHere = route.leader == view.nodeID
         let term = SchemasTerm(
             topicID: entry.id, leader: route.leader, epoch: route.leaderEpoch,

@@ -27,12 +27,15 @@ final class RegistryService {
         }
     }
 
+    /// Is told of a change that was made, or may have been.
+    typealias Changed = (_ summary: String, _ isConfirmed: Bool) -> Void
+
     /// Answers a request of a client.
-    func serve(_ operation: RegistryOperation, then: @escaping (RegistryResponse) -> Void) {
+    func serve(_ operation: RegistryOperation, changed: @escaping Changed, then: @escaping (RegistryResponse) -> Void) {
         admit(operation, then: { if let response = $0 { then(response) } }) { [self] answer in
             reader.catchUp(within: .seconds(isBehind ? 0 : 1)) { [self] isCurrent in
-                guard !isCurrent else { return decide(operation, answer) }
-                answerFromOldImage(operation, answer)
+                guard !isCurrent else { return decide(operation, changed, answer) }
+                answerFromOldImage(operation, changed, answer)
             }
         }
     }
@@ -57,10 +60,12 @@ final class RegistryService {
     }
 
     /// Without the leader, clients get what this broker knows. A refusal waits for the leader, because it may be wrong.
-    private func answerFromOldImage(_ operation: RegistryOperation, _ answer: @escaping Answer) {
+    private func answerFromOldImage(
+        _ operation: RegistryOperation, _ changed: @escaping Changed, _ answer: @escaping Answer
+    ) {
         let awaitLeader = { [self] in
             reader.catchUp(within: .seconds(8)) { [self] isCurrent in
-                guard !isCurrent else { return decide(operation, answer) }
+                guard !isCurrent else { return decide(operation, changed, answer) }
                 let reason = reader.obstacle ?? "its leader does not answer, or it is still being loaded"
                 answer(RegistryResponse(RegistryError(.unknownLeader, "The topic _schemas cannot be read: \(reason).")))
             }
@@ -76,13 +81,18 @@ final class RegistryService {
     }
 
     /// Most registrations are of schemas that are there already, so every request is first decided here.
-    private func decide(_ operation: RegistryOperation, _ answer: @escaping Answer) {
+    private func decide(_ operation: RegistryOperation, _ changed: @escaping Changed, _ answer: @escaping Answer) {
         guard let image = reader.replay?.image else { preconditionFailure("a complete round leaves an image") }
         workers.decide(operation, over: image, on: loop) { [self] decision in
             if decision.records.isEmpty {
                 answer(decision.response)
             } else {
-                write(operation, mayForward: true, answer)
+                write(operation, mayForward: true) { response in
+                    if let response, response.isSuccess || response.status >= 500 {
+                        changed(decision.summary, response.isSuccess)
+                    }
+                    answer(response)
+                }
             }
         }
     }

@@ -13,6 +13,8 @@ final class SchemaDesk {
     private let decisions: DecisionWriter
     private let proposals: Proposals
     private let peers: Peers<SchemaDesk>
+    /// Set on shard 0, if the registry has listeners.
+    var gate: RegistryGate?
     private var http: RegistryHTTP?
     private var hasEnded = false
 

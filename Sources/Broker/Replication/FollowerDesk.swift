@@ -33,9 +33,9 @@ final class FollowerDesk {
         plan.maximumBackoff = max(.milliseconds(settings.fetchBackoff), FetchPlan.firstBackoff)
         self.init(
             ReplicaFetcher.Environment(
-                loop: ShardLoop(shard: loop, resolvers: context.resolvers), node: context.nodeID, plan: plan,
+                loop: ShardLoop(loop, context), node: context.nodeID, plan: plan,
                 requestTimeout: .milliseconds(settings.requestTimeout)),
-            InterBrokerListeners(chosen: settings.listener, own: context.configuration.listeners.map(\.name)))
+            InterBrokerListeners(context.configuration))
     }
 
     // MARK: Partitions

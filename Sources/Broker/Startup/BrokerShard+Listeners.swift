@@ -33,7 +33,11 @@ extension BrokerShard {
 
     private func startTLS(of listener: Configuration.Listener) throws(StartupError) {
         do {
-            try TLSRenewal(listener, view, loop) { [unowned self] in connections.renew(listener.name, $0) }
+            try TLSRenewal(listener, view, loop) { [unowned self] in
+                connections.renew(listener.name, $0)
+                guard listener.name == view.context.configuration.interBrokerListener else { return }
+                view.context.interBroker.tls?.renew($0.settings, from: loop, on: view.context.pool)
+            }
         } catch {
             throw StartupError(.configuration, "\(error)")
         }

@@ -20,6 +20,7 @@ struct BrokerStartup {
     private let makeEtcdClient: EtcdClientMaker?
     private let interruption: StartInterruption
     private let failed: @Sendable (StartupError) -> Void
+    private let https: HTTPSecurity
     private let log = Logger(label: "broker")
 
     /// - Parameters:
@@ -36,6 +37,7 @@ struct BrokerStartup {
         self.configuration = configuration
         self.fileSystem = fileSystem
         self.build = build
+        https = try HTTPSecurity(configuration)
         if let store = configuration.metadataStore {
             cluster = try ClusterSettings(store, makeClient: etcd, fileSystem)
         } else {
@@ -69,13 +71,11 @@ struct BrokerStartup {
         _ then: @escaping @Sendable (StartedBroker.Outcome) -> Void
     ) throws -> StartedBroker {
         let status = BrokerStatus(failed: failed)
-        threads.http = try BrokerHTTP.start(configuration.observability, status)
-        for endpoint in threads.http?.endpoints ?? [] {
-            log.info("metrics and health are served", metadata: ["address": "http://\(endpoint)"])
-        }
+        threads.http = try BrokerHTTP.start(configuration.observability, status, https)
         // An audit that cannot be written is better noticed now.
         if let path = configuration.settings.auditFile { _ = try fileSystem.open(path, .readWriteCreate) }
         let context = try makeContext(directories, status, &threads)
+        if cluster != nil, let problem = context.interBroker.problem { throw problem }
         let registry = try startRegistry(context, &threads)
         for (index, directory) in directories.all.enumerated() {
             threads.keepers.append(
@@ -90,11 +90,9 @@ struct BrokerStartup {
                 guard interruption.enter(.joining) else { return }
                 shards[0].post(
                     .call { shard in
-                        if let registry {
-                            shard.schemas.publish(to: registry)
-                            registry.open { operation, answer in
-                                shards[0].post(.call { $0.schemas.registry.serve(operation, then: answer) })
-                            }
+                        if let registry { BrokerStartup.open(registry, on: shard) { shards[0].post(.call($0)) } }
+                        do throws(StartupError) { try https.keepRenewed(shard.view, shard.loop) } catch {
+                            return then(.failure(error))
                         }
                         shard.openListeners { outcome in
                             if case .success(let endpoints) = outcome { BrokerStartup.serves(context, endpoints) }
@@ -110,11 +108,25 @@ struct BrokerStartup {
     private func startRegistry(_ context: BrokerContext, _ threads: inout StartedThreads) throws -> RegistryHTTP? {
         guard !configuration.registryListeners.isEmpty else { return nil }
         let registry = RegistryHTTP(context.registryWorkers.parser)
-        threads.registry = try registry.start(on: configuration.registryListeners)
-        for endpoint in threads.registry?.endpoints ?? [] {
-            log.info("the schema registry is served", metadata: ["address": "http://\(endpoint)"])
-        }
+        threads.registry = try registry.start(on: configuration.registryListeners, https)
         return registry
+    }
+
+    /// - Parameter post: runs something on `shard`, from any thread.
+    private static func open(
+        _ registry: RegistryHTTP, on shard: BrokerShard,
+        post: @escaping @Sendable (@escaping @Sendable (BrokerShard) -> Void) -> Void
+    ) {
+        let settings = shard.view.context.configuration.settings
+        if !settings.hasAuthorizer { shard.schemas.publish(to: registry) }
+        shard.schemas.gate = RegistryGate(
+            shard.loop, settings, shard.schemas.registry, shard.services.access, shard.connections.logins
+        ) { work in
+            post { work($0.services.access) }
+        }
+        registry.open { operation, caller, answer in
+            post { $0.schemas.gate?.serve(operation, of: caller, then: answer) }
+        }
     }
 
     private func makeContext(

@@ -46,15 +46,14 @@ final class BatchingLinks<Request: BatchedRequest> {
     private let view: ClusterView
     private let writer: DecisionWriter
     private let listeners: InterBrokerListeners
-    private lazy var loop = ShardLoop(shard: writer.loop, resolvers: view.context.resolvers)
+    private lazy var loop = ShardLoop(writer.loop, view.context)
     private var links: [NodeID: Link] = [:]
     private var hasEnded = false
 
     init(_ view: ClusterView, _ writer: DecisionWriter) {
         (self.view, self.writer) = (view, writer)
         let configuration = view.context.configuration
-        listeners = InterBrokerListeners(
-            chosen: configuration.replication.listener, own: configuration.listeners.map(\.name))
+        listeners = InterBrokerListeners(configuration)
     }
 
     /// `then` runs once; with nil if the broker has not answered, whether or not it has got the row.

@@ -1,0 +1,145 @@
+"""Security between brokers, and docs/security/TURNING-ON.md."""
+import contextlib
+import threading
+
+import pytest
+from confluent_kafka import Consumer, KafkaError, Producer
+
+import brokers
+import clusters
+import registries
+from certificates import Identity
+from clients import Background, wait_until
+from secured import AUTHORIZER, BROKERS_LOG_IN, Secured
+
+pytestmark = pytest.mark.martlet
+
+SMALL = {"offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0}
+SCRAM = {"sasl.enabled.mechanisms": "SCRAM-SHA-512"}
+
+
+@pytest.fixture
+def cluster(request, tmp_path):
+    """Three brokers that are not started yet."""
+    with contextlib.ExitStack() as stack:
+        etcd, authority, ports = stack.enter_context(clusters.Etcd(tmp_path)), Identity(tmp_path), brokers.free_ports(12)
+        request.node.brokers = [
+            stack.push(Secured(
+                tmp_path / f"broker-{node}", SMALL | {"node.id": node, "martlet.metadata.store": etcd.store}, ["PLAINTEXT"],
+                authority, ports[node - 1::3]))
+            for node in (1, 2, 3)]
+        yield request.node.brokers
+
+
+class Application:
+    """Writes numbers and reads them in a group, until it is left. No error may reach it, and no number may be missing."""
+
+    def __init__(self, cluster, protocol, topic):
+        self.topic, self.sent, self.read, self.errors, self.ending = topic, 0, set(), [], threading.Event()
+        settings = cluster[0].client(protocol, "shop") | {
+            "bootstrap.servers": ",".join(broker.address_of(protocol) for broker in cluster), "error_cb": self.note,
+            "reconnect.backoff.max.ms": 200, "log_level": 0}
+        self.producer = Producer(settings | {"enable.idempotence": True})
+        self.consumer = Consumer(settings | {"group.id": topic, "auto.offset.reset": "earliest", "fetch.wait.max.ms": 200})
+        self.consumer.subscribe([topic])
+        self.work = Background(self.run)
+
+    def note(self, error):
+        # librdkafka tells of each connection that a restart closes, and mends it by itself.
+        if error and error.code() not in (KafkaError._TRANSPORT, KafkaError._ALL_BROKERS_DOWN):
+            self.errors.append(error)
+
+    def run(self):
+        while not self.errors and not (self.ending.is_set() and len(self.read) == self.sent):
+            if not self.ending.is_set():
+                self.producer.produce(
+                    self.topic, str(self.sent), partition=self.sent % 3, on_delivery=lambda error, _: self.errors.extend(filter(None, [error])))
+                self.sent += 1
+            self.producer.poll(0)
+            for record in self.consumer.consume(100, 0.1):
+                if record.error():
+                    self.errors.append(record.error())
+                else:
+                    self.read.add(int(record.value()))
+
+    def gets_on(self):
+        wanted = set(range(self.sent + 3))
+        wait_until(lambda: self.errors or wanted <= self.read)
+        assert not self.errors
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.ending.set()
+        self.work.finish(60)
+        self.consumer.close()
+        assert self.producer.flush(60) == 0 and not self.errors
+
+
+def test_security_is_turned_on_while_clients_run(cluster):
+    def roll(application, protocols, settings):
+        for broker in cluster:
+            assert broker.stop() == 0
+            broker.protocols, broker.settings = protocols, broker.settings | settings
+            broker.start().ask("cluster", "brokers", "--wait", client=broker.client(protocols[0]))
+            application.gets_on()
+
+    first = [broker.start() for broker in cluster][0]
+    anybody = first.client("PLAINTEXT")
+    for topic in ("before", "after"):
+        first.ask("topic", "create", topic, "-p", "3", "--replication-factor", "3", "--config", "min.insync.replicas=2", client=anybody)
+    with Application(cluster, "PLAINTEXT", "before") as old:
+        old.gets_on()
+        first.add_users("admin", "broker", "shop", "stranger")
+        first.ask("config", "set", "--broker", "default", "martlet.authorizer.mode=observe", client=anybody)
+        roll(old, ["PLAINTEXT", "SASL_SSL"], SCRAM | AUTHORIZER)
+        roll(old, ["PLAINTEXT", "SASL_SSL"], BROKERS_LOG_IN)
+    with Application(cluster, "SASL_SSL", "after") as new:
+        new.gets_on()
+        first.ask("acl", "suggest", "--apply")
+        first.ask("config", "set", "--broker", "default", "martlet.authorizer.mode=enforce")
+        for client in (anybody, first.client(user="stranger")):
+            wait_until(lambda: "AUTHORIZATION_FAILED" in first.run("topic", "describe", "after", client=client).stderr)
+        new.gets_on()
+        roll(new, ["SASL_SSL"], {})
+    assert "ANONYMOUS" not in first.ask("acl", "list")
+
+
+def test_a_broker_grows_to_a_cluster_by_certificates_which_are_renewed(cluster, tmp_path):
+    first, *others = cluster
+    store = first.settings.pop("martlet.metadata.store")
+    for broker in cluster:
+        broker.protocols = ["SSL"]
+        broker.settings |= AUTHORIZER | registries.SETTINGS | {"security.inter.broker.protocol": "SSL", "ssl.client.auth": "required"}
+    admin = first.client("SSL") | {"ssl.keystore.location": first.authority.issue("CN=broker").file}
+
+    def ask(*arguments, **options):
+        return first.ask(*arguments, client=admin, **options)
+
+    first.start()
+    ask("cluster", "grow", "--store", store)
+    key_store = others[0].settings["ssl.keystore.location"] = Identity(tmp_path, "CN=foreign").issue("CN=broker").file
+    for broker in others:
+        broker.start()
+    wait_until(lambda: "no secure connection to another broker" in others[0].log_text())
+    first.authority.issue("CN=broker").file.rename(key_store)
+    wait_until(lambda: "TLS is renewed" in others[0].log_text())
+
+    ask("acl", "grant", "ANONYMOUS", "writer", "--subject", "*")
+    ask("topic", "create", "all", "-p", "3", "--replication-factor", "3", "--config", "min.insync.replicas=3")
+    for partition in "012":
+        ask("produce", "all", "--partition", partition, "--transactional-id", "one", stdin=partition)
+    assert sorted(ask("consume", "all", "--from", "beginning", "--count", "3", "--isolation", "read_committed").split()) == list("012")
+    for number, broker in enumerate(cluster, 1):
+        assert registries.Registry(broker).register(f"s{number}", registries.avro(f"R{number}")) == number
+
+
+def test_a_broker_without_a_login_stays_alone(tmp_path):
+    store = "etcd://127.0.0.1:1/none"
+    with Secured(tmp_path, SCRAM, ["SASL_SSL", "PLAINTEXT"]) as broker:
+        refusal = broker.run("cluster", "grow", "--store", store, client=broker.client("PLAINTEXT"))
+        assert "sasl.mechanism.inter.broker.protocol must be" in refusal.stderr
+    broker.settings["martlet.metadata.store"] = store
+    with pytest.raises(brokers.StartFailed, match="sasl.mechanism.inter.broker.protocol must be"):
+        broker.start()

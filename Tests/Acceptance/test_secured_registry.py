@@ -1,0 +1,169 @@
+"""HTTPS, and who may do what in the schema registry."""
+import json
+import re
+import ssl
+import subprocess
+
+import pytest
+from confluent_kafka.schema_registry import Schema, SchemaRegistryClient, SchemaRegistryError
+
+import brokers
+import sasl
+from clients import wait_until
+from registries import Refused, Registry, avro, referring
+from secured import AUTHORIZER, Secured, password_of, trusting
+
+pytestmark = pytest.mark.martlet
+
+KEY = sasl.Key("ES256")
+ORDER, SECRET = avro("Order"), avro("Secret")
+FORBIDDEN = 40301
+
+
+def curl(broker, *arguments):
+    done = subprocess.run(
+        ["curl", "-sS", "--noproxy", "*", "--cacert", broker.authority.chain_file, "-w", "%{http_code}", *arguments],
+        text=True, capture_output=True, check=True, timeout=120)
+    return int(done.stdout[-3:]), done.stdout[:-3]
+
+
+class Caller(Registry):
+    def __init__(self, broker, user=None, options=()):
+        super().__init__(broker)
+        self.options = ["--user", f"{user}:{password_of(user)}"] if user else options
+
+    def ask(self, method, path, body=None):
+        status, text = curl(self.broker, *self.options, "-X", method, *(["-d", json.dumps(body)] if body else []), self.broker.https + path)
+        if status >= 300:
+            raise Refused(status, json.loads(text))
+        return json.loads(text or "null")
+
+
+@pytest.fixture(scope="module")
+def broker(tmp_path_factory):
+    place, (port, *ports) = tmp_path_factory.mktemp("registry"), brokers.free_ports(5)
+    settings = AUTHORIZER | trusting(KEY, place) | {
+        "sasl.enabled.mechanisms": sasl.SHA512, "ssl.client.auth": "required", "martlet.sasl.oauthbearer.groups.claim": "groups",
+        "martlet.http.listeners": "https://127.0.0.1:0", "martlet.registry.listeners": f"https://127.0.0.1:{port},127.0.0.1:0",
+        "martlet.audit.file": place / "audit"}
+    with Secured(place, settings, ports=ports) as broker:
+        broker.metrics, broker.https = re.findall(r"https://[\d.:]+", broker.log_text())[-2:]
+        certified = broker.client("SSL") | {"ssl.keystore.location": broker.authority.issue("CN=broker").file}
+        broker.add_users("admin", "reader", "writer", "owner", "newcomer", client=certified)
+        for rule in ("reader reader orders", "Group:shop reader orders", "writer writer orders", "owner admin --subject shop.*"):
+            broker.ask("acl", "grant", *rule.split())
+        admin = Caller(broker, "admin")
+        assert [admin.register(*each) for each in [("orders-value", ORDER), ("copy", ORDER), ("secret-value", SECRET)]] == [1, 1, 2]
+        admin.register(":.hidden:orders-key", SECRET)
+        admin.register("referrer", referring(avro(order="Order"), "Order", "orders-value"))
+        yield broker
+        assert broker.stop() == 0
+    assert not re.search("s3cret|eyJ", broker.log_text() + (place / "audit").read_text())
+
+
+def await_audit(broker, *words):
+    wait_until(lambda: any(all(word in line for word in words) for line in (broker.directory / "audit").read_text().splitlines()))
+
+
+def test_logins(broker):
+    def bearer(**claims):
+        return Caller(broker, options=["--oauth2-bearer", KEY.token(**claims)])
+
+    assert Caller(broker).get("/subjects") == bearer().get("/subjects") == []
+    assert Caller(broker, "reader").get("/subjects") == bearer(groups=["shop"]).get("/subjects") == ["orders-value"]
+    wrong = [Caller(broker, options=each) for each in (["--user", "reader:wrong"], ["-H", "Authorization: Basic !"])]
+    for caller in (bearer(exp=1), Caller(broker, "unknown"), *wrong):
+        assert caller.refusal("GET", "/subjects") == 401
+    assert curl(broker, *Caller(broker, "reader").options, Registry(broker).url)[0] == 401
+    large = avro("Large", text=("string", "x" * 100_000))
+    assert Caller(broker, "owner").ask("POST", "/subjects/shop.large/versions", large)["schema"] == large["schema"]
+    await_audit(broker, "login failed", "User:reader", "registry")
+
+
+def test_each_route_needs_its_right(broker):
+    tails = ("metadata", "versions", "versions/1", "versions/1/schema", "versions/1/referencedby")
+    reads = [("GET", "/subjects/{}/" + tail) for tail in tails] + [
+        ("GET", "/config/{}"), ("GET", "/mode/{}"), ("POST", "/subjects/{}"), ("POST", "/compatibility/subjects/{}/versions"),
+        ("POST", "/compatibility/subjects/{}/versions/1")]
+    writes = reads + [("POST", "/subjects/{}/versions")]
+    changes = writes + [(method, path) for method in ("PUT", "DELETE") for path in ("/config/{}", "/mode/{}")] + [
+        ("POST", "/subjects/{}/versions?force=true"), ("DELETE", "/subjects/{}/versions/1"), ("DELETE", "/subjects/{}")]
+    routes = changes + [(method, path) for method in ("GET", "PUT", "DELETE") for path in ("/config", "/mode", "/config/:.hidden:")] + [
+        ("DELETE", "/contexts/shop.a"), ("GET", "/contexts/hidden/subjects/{}/versions")]
+    for user, subject, allowed in [
+        (None, "orders-value", []), ("reader", "orders-value", reads), ("writer", "orders-value", writes),
+        ("writer", "orders", []), ("owner", "shop.a", changes),
+    ]:
+        ask = Caller(broker, user).refusal
+        assert [(method, path) for method, path in routes if ask(method, path.format(subject), ORDER) != FORBIDDEN] == allowed
+    await_audit(broker, "refused", "User:reader", "topic orders")
+    await_audit(broker, "changed", "User:owner", "registered version 1 of 'shop.a'")
+
+
+def test_what_may_not_be_read_is_not_there(broker):
+    admin, reader = Caller(broker, "admin"), Caller(broker, "reader")
+    guid = admin.get("/schemas/ids/2")["guid"]
+    for path in [
+        *(f"/schemas/ids/2{tail}" for tail in ("", "/schema", "/subjects", "/versions", "?subject=secret-value")),
+        f"/schemas/guids/{guid}", f"/schemas/guids/{guid}/ids", "/schemas/ids/1?subject=:.hidden:orders-key",
+    ]:
+        assert (admin.refusal("GET", path), reader.refusal("GET", path)) == (None, 40403), path
+    assert admin.get("/subjects/orders-key/versions/1") and reader.refusal("GET", "/subjects/orders-key/versions/1") == 40401
+    for path, hidden in [
+        ("/subjects", "secret"), ("/schemas", "Secret"), ("/contexts", "hidden"), ("/schemas/ids/1/subjects", "copy"),
+        ("/schemas/ids/1/versions", "copy"), ("/schemas/ids/1?subject=copy", "copy"), ("/schemas/ids/1?subject=orders-key", "Secret"),
+        ("/subjects/orders-value/versions/1/referencedby", "3"),
+    ]:
+        assert hidden in str(admin.get(path)) and hidden not in str(reader.get(path)), path
+
+
+def test_references_aliases_and_imports_lead_no_further(broker):
+    admin, owner = Caller(broker, "admin"), Caller(broker, "owner")
+    outer = referring(avro("Outer", inner="Secret"), "Secret", "secret-value")
+    assert owner.refusal_of("shop.outer", outer) == FORBIDDEN
+    admin.register("shop.outer", outer)
+    assert owner.refusal("GET", "/subjects/shop.outer/versions/1?format=resolved") == FORBIDDEN
+    assert owner.refusal_of("shop.far", referring(avro(inner="Outer"), "Outer", "shop.outer")) == FORBIDDEN
+    assert owner.refusal("PUT", "/config/shop.alias", {"alias": "secret-value"}) == FORBIDDEN
+    admin.ask("PUT", "/config/shop.alias", {"alias": "secret-value"})
+    assert owner.refusal("GET", "/subjects/shop.alias/versions/1") == FORBIDDEN
+    assert owner.refusal("PUT", "/mode/shop.new", {"mode": "IMPORT"}) == owner.refusal_of("shop.new", ORDER | {"id": 99}) == FORBIDDEN
+
+
+def test_observed_requests_become_rules(broker):
+    newcomer = Caller(broker, "newcomer")
+    broker.ask("config", "set", "--broker", "default", "martlet.authorizer.mode=observe")
+    newcomer.register("news", ORDER)
+    broker.ask("acl", "suggest", "--apply")
+    broker.ask("config", "set", "--broker", "default", "martlet.authorizer.mode=enforce")
+    assert newcomer.get("/subjects") == ["news"]
+
+
+def test_confluents_client_and_the_commands(broker):
+    client = SchemaRegistryClient({
+        "url": broker.https, "ssl.ca.location": str(broker.authority.chain_file), "basic.auth.user.info": f"writer:{password_of('writer')}"})
+    assert client.register_schema("orders-value", Schema(ORDER["schema"], "AVRO")) == 1
+    with pytest.raises(SchemaRegistryError, match="not allowed to read the subject 'secret-value'"):
+        client.get_latest_version("secret-value")
+    assert "secret-value" in broker.ask("schema", "list")
+    token = broker.authority.write(KEY.token(sub="reader").encode()).as_uri()
+    for login in (
+        {"basic.auth.user.info": f"reader:{password_of('reader')}"},
+        {"sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": token},
+    ):
+        listed = broker.ask("schema", "list", client=broker.client() | login | {"schema.registry.url": broker.https})
+        assert "orders-value" in listed and "secret-value" not in listed
+
+
+def test_metrics_are_served_with_renewed_certificates(broker):
+    renewed = broker.authority.issue("CN=broker")
+    renewed.file.rename(broker.settings["ssl.keystore.location"])
+    address = broker.host, int(broker.metrics.rpartition(":")[2])
+    wait_until(lambda: ssl.get_server_certificate(address).encode() in renewed.chain_pem)
+    for version in ("1.2", "1.3"):
+        assert curl(broker, "--tls-max", version, broker.metrics + "/metrics")[0] == 200
+
+
+def test_https_needs_a_certificate(make_broker):
+    with pytest.raises(brokers.StartFailed, match="ssl.keystore.location is not set"):
+        make_broker(settings={"martlet.http.listeners": "https://127.0.0.1:0"}).start()
