@@ -153,10 +153,10 @@ let package = Package(
         .executableTarget(
             name: "martlet",
             dependencies: [
-                "Authorization",
-                "Broker", "BrokerLinks", "Bytes", "CProgram", "CSystem", "CommandLine", "Configuration", "Files",
-                "HTTPClient", "KafkaClientCore", "KafkaProtocol", "LogStorage", "Logging", "ProtobufSchemas", "Records",
-                "Runtime", "SchemaRegistry", "Schemas", "TextFormats",
+                "Authorization", "Broker", "BrokerLinks", "Bytes", "CProgram", "CSystem", "CommandLine",
+                "Configuration", "Cryptography", "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaClientCore",
+                "KafkaProtocol", "LogStorage", "Logging", "ProtobufSchemas", "Records", "Runtime", "SASL",
+                "SchemaRegistry", "Schemas", "TLS", "TextFormats",
             ],
             exclude: ["README.md"], swiftSettings: strict),
 
@@ -206,6 +206,7 @@ let package = Package(
         .target(name: "ReferenceKafka", path: "Tests/ReferenceKafka", swiftSettings: strict),
         .testTarget(name: "TidyTests", swiftSettings: strict),
         tests("Files", []),
+        tests("TLS", []),
         tests("EmbeddedStore", ["Bytes", "Files", "Metadata", "Simulator"]),
         tests("EtcdStore", ["Bytes", "Metadata", "Simulator"]),
         tests("EtcdGateway", ["EtcdStore", "HTTPClient", "Metadata", "Runtime", "TextFormats"]),
@@ -262,7 +263,7 @@ let package = Package(
 // see Fuzz/README.md.
 let fuzzed: [Target.Dependency] = [
     "Bytes", "Configuration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaProtocol",
-    "LogStorage", "MessageCodecs", "Metadata", "Records", "SASL", "TextFormats",
+    "LogStorage", "MessageCodecs", "Metadata", "Records", "SASL", "TLS", "TextFormats",
 ]
 if Context.environment["MARTLET_FUZZ"] != nil {
     package.targets.append(

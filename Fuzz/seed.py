@@ -165,6 +165,16 @@ def logins(seeds):
     seeds.add("jaas", f"u=3D=SCRAM-SHA-256$4096:AAAA${key}:{key}".encode())
 
 
+def names(seeds):
+    def der(tag, content):
+        return bytes([tag, len(content)]) + content
+
+    for kind in (0x03, 0x0C, 0x13, 0x14, 0x16, 0x1E, 0x30):
+        common, serial = (der(0x30, der(6, bytes([0x55, 4, number])) + der(kind, b"\0a,b= ")) for number in (3, 5))
+        for rules in (b"DEFAULT", rb"RULE:^CN=(.*?),(.*)$/$1\/$2/L, RULE:.*/x/"):
+            seeds.add("names", part(der(0x30, der(0x31, common + serial) + der(0x31, common))) + rules)
+
+
 def properties(seeds, files):
     for path, content in files.items():
         if path.endswith("meta.properties"):
@@ -186,6 +196,7 @@ def main():
     seeds = Seeds(sys.argv[1])
     messages(seeds)
     logins(seeds)
+    names(seeds)
     for files in archives():
         logs(seeds, files)
         metadata(seeds, files)

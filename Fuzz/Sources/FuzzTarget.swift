@@ -19,6 +19,7 @@ enum FuzzTarget: String, CaseIterable {
     case sasl
     case jwt
     case jaas
+    case names
     case properties
     case etcd
 
@@ -42,6 +43,7 @@ enum FuzzTarget: String, CaseIterable {
         case .sasl: Logins.runExchange(&input)
         case .jwt: Logins.runToken(&input)
         case .jaas: Logins.runSetting(&input)
+        case .names: CertificateNames.run(&input)
         case .properties: Properties.run(&input)
         case .etcd: EtcdAnswers.run(&input)
         }

@@ -71,6 +71,14 @@ public final class TLSContext: Sendable {
         revocationLists.contains { X509_CRL_get0_by_cert($0.pointer, nil, certificate.pointer) == 1 }
     }
 
+    /// The suites that may be used although they lack forward secrecy or authenticated encryption.
+    public var weakCipherSuites: [String] {
+        guard SSL_CTX_ctrl(pointer, SSL_CTRL_GET_MIN_PROTO_VERSION, 0, nil) == TLS1_2_VERSION else { return [] }
+        return OpenSSL.elements(of: SSL_CTX_get_ciphers(pointer))
+            .filter { SSL_CIPHER_is_aead($0) == 0 || SSL_CIPHER_get_kx_nid($0) == NID_kx_rsa }
+            .compactMap { SSL_CIPHER_standard_name($0).map { String(cString: $0) } }
+    }
+
     private func chooseAlgorithms(_ settings: TLSSettings) throws(TLSError) {
         var (suites12, suites13): ([String], [String]) = ([], [])
         for suite in settings.cipherSuites.isEmpty ? TLSContext.defaultSuites : settings.cipherSuites {

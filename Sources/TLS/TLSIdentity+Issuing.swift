@@ -6,12 +6,15 @@ extension TLSIdentity {
     /// Makes a root that may sign certificates and revocation lists, but no other authority.
     public static func authority(named name: String, days: Int32) throws(TLSError) -> TLSIdentity {
         try make(
-            name, days: days, issuer: nil,
+            NID_commonName, name, days: days, issuer: nil,
             [(NID_basic_constraints, "critical,CA:TRUE,pathlen:0"), (NID_key_usage, "critical,keyCertSign,cRLSign")])
     }
 
     /// Makes a key and a certificate with the subject `CN=name`, for a client and for a server on these hosts.
-    public func issue(to name: String, hosts: [String], days: Int32) throws(TLSError) -> TLSIdentity {
+    /// With `isOrganization` the subject is `O=name`.
+    public func issue(to name: String, isOrganization: Bool = false, hosts: [String], days: Int32) throws(TLSError)
+        -> TLSIdentity
+    {
         let names = try hosts.map { host throws(TLSError) in
             if SocketAddress(host, port: 0) != nil { return "IP:\(host)" }
             guard !host.isEmpty, host.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) })
@@ -19,7 +22,7 @@ extension TLSIdentity {
             return "DNS:\(host)"
         }
         return try TLSIdentity.make(
-            name, days: days, issuer: self,
+            isOrganization ? NID_organizationName : NID_commonName, name, days: days, issuer: self,
             [
                 (NID_basic_constraints, "critical,CA:FALSE"), (NID_key_usage, "critical,digitalSignature"),
                 (NID_ext_key_usage, "serverAuth,clientAuth"), (NID_authority_key_identifier, "keyid"),
@@ -28,7 +31,8 @@ extension TLSIdentity {
     }
 
     private static func make(
-        _ name: String, days: Int32, issuer: TLSIdentity?, _ extensions: [(kind: Int32, value: String)]
+        _ attribute: Int32, _ name: String, days: Int32, issuer: TLSIdentity?,
+        _ extensions: [(kind: Int32, value: String)]
     ) throws(TLSError) -> TLSIdentity {
         OpenSSL.prepare()
         ERR_clear_error()
@@ -46,7 +50,7 @@ extension TLSIdentity {
         }
         guard X509_set_version(new, Int(X509_VERSION_3)) == 1, X509_set_pubkey(new, key.pointer) == 1,
             ASN1_INTEGER_set_uint64(X509_get_serialNumber(new), .random(in: 1 ... .max)) == 1,
-            X509_NAME_add_entry_by_NID(X509_get_subject_name(new), NID_commonName, MBSTRING_UTF8, name, -1, -1, 0) == 1,
+            X509_NAME_add_entry_by_NID(X509_get_subject_name(new), attribute, MBSTRING_UTF8, name, -1, -1, 0) == 1,
             X509_set_issuer_name(new, X509_get_subject_name(signer)) == 1,
             // It is valid since yesterday, for peers whose clock is behind.
             X509_time_adj_ex(X509_getm_notBefore(new), -1, 0, nil) != nil,

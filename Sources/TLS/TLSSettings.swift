@@ -26,9 +26,9 @@ public struct TLSSettings: Equatable, Sendable {
     let checksHostName: Bool
     public let clientAuthentication: ClientAuthentication
     /// The versions of TLS; empty for the default.
-    public let protocols: [String]
+    let protocols: [String]
     /// Empty for the default.
-    public let cipherSuites: [String]
+    let cipherSuites: [String]
 
     /// Reads the files, so it blocks.
     ///

@@ -167,6 +167,9 @@ public final class TLSTransport: SecureTransport {
 
     // MARK: Failures
 
+    /// Fails from outside. The caller closes the connection.
+    public func abandon(_ failure: TLSFailure) { _ = fail(failure) }
+
     /// What it means that a call of OpenSSL has not succeeded.
     private func outcome(of result: Int32) -> TransportResult {
         switch SSL_get_error(ssl, result) {

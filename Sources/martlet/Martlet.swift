@@ -21,7 +21,8 @@ struct Martlet: ParsableCommand {
                 ServerCommand.self, TopicCommand.self, ConfigCommand.self, ProduceCommand.self, ConsumeCommand.self,
                 GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, QuotaCommand.self,
                 UserCommand.self, AclCommand.self, ProfileCommand.self,
-                LogCommand.self, DoctorCommand.self, BenchCommand.self, CompletionCommand.self, ManualCommand.self,
+                LogCommand.self, SecureCommand.self, DoctorCommand.self, BenchCommand.self, CompletionCommand.self,
+                ManualCommand.self,
             ],
             version: Version.text)
     }

@@ -182,6 +182,27 @@ def test_a_changed_file_is_taken_unless_it_is_broken(start, root):
 
 
 @pytest.mark.martlet
+def test_a_key_store_is_replaced_by_a_setting(start, root):
+    broker, new = start({"node.id": 1}), root.issue("CN=broker")
+    admin = AdminClient(librdkafka(broker, root))
+
+    def change(path):
+        entry = ConfigEntry(OWN + "ssl.keystore.location", str(path), incremental_operation=AlterConfigOpType.SET)
+        for future in admin.incremental_alter_configs([ConfigResource("broker", "1", incremental_configs=[entry])]).values():
+            future.result(60)
+    for path, reason in [
+            ("/missing", "there is no file"), (root.issue("CN=other").file, "ssl.allow.dn.changes"),
+            (root.issue("CN=broker", host="other.test").file, "ssl.allow.san.changes")]:
+        with pytest.raises(KafkaException, match=reason):
+            change(path)
+    change(new.file)
+    await_log(broker, "TLS is renewed")
+    assert shows(broker, root, new)
+    broker.settings["ssl.keystore.location"].unlink()
+    assert shows(broker.restart_after_kill(), root, new)
+
+
+@pytest.mark.martlet
 def test_encrypted_keys_and_values_without_line_breaks(start, root):
     own = root.issue("CN=broker", key=rsa.generate_private_key(65537, 2048))
     for settings in [
@@ -242,3 +263,25 @@ def test_what_is_no_handshake_is_closed_and_logged_once(start, root):
         await_end(connection)
         await_log(broker, reason)
     assert [broker.log_text().count(reason) for reason in cases] == [1] * len(cases)
+
+
+@pytest.mark.martlet
+def test_half_handshakes_take_bounded_memory_and_lock_nobody_out(start, root):
+    count, at_a_time = 2_000, 512
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    broker = start({"martlet.shards": 1, "martlet.connection.first.request.timeout.ms": 600_000, "socket.listen.backlog.size": count})
+    assert is_served(broker, root.client())
+    at_first = broker.resident_bytes()
+    connections = [Raw(broker).socket for _ in range(count)]
+    assert is_served(broker, root.client())
+    silent = broker.resident_bytes()
+    assert silent - at_first < count * 4 << 10
+    hello = client_hello(root.client())
+    for connection in connections:
+        connection.sendall(hello + b"\x17\x03\x03\x40\x00" + bytes(16_000))
+    assert is_served(broker, root.client())
+    for connection in connections:
+        with contextlib.suppress(ConnectionError):
+            connection.recv(1)
+    print("MEM", (silent - at_first) / count, (broker.resident_bytes() - silent) / at_a_time)
+    assert broker.resident_bytes() - silent < at_a_time * 80 << 10

@@ -32,8 +32,7 @@ final class TLSDesk {
             guard let certificate = transport(of: session)?.peerCertificate, tls.context.hasRevoked(certificate) else {
                 continue
             }
-            report(.certificate("certificate revoked"), of: session)
-            session.connection.close(afterFlush: false)
+            close(session, .certificate("certificate revoked"))
         }
     }
 
@@ -54,8 +53,7 @@ final class TLSDesk {
                 session.connection.pauseReading(until: now + TLSDesk.retryDelay)
                 return nil
             }
-            report(TLSDesk.tooSlow, of: oldest.session)
-            handshakes.removeFirst().session.connection.close(afterFlush: false)
+            close(handshakes.removeFirst().session, TLSDesk.tooSlow)
         }
         handshakes.append((session, now))
         return tls(of: session).context
@@ -83,6 +81,11 @@ final class TLSDesk {
 
     private func transport(of session: ClientSession) -> TLSTransport? {
         session.connection.secureTransport as? TLSTransport
+    }
+
+    private func close(_ session: ClientSession, _ failure: TLSFailure) {
+        transport(of: session)?.abandon(failure)
+        session.connection.close(afterFlush: false)
     }
 
     private func report(_ failure: TLSFailure, of session: ClientSession) {

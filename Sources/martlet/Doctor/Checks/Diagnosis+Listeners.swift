@@ -76,11 +76,21 @@ extension Diagnosis {
 
     private mutating func examineExposure(_ listener: ListenerFacts) {
         guard !listener.addresses.isEmpty, !listener.isLoopback else { return }
-        find(
-            .note, "listener.open", "every client that can connect to \(listener.address) may do everything",
-            why: listener.advertised == nil
-                ? "The metrics contain the names of topics, and there is no authentication."
-                : "There is no authentication yet.",
-            fix: "protect it by a firewall or a private network, or listen on localhost if only this machine needs it")
+        let shelter = "protect it by a firewall or a private network, or listen on localhost"
+        if listener.advertised == nil {
+            find(
+                .note, "listener.open", "everybody who can connect to \(listener.address) may read the metrics",
+                why: "They contain the names of topics and groups.", fix: shelter)
+        } else if !listener.authenticates {
+            find(
+                .note, "listener.open", "everybody who can connect to \(listener.address) is served without a login",
+                why: "All are User:ANONYMOUS, who may do everything unless there is an authorizer.",
+                fix: "let 'martlet secure' make the settings of a secured broker, \(shelter)")
+        } else if !listener.isEncrypted {
+            find(
+                .warning, "listener.unencrypted", "clients log in at \(listener.address) without TLS",
+                why: "Whoever is on the way can read all records, and take over a connection after its login.",
+                fix: "give \(listener.name) the protocol SASL_SSL in listener.security.protocol.map")
+        }
     }
 }

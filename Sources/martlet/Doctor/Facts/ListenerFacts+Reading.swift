@@ -10,6 +10,9 @@ extension ListenerFacts {
             var facts = ListenerFacts(
                 name: listener.name, key: "listeners", address: HostPort(host: listener.host, port: listener.port))
             facts.probe()
+            facts.isEncrypted = listener.securityProtocol.usesTLS
+            let needsCertificate = configuration.settings.tlsLookup(for: listener)("ssl.client.auth") == "required"
+            facts.authenticates = listener.securityProtocol.usesSASL || facts.isEncrypted && needsCertificate
             let named = configuration.advertisedListeners.map { $0[index] }
             let host = named?.host ?? (listener.isWildcard ? ProcessSetup.hostName : listener.host)
             let told = HostPort(host: host, port: named?.port ?? listener.port)

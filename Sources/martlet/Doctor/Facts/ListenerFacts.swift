@@ -25,6 +25,9 @@ struct ListenerFacts: Sendable {
     let key: String
     let address: HostPort
     var addresses: [SocketAddress] = []
+    var isEncrypted = false
+    /// Whether each client has to prove who it is.
+    var authenticates = false
     var outcome = Outcome.free
     /// The advertised address; nil for HTTP.
     var advertised: Advertised?

@@ -1,0 +1,122 @@
+#!/usr/bin/env python3
+"""TLS beside Apache Kafka: the broker's CPU for a produce of 64 KiB and for a fetch of 1 MiB, and the rate of full handshakes.
+
+    Benchmarks/tls.py [--rounds N] [--scale X] [--suite NAME]
+
+Both brokers are in the page-cache class, and have TLS 1.3 with the same cipher suite and certificates on P-256. Both are
+warmed; each round runs every cell on both, in turn and then in reverse. A handshake counts when ApiVersions is answered over
+its connection. The clients share the machine, so the broker's CPU says more than the rate.
+It needs 5 GB of disk.
+"""
+import argparse
+import collections
+import contextlib
+import os
+import pathlib
+import ssl
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import wire
+from groups import PAGE_CACHE, brokers, request
+from run import HERE
+from transactions import summary
+
+from certificates import Identity  # of the acceptance tests, whose folder `groups` has made known
+
+# How many of each make one measurement.
+CELLS = {"produce": 3_000, "fetch": 500, "handshake": 1_500}
+IN_FLIGHT = 4
+
+
+class Server:
+    def __init__(self, kind, folder, suite, stack):
+        self.name, root = kind.__name__.lower(), Identity(folder)
+        settings = root.broker_settings() | {"ssl.cipher.suites": suite} | (PAGE_CACHE if kind is brokers.Martlet else {})
+        self.broker = stack.enter_context(kind(folder / self.name, settings, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]))
+        subprocess.run(
+            ["kcat", "-P", "-b", self.broker.address, "-t", "tls", "-X", "security.protocol=SSL", "-X",
+             f"ssl.ca.location={root.chain_file}"], input=b"makes the topic", check=True)
+        # To verify would only slow the clients down.
+        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        self.context.check_hostname, self.context.verify_mode = False, ssl.CERT_NONE
+        self.connection = self.connect()
+        self.large = wire.produce("tls", {0: wire.batch([(None, os.urandom(1_014)) for _ in range(64)])})
+
+    def connect(self):
+        connection = wire.Connection(self.broker.port)
+        connection.socket = self.context.wrap_socket(connection.socket)
+        assert connection.socket.version() == "TLSv1.3" and not connection.socket.session_reused
+        return connection
+
+    def produce(self, count, frame=None):
+        for number in range(count + IN_FLIGHT):
+            if number >= IN_FLIGHT:
+                wire.check_produced(self.connection.receive())
+            if number < count:
+                self.connection.send(frame or self.large)
+
+    def fetch(self, count):
+        """Reads the first 100 MiB again and again."""
+        head, room = struct.pack(">iiiibi", -1, 0, 1, 1 << 20, 0, 1) + wire.text("tls"), bytearray(16 << 10)
+        for number in range(count):
+            self.connection.send(request(1, 4, head + struct.pack(">iiqi", 1, 0, 1 + number % 100 * 16 * 64, 1 << 20)))
+            left = int.from_bytes(self.connection.exactly(4), "big")
+            assert left > 1_040_000, left
+            while left:
+                left -= self.connection.socket.recv_into(room) or sys.exit(f"{self.name} hung up")
+
+    def handshake(self, count):
+        def one(_):
+            connection = self.connect()
+            connection.send(request(18, 0, b""))
+            connection.receive()
+            connection.socket.close()
+        with ThreadPoolExecutor(IN_FLIGHT) as pool:
+            list(pool.map(one, range(count)))
+
+    def warm(self, scale):
+        self.produce(max(int(20_000 * scale), 1_600))
+        self.produce(int(100_000 * scale), wire.produce("tls", {0: wire.batch([(None, bytes(1_000))])}))
+        self.fetch(int(10_000 * scale))
+        self.handshake(int(12_000 * scale))
+
+    def measure(self, cell, count):
+        clock = ~self.broker.pid << 3 | 2  # as clock_getcpuclockid gives it
+        cpu, start = time.clock_gettime(clock), time.monotonic()
+        getattr(self, cell)(count)
+        return {"us of CPU each": (time.clock_gettime(clock) - cpu) / count * 1e6, "a second": count / (time.monotonic() - start)}
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--scale", type=float, default=1, help="of the work in warming and in each measurement")
+    parser.add_argument("--suite", default="TLS_AES_256_GCM_SHA384", help="by default the one that Kafka prefers")
+    parser.add_argument("--binary", default=str(brokers.BINARY))
+    parser.add_argument("--kafka", default=brokers.KAFKA_HOME, required=not brokers.KAFKA_HOME, help="by default KAFKA_HOME")
+    options = parser.parse_args()
+    brokers.BINARY, brokers.KAFKA_HOME = options.binary, options.kafka
+    found = collections.defaultdict(lambda: {"martlet": [], "kafka": []})
+    with contextlib.ExitStack() as stack:
+        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent)))
+        servers = [Server(kind, folder, options.suite, stack) for kind in (brokers.Martlet, brokers.Kafka)]
+        for server, share in zip(servers, (0.1, 1)):
+            server.warm(options.scale * share)
+        for number in range(options.rounds):
+            os.sync()
+            for cell, count in CELLS.items():
+                for server in servers if number % 2 == 0 else reversed(servers):
+                    for unit, value in server.measure(cell, int(count * options.scale)).items():
+                        found[cell, unit][server.name].append(value)
+    for (cell, unit), values in found.items():
+        ratios = [own / other for own, other in zip(*values.values())]
+        print(f"{cell:9} {unit:14} martlet {summary(values['martlet'])}, kafka {summary(values['kafka'])}: kafka times {summary(ratios)}")
+
+
+if __name__ == "__main__":
+    main()

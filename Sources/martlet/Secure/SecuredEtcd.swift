@@ -1,0 +1,72 @@
+import EtcdGateway
+import Runtime
+
+/// The files, settings and commands for an etcd that asks for a certificate and for a login.
+///
+/// No certificate has a common name: etcd would take it for a user, and its HTTP gateway refuses clients that have one.
+/// etcd compacts its history itself, since 3.6 lets only root ask for that.
+struct SecuredEtcd {
+    private let text: String
+    private let address: EtcdAddress
+    private let folder: SecurityFolder
+    private var user: String { "martlet-\(address.name)" }
+
+    init(_ text: String, _ folder: SecurityFolder) throws {
+        (self.text, self.folder, address) = (text, folder, try EtcdAddress(text))
+    }
+
+    /// Writes the files of etcd and of one broker. Returns what is to be done at etcd, the first time.
+    func prepare(brokerFolder own: String, host: String) throws -> [String] {
+        let isNew = !folder.has("etcd/martlet.password")
+        if isNew {
+            for name in ["root", "martlet"] {
+                try folder.write("etcd/\(name).password", SecurityFolder.secret() + "\n")
+            }
+        }
+        let members = address.endpoints.map(\.host)
+        try folder.issue("etcd/member.pem", to: "etcd", isOrganization: true, hosts: members)
+        try folder.issue("\(own)/etcd.pem", to: "etcd client", isOrganization: true, hosts: [host])
+        try folder.write("\(own)/etcd.password", readText(folder["etcd/martlet.password"]))
+        return isNew ? [instructions] : []
+    }
+
+    func settings(_ own: String) -> String {
+        """
+        martlet.metadata.store=\(text)
+        martlet.metadata.store.ca.file=\(folder[own])/authority.pem
+        martlet.metadata.store.certificate.file=\(folder[own])/etcd.pem
+        martlet.metadata.store.key.file=\(folder[own])/etcd.pem
+        martlet.metadata.store.user=\(user)
+        martlet.metadata.store.compact=false
+        martlet.metadata.store.password.file=\(folder[own])/etcd.password
+
+        """
+    }
+
+    private var instructions: String {
+        let (member, authority) = (folder["etcd/member.pem"], folder["authority.pem"])
+        return """
+            Copy \(member) and \(authority) to /etc/etcd on etcd's machines, for the user etcd alone.
+            Give all its URLs https://, and add to /etc/default/etcd:
+                ETCD_CERT_FILE=/etc/etcd/member.pem
+                ETCD_KEY_FILE=/etc/etcd/member.pem
+                ETCD_TRUSTED_CA_FILE=/etc/etcd/authority.pem
+                ETCD_CLIENT_CERT_AUTH=true
+                ETCD_PEER_CERT_FILE=/etc/etcd/member.pem
+                ETCD_PEER_KEY_FILE=/etc/etcd/member.pem
+                ETCD_PEER_TRUSTED_CA_FILE=/etc/etcd/authority.pem
+                ETCD_PEER_CLIENT_CERT_AUTH=true
+                ETCD_AUTO_COMPACTION_RETENTION=1h
+
+            When etcd runs, make a user who may only touch this cluster's keys, and turn logins on:
+                export ETCDCTL_ENDPOINTS=\(address.endpoints.map { "https://\($0)" }.joined(separator: ","))
+                export ETCDCTL_CACERT=\(authority) ETCDCTL_CERT=\(member) ETCDCTL_KEY=\(member)
+                etcdctl role add \(user)
+                etcdctl role grant-permission \(user) --prefix readwrite \(address.prefix)
+                etcdctl user add \(user) --interactive=false < \(folder["etcd/martlet.password"])
+                etcdctl user grant-role \(user) \(user)
+                etcdctl user add root --interactive=false < \(folder["etcd/root.password"])
+                etcdctl auth enable
+            """
+    }
+}

@@ -1,0 +1,118 @@
+"""What `martlet secure` prints works when it is pasted, and `martlet doctor` names what is not safe."""
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import brokers
+import clusters
+from certificates import Identity
+from clients import wait_until
+from conftest import need
+from programs import Program
+from tools import Tools
+
+pytestmark = pytest.mark.martlet
+
+
+def shell(line, environment=None):
+    folders = [brokers.BINARY.parent, Path(sys.executable).parent, f"{brokers.KAFKA_HOME}/bin", clusters.etcd_path()]
+    environment = (environment or brokers.broker_environment()) | {"PATH": os.pathsep.join(map(str, folders))}
+    return subprocess.run(["bash", "-ec", line], env=environment, text=True, capture_output=True, timeout=120)
+
+
+def output(line, environment=None):
+    done = shell(line, environment)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def findings(options):
+    codes = [each["code"] for each in json.loads(shell(f"martlet doctor --json {options}").stdout)["findings"]]
+    return [code for code in codes if re.match(r"tls\.|certificate\.|etcd\.|listener\.(open|unencrypted)", code)]
+
+
+class Secured(brokers.Martlet):
+    """A broker that is started by the printed line."""
+
+    def __init__(self, directory, options="", arguments=()):
+        super().__init__(directory)
+        clients, others = brokers.free_ports(2)
+        self.secure = f"martlet secure --data {self.data} --port {clients} --inter-broker-port {others} {options}"
+        self.printed, self.arguments = output(self.secure), arguments
+        self.config = self.lines("martlet server")[0].split()[-1]
+        self.login = f"--command-config {self.data}/security/client.properties"
+
+    def lines(self, start):
+        return re.findall(rf"^    ((?:{start}).*)", self.printed, re.MULTILINE)
+
+    def command(self):
+        return [brokers.BINARY, *self.lines("martlet server")[0].split()[1:], *self.arguments]
+
+
+def test_the_printed_lines_start_a_broker_and_connect(tmp_path):
+    broker = Secured(tmp_path)
+    folder = broker.data / "security"
+    assert {path.stat().st_mode & 0o777 for path in folder.rglob("*") if path.is_file()} == {0o600}
+    key = (folder / "authority.key").rename(tmp_path / "taken-off")
+    assert findings(f"--config {broker.config}") == []
+    with broker:
+        output(f"martlet topic create first {broker.login}")
+        assert "--authority-key" in shell(broker.secure).stderr
+        output(f"{broker.secure} --authority-key {key}")
+        wait_until(lambda: "TLS is renewed listener=CLIENTS" in broker.log_text())
+        lines = broker.lines("martlet topic|kcat|python3|kafka-")
+        assert len(lines) == 4
+        for line in lines:
+            assert "first" in output(line, Tools(need("KAFKA_HOME"), broker).environment())
+        password = re.search("sasl.password=(.*)", (folder / "librdkafka.properties").read_text())[1]
+        assert password not in broker.printed + broker.log_text() + Path(broker.config).read_text()
+
+
+def test_a_cluster_over_an_etcd_with_certificates_and_logins(tmp_path):
+    etcd = clusters.Etcd(tmp_path)
+    store = "--etcd " + etcd.store.replace("etcd:", "etcds:")
+    first = Secured(tmp_path, store)
+    second = Secured(tmp_path, f"{store} --broker 127.0.0.1", ["--data", tmp_path / "second"])
+    folder = first.data / "security"
+    for name in ("authority.pem", "etcd/member.pem"):
+        shutil.copy(folder / name, tmp_path)
+    variables = [line.replace("/etc/etcd", str(tmp_path)) for line in first.lines("ETCD_")]
+    exports = "; ".join(first.lines("export"))
+
+    def etcdctl(user, words):
+        return shell(f"{exports}; etcdctl --user {user}:$(< {folder}/etcd/{user.split('-')[0]}.password) {words}")
+
+    with Program("env", *variables, *(str(word).replace("http:", "https:") for word in etcd.command), "--bcrypt-cost", 4):
+        wait_until(lambda: shell(f"{exports}; etcdctl endpoint health").returncode == 0)
+        assert findings(f"--config {first.config}") == ["etcd.open"]
+        output("\n".join(first.lines("export|etcdctl")))
+        assert findings(f"--config {first.config}") == []
+        assert "permission denied" in etcdctl("martlet-tested", "get /martlet/other/x").stderr
+        with first, second:
+            for topic in ("one", "two"):
+                # Setting a password ends the user's tokens.
+                assert etcdctl("root", f"user passwd martlet-tested --interactive=false < {folder}/etcd/martlet.password").returncode == 0
+                output(f"martlet topic create {topic} --replication-factor 2 --config min.insync.replicas=2 {first.login}")
+                output(f"echo hello | martlet produce {topic} {first.login}")
+            print(first.log_text())
+            assert "token" not in first.log_text()
+
+
+def test_doctor_names_what_is_not_safe(tmp_path):
+    root = Identity(tmp_path)
+    for settings, expected in [
+            ({}, ["listener.open"]), ({"ssl.client.auth": "required"}, []),
+            ({"ssl.cipher.suites": "TLS_RSA_WITH_AES_128_GCM_SHA256"}, ["tls.ciphers", "listener.open"]),
+            ({"ssl.keystore.location": root.issue("CN=broker", days=3).file}, ["certificate.ends", "listener.open"]),
+            ({"ssl.keystore.location": root.issue("CN=broker", days=-3).file}, ["certificate.ended", "listener.open"]),
+            ({"ssl.keystore.location": "/missing"}, ["tls.unusable", "listener.open"]),
+            ({"listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT", "sasl.enabled.mechanisms": "SCRAM-SHA-256"},
+             ["listener.unencrypted"])]:
+        options = " ".join(f"--set {key}={value}" for key, value in (root.broker_settings() | settings).items())
+        assert sorted(findings(f"--listen 0.0.0.0:0 --data {tmp_path}/data {options}")) == sorted(expected)
