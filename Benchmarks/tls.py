@@ -29,7 +29,7 @@ from transactions import summary
 from certificates import Identity  # of the acceptance tests, whose folder `groups` has made known
 
 # How many of each make one measurement.
-CELLS = {"produce": 3_000, "fetch": 500, "handshake": 1_500}
+CELLS = {"produce": 3_000, "fetch": 500, "handshake": 1_000}
 IN_FLIGHT = 4
 
 
@@ -79,11 +79,14 @@ class Server:
         with ThreadPoolExecutor(IN_FLIGHT) as pool:
             list(pool.map(one, range(count)))
 
-    def warm(self, scale):
-        self.produce(max(int(20_000 * scale), 1_600))
-        self.produce(int(100_000 * scale), wire.produce("tls", {0: wire.batch([(None, bytes(1_000))])}))
-        self.fetch(int(10_000 * scale))
-        self.handshake(int(12_000 * scale))
+    def warm(self, seconds):
+        self.produce(1_600)
+        small, end = wire.produce("tls", {0: wire.batch([(None, bytes(1_000))])}), time.monotonic() + seconds
+        while time.monotonic() < end:
+            self.produce(300)
+            self.produce(1_500, small)
+            self.fetch(150)
+            self.handshake(200)
 
     def measure(self, cell, count):
         clock = ~self.broker.pid << 3 | 2  # as clock_getcpuclockid gives it
@@ -93,9 +96,13 @@ class Server:
 
 
 def main():
+    # A machine's configuration may prefer another key exchange than X25519, which Java and OpenSSL have by default.
+    if os.environ.get("OPENSSL_CONF") != os.devnull:
+        os.execve(sys.executable, sys.orig_argv, os.environ | {"OPENSSL_CONF": os.devnull})
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--scale", type=float, default=1, help="of the work in warming and in each measurement")
+    parser.add_argument("--scale", type=float, default=1, help="of the work in each measurement")
+    parser.add_argument("--warm", type=float, default=120, help="seconds of load for Kafka before the first round")
     parser.add_argument("--suite", default="TLS_AES_256_GCM_SHA384", help="by default the one that Kafka prefers")
     parser.add_argument("--binary", default=str(brokers.BINARY))
     parser.add_argument("--kafka", default=brokers.KAFKA_HOME, required=not brokers.KAFKA_HOME, help="by default KAFKA_HOME")
@@ -106,7 +113,7 @@ def main():
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent)))
         servers = [Server(kind, folder, options.suite, stack) for kind in (brokers.Martlet, brokers.Kafka)]
         for server, share in zip(servers, (0.1, 1)):
-            server.warm(options.scale * share)
+            server.warm(options.warm * share)
         for number in range(options.rounds):
             os.sync()
             for cell, count in CELLS.items():

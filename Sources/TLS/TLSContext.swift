@@ -106,19 +106,30 @@ public final class TLSContext: Sendable {
 
     private func verifyPeers(_ mode: Int32, by authorities: [Certificate]) throws(TLSError) {
         let store = SSL_CTX_get_cert_store(pointer)
-        guard authorities.allSatisfy({ X509_STORE_add_cert(store, $0.pointer) == 1 }),
+        // A chain ends at the first trusted certificate, so a revoked one must not be trusted.
+        guard authorities.filter({ !hasRevoked($0) }).allSatisfy({ X509_STORE_add_cert(store, $0.pointer) == 1 }),
             revocationLists.allSatisfy({ X509_STORE_add_crl(store, $0.pointer) == 1 })
         else { throw .last("the trust store cannot be used") }
         // As in Java, every certificate of the trust store is trusted, not only roots.
         let revocation = revocationLists.isEmpty ? 0 : X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL
         X509_STORE_set_flags(store, UInt(X509_V_FLAG_PARTIAL_CHAIN | revocation))
         SSL_CTX_set_verify(pointer, mode) { isValid, check in
-            // The peer's own certificate needs a list; authorities are checked where there is one.
-            guard isValid == 0, X509_STORE_CTX_get_error(check) == X509_V_ERR_UNABLE_TO_GET_CRL,
-                X509_STORE_CTX_get_error_depth(check) > 0
-            else { return isValid }
+            guard isValid == 0, TLSContext.isHarmless(check) else { return isValid }
             X509_STORE_CTX_set_error(check, X509_V_OK)
+            ERR_clear_error()
             return 1
+        }
+    }
+
+    /// The peer's own certificate needs a revocation list; authorities are checked where there is one. The list that is
+    /// about a trusted intermediate cannot be verified, since the chain ends before its issuer.
+    private static func isHarmless(_ check: OpaquePointer?) -> Bool {
+        let depth = X509_STORE_CTX_get_error_depth(check)
+        switch X509_STORE_CTX_get_error(check) {
+        case X509_V_ERR_UNABLE_TO_GET_CRL: return depth > 0
+        case X509_V_ERR_UNABLE_TO_GET_CRL_ISSUER, X509_V_ERR_CRL_SIGNATURE_FAILURE:
+            return depth > 0 && depth == OPENSSL_sk_num(X509_STORE_CTX_get0_chain(check)) - 1
+        default: return false
         }
     }
 

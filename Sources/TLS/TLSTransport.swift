@@ -142,6 +142,7 @@ public final class TLSTransport: SecureTransport {
         if let certificate, certificate.end < time(nil) { return fail(.certificate("certificate has expired")) }
         do { try acceptor?.endHandshake(with: certificate) } catch { return fail(.certificate(error.description)) }
         (isEstablished, acceptor) = (true, nil)
+        ERR_clear_error()
         return nil
     }
 

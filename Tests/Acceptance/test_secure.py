@@ -100,7 +100,6 @@ def test_a_cluster_over_an_etcd_with_certificates_and_logins(tmp_path):
                 assert etcdctl("root", f"user passwd martlet-tested --interactive=false < {folder}/etcd/martlet.password").returncode == 0
                 output(f"martlet topic create {topic} --replication-factor 2 --config min.insync.replicas=2 {first.login}")
                 output(f"echo hello | martlet produce {topic} {first.login}")
-            print(first.log_text())
             assert "token" not in first.log_text()
 
 

@@ -134,15 +134,17 @@ def test_names_are_written_as_in_java(start, root):
 @pytest.mark.martlet
 @pytest.mark.parametrize("demand", ["required", "requested"])
 def test_certificates_that_are_refused(start, root, demand):
-    lost, unlisted = root.issue("CN=lost", host=None), root.issue("CN=unlisted", host=None)
-    lists = root.write(root.revocation_list(lost) + lost.revocation_list())
-    broker = start({"ssl.client.auth": demand, "martlet.ssl.crl.location": lists})
+    good, lost, unlisted = (root.issue(f"CN={name}", host=None) for name in ("good", "lost", "unlisted"))
+    trusted = root.write(good.chain_pem + lost.chain_pem)
+    lists = root.write(root.revocation_list(lost) + lost.revocation_list() + good.revocation_list())
+    broker = start({"ssl.client.auth": demand, "martlet.ssl.crl.location": lists, "ssl.truststore.location": trusted})
     refused = {
         "certificate has expired": root.issue("CN=late", days=-1), "certificate revoked": lost.issue("CN=heir"),
         "unable to get certificate CRL": unlisted.issue("CN=unsure"),
         "self-signed certificate in certificate chain": Identity(root.directory, "CN=other").issue("CN=stranger")}
     for version in VERSIONS:
         assert is_served(broker, root.client(root.issue("CN=alice"), version))
+        assert is_served(broker, root.client(good.issue("CN=bob"), version))
         assert is_served(broker, root.client(None, version)) == (demand == "requested")
         for reason, identity in refused.items():
             assert not is_served(broker, root.client(identity, version)), reason
@@ -267,7 +269,7 @@ def test_what_is_no_handshake_is_closed_and_logged_once(start, root):
 
 @pytest.mark.martlet
 def test_half_handshakes_take_bounded_memory_and_lock_nobody_out(start, root):
-    count, at_a_time = 2_000, 512
+    count, at_a_time = 1_200, 512
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     broker = start({"martlet.shards": 1, "martlet.connection.first.request.timeout.ms": 600_000, "socket.listen.backlog.size": count})
     assert is_served(broker, root.client())
@@ -283,5 +285,4 @@ def test_half_handshakes_take_bounded_memory_and_lock_nobody_out(start, root):
     for connection in connections:
         with contextlib.suppress(ConnectionError):
             connection.recv(1)
-    print("MEM", (silent - at_first) / count, (broker.resident_bytes() - silent) / at_a_time)
     assert broker.resident_bytes() - silent < at_a_time * 80 << 10

@@ -9,9 +9,22 @@ import Metadata
 enum AlterConfigsHandler {
     static func handle(_ context: RequestContext) throws {
         var body = try context.decode(AlterConfigsRequest.self, maximumElements: RequestLimits.settings)
-        let refused = body.resources.removeRefused { row in
+        var refused = body.resources.removeRefused { row in
             context.denial(.alterConfigs, Resource(configured: row.resourceType, row.resourceName)).map { denial in
                 AlterConfigsResponse.AlterConfigsResourceResponse(denial) {
+                    ($0.resourceType, $0.resourceName) = (row.resourceType, row.resourceName)
+                }
+            }
+        }
+        let trial = TLSTrial.outcome(for: context, types: body.resources.map(\.resourceType)) { [body] controller in
+            var stored = body
+            stored.validateOnly = false
+            return controller.alterConfigs(stored).records
+        }
+        guard let trial else { return }
+        refused += body.resources.removeRefused { row in
+            trial.refusal(of: row.resourceType, row.resourceName).map { refusal in
+                AlterConfigsResponse.AlterConfigsResourceResponse(refusal) {
                     ($0.resourceType, $0.resourceName) = (row.resourceType, row.resourceName)
                 }
             }

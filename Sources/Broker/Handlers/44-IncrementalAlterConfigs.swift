@@ -15,7 +15,7 @@ import Metadata
 enum IncrementalAlterConfigsHandler {
     static func handle(_ context: RequestContext) throws {
         var body = try context.decode(IncrementalAlterConfigsRequest.self, maximumElements: RequestLimits.settings)
-        let refused = body.resources.removeRefused { row in
+        var refused = body.resources.removeRefused { row in
             context.denial(.alterConfigs, Resource(configured: row.resourceType, row.resourceName)).map { denial in
                 IncrementalAlterConfigsResponse.AlterConfigsResourceResponse(denial) {
                     ($0.resourceType, $0.resourceName) = (row.resourceType, row.resourceName)
@@ -32,6 +32,19 @@ enum IncrementalAlterConfigsHandler {
             change.value == "true"
         {
             return proposals.recoverMetadata(isTrial: body.validateOnly, then: answerLater(change.name, body, context))
+        }
+        let trial = TLSTrial.outcome(for: context, types: body.resources.map(\.resourceType)) { [body] controller in
+            var stored = body
+            stored.validateOnly = false
+            return controller.incrementalAlterConfigs(stored, loggers: { _ in }).records
+        }
+        guard let trial else { return }
+        refused += body.resources.removeRefused { row in
+            trial.refusal(of: row.resourceType, row.resourceName).map { refusal in
+                IncrementalAlterConfigsResponse.AlterConfigsResourceResponse(refusal) {
+                    ($0.resourceType, $0.resourceName) = (row.resourceType, row.resourceName)
+                }
+            }
         }
         context.decide { [body] controller, _ in
             controller.incrementalAlterConfigs(body) { changes throws(ControllerError) in

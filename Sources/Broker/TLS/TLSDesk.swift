@@ -21,6 +21,8 @@ final class TLSDesk {
         func endHandshake(with certificate: Certificate?) throws(TLSError) { try desk.end(session, certificate) }
     }
 
+    /// The outcomes for postponed requests, by the numbers of their sessions.
+    var trials: [UInt64: TLSTrial] = [:]
     private var listeners: [String: ListenerTLS] = [:]
     /// The oldest comes first.
     private var handshakes: [(session: ClientSession, start: MonotonicTime)] = []
@@ -39,6 +41,7 @@ final class TLSDesk {
     func opened(_ session: ClientSession) { transport(of: session)?.acceptor = Acceptor(desk: self, session: session) }
 
     func closed(_ session: ClientSession) {
+        trials[session.identity.number] = nil
         guard let transport = transport(of: session) else { return }
         if let failure = transport.failure { report(failure, of: session) }
         guard !transport.isEstablished else { return }
@@ -90,5 +93,6 @@ final class TLSDesk {
 
     private func report(_ failure: TLSFailure, of session: ClientSession) {
         session.warn(of: .handshake(failure))
+        if case .certificate(let reason) = failure { session.refuseLogin(user: nil, mechanism: "SSL", reason: reason) }
     }
 }
