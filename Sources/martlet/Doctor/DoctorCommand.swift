@@ -70,7 +70,7 @@ extension Diagnosis {
         examine(directories, configuration, now: machine.clock.now)
         if let configuration {
             examine(ListenerFacts.read(configuration), holders: directories.compactMap(\.holder))
-            examineSecurity(configuration, now: machine.clock.now / 1_000)
+            examine(SecurityFacts.read(configuration), now: machine.clock.now / 1_000)
         }
     }
 

@@ -1,0 +1,14 @@
+import Runtime
+import TLS
+
+/// The facts about a broker's certificates and ciphers, and about the login at its etcd.
+struct SecurityFacts {
+    /// Why listeners cannot have TLS.
+    var problems: [TLSError] = []
+    var weakCipherSuites: [(listener: String, suites: [String])] = []
+    /// Those that the broker shows.
+    var certificates: [Certificate] = []
+    var authorities: [Certificate] = []
+    /// A member of etcd that answers without a login.
+    var openEtcd: HostPort?
+}
