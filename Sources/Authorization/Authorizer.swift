@@ -64,6 +64,17 @@ public struct Authorizer: Sendable {
 
     public func decide(_ requester: Requester, _ operation: AclOperation, _ resource: Resource) -> Ruling {
         if isSuperUser(requester) { return .superUser }
+        var ruling = apply(requester, operation, resource)
+        guard resource.type == .subject else { return ruling }
+        // A rule for subjects can close those of a topic, but not open them.
+        if let topic = resource.topicOfSubject, ruling.isAllowed || ruling == .nothingAllows {
+            ruling = apply(requester, operation, topic)
+        }
+        // A serializer has to look its schema up, and its user may have no right to read the topic's records.
+        return operation == .read && ruling == .nothingAllows ? decide(requester, .write, resource) : ruling
+    }
+
+    private func apply(_ requester: Requester, _ operation: AclOperation, _ resource: Resource) -> Ruling {
         let (patterns, principals) = (acls.patterns(covering: resource.type, resource.name), requester.principals)
         var allowing: AclBinding?
         for pattern in patterns {

@@ -18,6 +18,17 @@ public struct Resource: Hashable, Sendable, CustomStringConvertible {
     public static func user(_ principal: String) -> Resource { Resource(.user, principal) }
     public static func subject(_ name: String) -> Resource { Resource(.subject, name) }
 
+    /// The topic `T` for the subjects `T-key` and `T-value` of the default context.
+    public var topicOfSubject: Resource? {
+        let bytes = name.text.utf8
+        guard type == .subject, !bytes.starts(with: ":.".utf8),
+            let ending = ["-key", "-value"].map(\.utf8).first(where: {
+                bytes.dropFirst().suffix($0.count).elementsEqual($0)
+            })
+        else { return nil }
+        return .topic(String(decoding: bytes.dropLast(ending.count), as: UTF8.self))
+    }
+
     /// The error for a client that lacks a right to this resource.
     public var refusal: ErrorCode {
         switch type {

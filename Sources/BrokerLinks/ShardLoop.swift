@@ -11,7 +11,7 @@ public final class ShardLoop: ClientLoop {
     private var endOfTick: [() -> Void] = []
 
     /// - Parameter resolvers: threads on which names are resolved, and passwords salted.
-    public init(shard: Shard, resolvers: BlockingPool, security: LinkSecurity = .plaintext) {
+    public init(shard: Shard, resolvers: BlockingPool, security: LinkSecurity) {
         self.shard = shard
         self.resolvers = resolvers
         securer = LinkSecurer(security, on: shard, pool: resolvers)

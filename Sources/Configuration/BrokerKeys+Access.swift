@@ -1,6 +1,7 @@
 extension BrokerKeys {
     /// The value of `authorizer.class.name` that turns ACLs on.
     public static let standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+    public static let authorizerMode = "martlet.authorizer.mode"
 
     static let access: [ConfigurationKey] = [
         string(
@@ -11,7 +12,7 @@ extension BrokerKeys {
         boolean(
             "allow.everyone.if.no.acl.found", false, about: "Whether everybody may use a resource that has no ACL."),
         string(
-            "martlet.authorizer.mode", "enforce", .oneOf(["enforce", "observe"]), update: .clusterWide,
+            authorizerMode, "enforce", .oneOf(["enforce", "observe"]), update: .clusterWide,
             about: "With observe, the authorizer lets every request pass, and counts those that it would refuse."),
         string("martlet.audit.file", "", about: "File that gets a line of JSON for each login, refusal and change."),
         string(
@@ -25,4 +26,9 @@ extension BrokerSettings {
     public var auditTopic: String? { nonEmpty("martlet.audit.topic") }
 
     private func nonEmpty(_ name: String) -> String? { written[name].flatMap { $0.text.isEmpty ? nil : $0.text } }
+}
+
+extension BrokerConfiguration {
+    /// Whether any listener serves a client without a login. Only then does the schema registry.
+    public var admitsAnonymous: Bool { !listeners.allSatisfy(settings.authenticates) }
 }

@@ -13,7 +13,7 @@ extension ListenerReader {
         let secretKey = Array((settings.value(of: "delegation.token.secret.key")?.text ?? "").utf8)
         return SaslSettings(
             listeners: byName,
-            commonRealm: SaslSettings.Realm(provider: provider(ListenerSettings(settings, listener: ""))),
+            commonRealm: commonRealm(beside: byName),
             delegationTokens: SaslSettings.DelegationTokens(
                 secretKey: secretKey.isEmpty ? nil : secretKey,
                 maximumLifetimeMs: settings.number("delegation.token.max.lifetime.ms"),
@@ -21,6 +21,20 @@ extension ListenerReader {
                 expiryCheckIntervalMs: settings.number("delegation.token.expiry.check.interval.ms")),
             initialCredentials: initialCredentials(),
             refusalDelayMs: settings.number("connection.failed.authentication.delay.ms"))
+    }
+
+    private mutating func commonRealm(beside listeners: [String: SaslSettings.Listener]) -> SaslSettings.Realm {
+        let (common, key) = (provider(ListenerSettings(settings, listener: "")), "martlet.registry.listeners")
+        let others = listeners.filter { _, listener in
+            listener.realm.provider?.keys.url == common?.keys.url && listener.realm.provider?.rules != common?.rules
+        }
+        if let name = others.keys.min(), settings.written[key]?.text.isEmpty == false {
+            fail(
+                key,
+                "would check the same tokens by other rules than \(name): give all settings of OAuth its prefix, or none"
+            )
+        }
+        return SaslSettings.Realm(provider: common)
     }
 
     /// Who sets one of these believes that clients have to log in.

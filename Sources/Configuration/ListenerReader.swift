@@ -98,7 +98,10 @@ struct ListenerReader {
             let own = BrokerKeys.listener(of: name)
             let concerned = listeners.filter { own == nil || $0.name == own }.map(\.securityProtocol)
             let asksForCertificates = key == "ssl.client.auth" && setting.text != "none"
-            if concerned.isEmpty {
+            let controllers = list("controller.listener.names").map { $0.uppercased() } + ["CONTROLLER"]
+            if concerned.isEmpty, asksForCertificates, let own, !controllers.contains(own) {
+                fail(name, "names no listener: no client has to show a certificate")
+            } else if concerned.isEmpty {
                 if BrokerKeys.isServedForOneListener(name) { noteUnused(name, "is accepted, without effect") }
             } else if !concerned.contains(where: \.usesTLS) {
                 if asksForCertificates { fail(name, "needs a listener with SSL: no client has to show a certificate") }

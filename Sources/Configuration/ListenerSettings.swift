@@ -30,6 +30,12 @@ public struct ListenerSettings: Sendable {
 }
 
 extension BrokerSettings {
+    /// Whether each client of a listener has to prove who it is.
+    public func authenticates(on listener: Listener) -> Bool {
+        listener.securityProtocol.usesSASL
+            || listener.securityProtocol == .tls && tlsLookup(for: listener)("ssl.client.auth") == "required"
+    }
+
     /// Looks up the `ssl.*` settings of a listener. With SASL, `ssl.client.auth` needs the listener's prefix (KIP-684).
     public func tlsLookup(for listener: Listener) -> (String) -> String? {
         let own = ListenerSettings(self, listener: listener.name)

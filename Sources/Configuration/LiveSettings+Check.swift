@@ -12,7 +12,8 @@ extension LiveSettings {
     ///   - isForAllBrokers: whether the settings are for all brokers, not for this one.
     public func check(_ texts: [String: String], isForAllBrokers: Bool) throws(SettingRefusal) {
         let names = texts.keys.sorted()
-        try refuse(names.filter { BrokerKeys.key($0)?.update == .readOnly }, "Cannot update these configs dynamically")
+        try refuse(
+            names.filter { BrokerKeys.definition($0)?.update == .readOnly }, "Cannot update these configs dynamically")
         try refuse(
             names.filter(BrokerKeys.isOfListeners),
             "These security configs can be dynamically updated only per-listener using the listener prefix")
@@ -25,10 +26,20 @@ extension LiveSettings {
                 names.filter { BrokerKeys.definition($0)?.update == .perBroker || $0.hasPrefix("listener.name.") },
                 "Cannot update these configs at default cluster level, broker id must be specified")
         }
+        try checkAuthorizerMode(texts[BrokerKeys.authorizerMode], isForAllBrokers: isForAllBrokers)
         try refuseSafeguards(texts, before: isForAllBrokers ? cluster : broker)
         var altered = self
         if isForAllBrokers { altered.cluster = texts } else { altered.broker = texts }
         try altered.checkTogether(before: self)
+    }
+
+    private func checkAuthorizerMode(_ mode: String?, isForAllBrokers: Bool) throws(SettingRefusal) {
+        guard let mode else { return }
+        let key = BrokerKeys.authorizerMode
+        guard isForAllBrokers else { throw SettingRefusal(message: "\(key) can only be set for all brokers") }
+        if mode != "enforce", mode != cluster[key], settings.written[key]?.text == "enforce" {
+            throw SettingRefusal(message: "this broker was started with \(key)=enforce, which stays in force")
+        }
     }
 
     private func refuse(_ names: [String], _ reason: String) throws(SettingRefusal) {

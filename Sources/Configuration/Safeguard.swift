@@ -47,7 +47,7 @@ extension BrokerSettings {
         var problems: [ConfigurationProblem] = []
         var warnings: [ConfigurationProblem] = []
         for (name, harmless) in [
-            ("super.users", ""), ("allow.everyone.if.no.acl.found", "true"), ("martlet.authorizer.mode", ""),
+            ("super.users", ""), ("allow.everyone.if.no.acl.found", "true"), (BrokerKeys.authorizerMode, ""),
         ] {
             guard !hasAuthorizer, let setting = written[name], setting.text.lowercased() != harmless else { continue }
             let message = "protects nothing without authorizer.class.name=\(BrokerKeys.standardAuthorizer)"

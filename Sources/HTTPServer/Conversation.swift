@@ -36,7 +36,8 @@ final class Conversation {
         switch state {
         case .begun:
             self.connection = connection
-            core.isAtWork(connection, true)
+            // Until its request is whole the connection may have to make room, after those that have rested longer.
+            core.isAtWork(connection, false)
             return begin(method, connection)
         case .receiving(let route, let method, let target, let headers, let parameters):
             if bytes.isEmpty {
@@ -78,18 +79,20 @@ final class Conversation {
         guard MonotonicTime.current() - beginning < core.limits.bodyTimeout else { return false }
         if isTooLarge || bytes.count > limit - body.count {
             isTooLarge = true
+            core.holdBody(-body.count)
             body = []
             overflow += bytes.count
             return overflow <= Conversation.maximumOverflow
         }
         body.append(contentsOf: bytes)
-        return true
+        return core.holdBody(bytes.count) || body.count <= 64 << 10
     }
 
     private func dispatch(_ request: HTTPRequest, to route: HTTPRoute, _ connection: LibraryConnection) -> Bool {
         let exchange = Exchange()
         guard core.began(exchange) else { return refuse(.serviceUnavailable, connection) }
         state = .dispatched(exchange)
+        core.isAtWork(connection, true)
         route.handler(request, HTTPResponder(exchange))
         return sendAnswer(of: exchange, connection)
     }
@@ -117,6 +120,7 @@ final class Conversation {
     }
 
     func ended() {
+        if !body.isEmpty { core.holdBody(-body.count) }
         if let connection { core.isAtWork(connection, false) }
         guard case .dispatched(let exchange) = state else { return }
         if reservedBytes > 0 { core.release(reservedBytes) }

@@ -2,13 +2,15 @@ public import Runtime
 
 /// The limits for clients of the server.
 public struct HTTPLimits: Sendable {
-    /// The largest number of open connections. When it is reached, a connection without a request is closed to make
+    /// The largest number of open connections. When it is reached, a connection without a whole request is closed to make
     /// room.
     public var connections = 512
     /// The approximate size of a request line and its headers, in bytes.
     public var headerBytes = 16 << 10
     /// While answers that clients have not read yet hold more bytes than this, further ones above 64 KiB become status 503.
     public var unsentBytes = 64 << 20
+    /// While the bodies of requests hold more bytes than this, a connection is closed when its body grows above 64 KiB.
+    public var bodyBytes = 64 << 20
     /// How long a connection may make no progress, also between requests. Only whole seconds count.
     public var idleTimeout = Interval.seconds(30)
     /// How long a request's body may take to arrive.

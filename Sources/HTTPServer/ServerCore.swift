@@ -18,6 +18,7 @@ final class ServerCore: Sendable {
         var exchanges: [ObjectIdentifier: Exchange] = [:]
         var statistics = HTTPStatistics()
         var unsentBytes = 0
+        var bodyBytes = 0
         /// Signalled when the last exchange has ended.
         var idle: Rendezvous<Void>?
     }
@@ -51,6 +52,15 @@ final class ServerCore: Sendable {
     }
 
     func release(_ bytes: Int) { state.withLock { $0.unsentBytes -= bytes } }
+
+    /// Counts bytes of a request's body, or with a negative number gives them back. Returns false if there are too many.
+    @discardableResult
+    func holdBody(_ bytes: Int) -> Bool {
+        state.withLock { state in
+            state.bodyBytes += bytes
+            return state.bodyBytes <= limits.bodyBytes
+        }
+    }
 
     // MARK: Connections
 

@@ -1,7 +1,7 @@
 import TextFormats
 
 /// What the claims of a JSON Web Token (RFC 7519) must say.
-public struct BearerRules: Sendable {
+public struct BearerRules: Equatable, Sendable {
     private static let maximumTokenBytes = 1 << 16
 
     /// The token must name one of these. If there is none, it must name no audience.

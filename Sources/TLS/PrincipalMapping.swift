@@ -8,12 +8,9 @@ public struct PrincipalMapping: Sendable {
         case replace(RegularExpression, with: Substring, letterCase: Character?)
     }
 
-    /// The rules as they were written.
-    public let text: String
     private var rules: [Rule] = []
 
     public init(_ text: String) throws(TLSError) {
-        self.text = text
         var rest = text[...]
         while true {
             rest = rest.drop { $0 == "," || $0.isWhitespace }

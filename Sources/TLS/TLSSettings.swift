@@ -19,7 +19,7 @@ public struct TLSSettings: Equatable, Sendable {
 
     let keyStore: [Source]
     let trustStore: [Source]
-    let revocationLists: [Source]
+    private(set) var revocationLists: [Source]
     let keyStorePassword: String
     let keyPassword: String
     let trustStorePassword: String
@@ -69,6 +69,14 @@ public struct TLSSettings: Equatable, Sendable {
         clientAuthentication = authentication
         protocols = list("ssl.enabled.protocols")
         cipherSuites = list("ssl.cipher.suites")
+    }
+
+    /// The same settings, with only the revocation lists read anew.
+    public func renewingRevocationLists() throws(TLSError) -> TLSSettings {
+        var renewed = self
+        renewed.revocationLists = try TLSSettings { name in revocationLists.first { $0.setting == name }?.path }
+            .revocationLists
+        return renewed
     }
 
     /// Each key of the key store with its certificates, in the order of the store; empty without a key store.

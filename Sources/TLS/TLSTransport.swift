@@ -70,7 +70,14 @@ public final class TLSTransport: SecureTransport {
 
     deinit { SSL_free(ssl) }
 
-    public var peerCertificate: Certificate? { Certificate(owning: SSL_get1_peer_certificate(ssl)) }
+    /// The peer's certificate, and its issuers unless the session was resumed.
+    public var peerChain: [Certificate] {
+        guard let own = peerCertificate else { return [] }
+        let issuers = OpenSSL.elements(of: SSL_get0_verified_chain(ssl)).dropFirst()
+        return [own] + issuers.compactMap { X509_up_ref($0) == 1 ? Certificate(owning: $0) : nil }
+    }
+
+    private var peerCertificate: Certificate? { Certificate(owning: SSL_get1_peer_certificate(ssl)) }
 
     public var hasBufferedInput: Bool {
         isEstablished && (failure != nil || hasPeerFinished || socket.hasInput || SSL_pending(ssl) > 0)

@@ -6,7 +6,6 @@ import pytest
 
 import brokers
 import clients
-import clusters
 import hostile
 import secured
 import transactions
@@ -100,9 +99,10 @@ def test_suggestions_are_the_fewest_rules_and_no_wider_than_what_was_done(broker
     for group in ("billing", "'*'", "'b*'"):
         ask(broker, f"consume orders.eu --group {group} --from beginning --until-end", user="alice")
     Request("Metadata", 4, topics=[{"name": "orders.cards"}]).done(Peer(broker))
+    broker.add_users("bob", client=broker.client(user="alice"))
     assert ask(broker, "acl suggest --apply").splitlines() == [
         "# not suggested: allow User:ANONYMOUS to describe topic orders.cards",
-        "# not suggested: allow User:alice to read group b*",
+        "# not suggested: allow User:alice to read group b*", "# not suggested: allow User:alice to alter cluster",
         "added: allow User:alice to read topic orders.eu", "added: allow User:alice to write topic orders.eu",
         "added: allow User:alice to read group billing"]
 
@@ -126,13 +126,17 @@ def test_the_audit_has_each_change_and_the_number_of_equal_refusals_but_no_secre
     assert {line["principal"] for line in audited(broker, "login failed")} == {"User:admin"}
     text = broker.settings["martlet.audit.file"].read_text()
     assert "ssl.key.password" in text and "bob" in text and "s3cret" not in text
+    assert not [path for path in (broker.settings["martlet.audit.file"], *broker.data.rglob("*")) if path.stat().st_mode & 0o007]
 
 
-def test_a_flood_of_different_refusals_is_counted(broker):
+def test_a_flood_of_refusals_is_counted_and_hides_nothing_else(broker):
     Request("Metadata", 4, topics=[{"name": f"t{number}"} for number in range(1_000)]).ask(Peer(broker))
+    Request("DeleteAcls", 3).ask(Peer(broker))
+    ask(broker, "topic list")
     broker.stop()
-    assert len(audited(broker, "refused")) == 200
-    assert [(line["host"], line["count"]) for line in audited(broker, "further logins and refusals")] == [("127.0.0.1", 800)]
+    assert sorted(line["request"] for line in audited(broker, "refused")) == ["DeleteAcls"] + ["Metadata"] * 100
+    assert [(line["principal"], line["count"]) for line in audited(broker, "further refusals")] == [("User:ANONYMOUS", 900)]
+    assert audited(broker, "login")
 
 
 def test_lines_wait_for_a_file_that_cannot_be_written_and_go_to_the_log_at_the_stop(make_broker, tmp_path):
@@ -152,11 +156,13 @@ def test_lines_wait_for_a_file_that_cannot_be_written_and_go_to_the_log_at_the_s
     assert broker.stop() == 0 and "create topic second" in broker.log_text()
 
 
-def test_all_brokers_write_to_the_topic_of_the_audit(tmp_path):
-    with clusters.Cluster(tmp_path, {"martlet.audit.topic": "audit"}) as cluster:
-        for node, broker in enumerate(cluster.brokers, 1):
-            Request("Metadata", 4, topics=[{"name": f"t{node}"}], allowAutoTopicCreation=True).ask(Peer(broker))
-        transactions.settled_ends(cluster.brokers, "audit")
-        with transactions.Reader(cluster, "audit") as reader:
-            clients.wait_until(lambda: {(line["broker"], line["change"]) for line in map(json.loads, reader.values[0])} == {
-                (node, f"create topic t{node}") for node in (1, 2, 3)})
+def test_nothing_keeps_a_broker_observing_against_the_operator(broker):
+    observe = "martlet.authorizer.mode=observe"
+    assert "only be set for all brokers" in run(broker, f"config set --broker 1 {observe}").stderr
+    assert "Cannot update" in run(broker, "config set --broker 1 listener.name.ssl.ssl.principal.mapping.rules=DEFAULT").stderr
+    ask(broker, f"config set --broker default {observe}")
+    assert "no ACL is enforced" in broker.log_text() and "only observed" in run(broker, "doctor").stdout
+    ask(broker, "topic describe orders.eu", user="alice")
+    broker.settings["martlet.authorizer.mode"] = "enforce"
+    broker.restart_after_kill()
+    assert "AUTHORIZATION_FAILED" in run(broker, "topic describe orders.eu", user="alice").stderr

@@ -80,7 +80,7 @@ def test_a_cluster_over_an_etcd_with_certificates_and_logins(tmp_path):
     first = Secured(tmp_path, store)
     second = Secured(tmp_path, f"{store} --broker 127.0.0.1", ["--data", tmp_path / "second"])
     folder = first.data / "security"
-    for name in ("authority.pem", "etcd/member.pem"):
+    for name in ("authority.pem", "etcd/member.pem", "etcd/peer.pem", "etcd/peer-authority.pem"):
         shutil.copy(folder / name, tmp_path)
     variables = [line.replace("/etc/etcd", str(tmp_path)) for line in first.lines("ETCD_")]
     exports = "; ".join(first.lines("export"))
@@ -110,6 +110,7 @@ def test_doctor_names_what_is_not_safe(tmp_path):
             ({"ssl.cipher.suites": "TLS_RSA_WITH_AES_128_GCM_SHA256"}, ["tls.ciphers", "listener.open"]),
             ({"ssl.keystore.location": root.issue("CN=broker", days=3).file}, ["certificate.ends", "listener.open"]),
             ({"ssl.keystore.location": root.issue("CN=broker", days=-3).file}, ["certificate.ended", "listener.open"]),
+            ({"martlet.registry.listeners": "0.0.0.0:0"}, ["listener.open"] * 2),
             ({"ssl.keystore.location": "/missing"}, ["tls.unusable", "listener.open"]),
             ({"listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT", "sasl.enabled.mechanisms": "SCRAM-SHA-256"},
              ["listener.unencrypted"])]:

@@ -1,5 +1,6 @@
 """Security between brokers, and docs/security/TURNING-ON.md."""
 import contextlib
+import json
 import threading
 
 import pytest
@@ -8,9 +9,12 @@ from confluent_kafka import Consumer, KafkaError, Producer
 import brokers
 import clusters
 import registries
+import transactions
 from certificates import Identity
 from clients import Background, wait_until
+from hostile import Peer
 from secured import AUTHORIZER, BROKERS_LOG_IN, Secured
+from transaction_protocol import Request
 
 pytestmark = pytest.mark.martlet
 
@@ -111,7 +115,7 @@ def test_a_broker_grows_to_a_cluster_by_certificates_which_are_renewed(cluster, 
     store = first.settings.pop("martlet.metadata.store")
     for broker in cluster:
         broker.protocols = ["SSL"]
-        broker.settings |= AUTHORIZER | registries.SETTINGS | {"security.inter.broker.protocol": "SSL", "ssl.client.auth": "required"}
+        broker.settings |= AUTHORIZER | registries.SETTINGS | {"security.inter.broker.protocol": "SSL", "ssl.client.auth": "requested"}
     admin = first.client("SSL") | {"ssl.keystore.location": first.authority.issue("CN=broker").file}
 
     def ask(*arguments, **options):
@@ -143,3 +147,23 @@ def test_a_broker_without_a_login_stays_alone(tmp_path):
     broker.settings["martlet.metadata.store"] = store
     with pytest.raises(brokers.StartFailed, match="sasl.mechanism.inter.broker.protocol must be"):
         broker.start()
+
+
+def test_the_audit_of_all_brokers_follows_the_leader_of_its_topic(cluster):
+    for broker in cluster:
+        broker.protocols = ["SSL", "PLAINTEXT"]
+        broker.settings |= {"martlet.audit.topic": "audit", "default.replication.factor": 3}
+        broker.start().port = broker.ports["PLAINTEXT"]
+    expected = set()
+    for restarted in cluster:
+        for node, broker in enumerate(cluster, 1):
+            name = f"t{len(expected)}"
+            topic = {"name": name, "numPartitions": 1, "replicationFactor": 1}
+            Request("CreateTopics", 5, topics=[topic], timeoutMs=60_000).done(Peer(broker))
+            expected.add((node, f"create topic {name}"))
+        transactions.settled_ends(cluster, "audit")
+        with transactions.Reader(restarted, "audit") as reader:
+            wait_until(lambda: {(line["broker"], line["change"]) for line in map(json.loads, reader.values[0])} == expected)
+        assert restarted.stop() == 0
+        restarted.start().port = restarted.ports["PLAINTEXT"]
+        restarted.ask("cluster", "brokers", "--wait", client=restarted.client("SSL"))

@@ -1,6 +1,8 @@
 """HTTPS, and who may do what in the schema registry."""
+import contextlib
 import json
 import re
+import socket
 import ssl
 import subprocess
 
@@ -167,3 +169,34 @@ def test_metrics_are_served_with_renewed_certificates(broker):
 def test_https_needs_a_certificate(make_broker):
     with pytest.raises(brokers.StartFailed, match="ssl.keystore.location is not set"):
         make_broker(settings={"martlet.http.listeners": "https://127.0.0.1:0"}).start()
+
+
+def test_a_key_store_that_https_cannot_use_is_not_stored(broker):
+    assert "there is no file" in broker.run("config", "set", "--broker", "1", "listener.name.https.ssl.keystore.location=/missing").stderr
+
+
+def test_a_rule_for_subjects_closes_those_of_a_topic_as_explain_says(broker):
+    for change, refusal in (("deny", FORBIDDEN), ("revoke --deny", None)):
+        broker.ask(*f"acl {change} reader reader --subject orders*".split())
+        assert Caller(broker, "reader").refusal("GET", "/subjects/orders-value/versions") == refusal
+        assert broker.run(*"acl explain reader read --subject orders-value".split()).returncode == bool(refusal)
+
+
+def test_the_registry_lets_nobody_in_whom_no_listener_would(tmp_path):
+    settings = trusting(KEY, tmp_path) | {"sasl.enabled.mechanisms": "OAUTHBEARER", "martlet.registry.listeners": "127.0.0.1:0"}
+    with Secured(tmp_path, settings, ["SASL_SSL"]) as broker:
+        assert curl(broker, Registry(broker).url + "/schemas/ids/1")[0] == 401
+    broker.settings["listener.name.sasl_ssl.sasl.oauthbearer.expected.issuer"] = "stricter"
+    with pytest.raises(brokers.StartFailed, match="by other rules than SASL_SSL"):
+        broker.start()
+
+
+def test_unfinished_requests_take_bounded_memory_and_lock_nobody_out(broker):
+    before, port = broker.resident_bytes(), int(Registry(broker).url.rpartition(":")[2])
+    with contextlib.ExitStack() as stack:
+        for size in [3_900_000] * 100 + [1] * 600:
+            connection = stack.enter_context(socket.create_connection((broker.host, port)))
+            with contextlib.suppress(ConnectionError):
+                connection.sendall(b"POST /subjects/s HTTP/1.1\r\nHost: h\r\nContent-Length: 4000000\r\n\r\n" + bytes(size))
+            assert broker.resident_bytes() - before < 250 << 20
+        assert Caller(broker, "reader").get("/subjects")

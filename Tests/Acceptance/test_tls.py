@@ -155,14 +155,17 @@ def test_certificates_that_are_refused(start, root, demand):
 @pytest.mark.martlet
 @pytest.mark.parametrize("version", VERSIONS)
 def test_a_new_revocation_list_ends_connections_and_tickets(start, root, version):
-    lists, alice = root.write(root.revocation_list()), root.issue("CN=alice")
+    middle, alice = root.issue("CN=middle", host=None), root.issue("CN=alice")
+    lists = root.write(root.revocation_list() + middle.revocation_list())
     broker = start(MUTUAL | {"martlet.ssl.crl.location": lists})
     context, bob = root.client(alice, version), connect(broker, root.client(root.issue("CN=bob")))
-    first = connect(broker, context)
+    first, heir = connect(broker, context), connect(broker, root.client(middle.issue("CN=heir")))
     session = first.socket.session
     second = connect(broker, context, session=session)
     assert second.socket.session_reused
-    root.write(root.revocation_list(alice)).replace(lists)
+    broker.settings["ssl.keystore.location"].unlink()
+    root.write(root.revocation_list(alice, middle) + middle.revocation_list()).replace(lists)
+    await_end(heir.socket)
     await_end(first.socket)
     await_end(second.socket)
     assert not is_served(broker, context, session=session) and not is_served(broker, context)
@@ -226,6 +229,7 @@ def test_what_refuses_the_start(start, root):
             ({"ssl.keystore.location": root.write(own.key_pem("sesame") + own.chain_pem)}, "check ssl.key.password"),
             (MUTUAL | {"ssl.truststore.location": ""}, "needs ssl.truststore.location"),
             ({"martlet.ssl.crl.location": root.chain_file}, "has no revocation list"),
+            ({"listener.name.misspelt.ssl.client.auth": "required"}, "names no listener"),
             ({"ssl.principal.mapping.rules": "RULE:a/b"}, "rule 1 is neither"),
             ({"ssl.enabled.protocols": "TLSv1.1"}, "neither TLSv1.2 nor TLSv1.3")]:
         with pytest.raises(StartFailed, match=reason):

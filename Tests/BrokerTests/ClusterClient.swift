@@ -50,7 +50,7 @@ final class ClusterClient {
         mailbox = try cluster.simulation.run(in: process) {
             let pool = try BlockingPool(name: "resolver", threads: 1)
             return try Shard.start(name: "client", receiving: Job.self) { shard, inbox in
-                let links = Links(ShardLoop(shard: shard, resolvers: pool))
+                let links = Links(ShardLoop(shard: shard, resolvers: pool, security: .plaintext))
                 inbox.open { $0(links) }
             }
             .mailbox

@@ -21,7 +21,7 @@ import Testing
             self.shard = shard
             let endpoint = BrokerAddress(host: "localhost", port: kafka.port)
             client = Client(
-                loop: ShardLoop(shard: shard, resolvers: pool),
+                loop: ShardLoop(shard: shard, resolvers: pool, security: .plaintext),
                 configuration: ClientConfiguration(bootstrapServers: [endpoint], clientId: "interop"), seed: 1)
         }
 

@@ -34,21 +34,24 @@ final class Access {
         self.login = login
         (requester, readable, writable) = (makeRequester(), GrantedTopics(), GrantedTopics())
         if let mechanism = login.mechanism {
-            desk.audit.count(.loggedIn(mechanism: mechanism), by: actor(login.principal))
+            desk.audit.count(
+                .loggedIn(mechanism: login.isByDelegationToken ? "delegation token" : mechanism),
+                by: client(login.principal))
         }
     }
 
     func refuseLogin(user: String?, mechanism: String, reason: String) {
         desk.audit.count(
-            .loginFailed(mechanism: mechanism, reason: reason), by: actor(user.map(Principal.user) ?? .anonymous))
+            .loginFailed(mechanism: mechanism, reason: reason),
+            by: client(user.map { .user($0.clippedForAudit) } ?? .anonymous))
     }
 
     private func makeRequester() -> Requester {
         Requester(login.principal, groups: login.groups, hosts: peer.hostSpellings.map { Name($0) })
     }
 
-    private func actor(_ principal: Principal) -> AuditActor {
-        AuditActor(principal: principal, host: peer.hostText, listener: listener)
+    private func client(_ principal: Principal) -> AuditedClient {
+        AuditedClient(principal: principal, host: peer.hostText, listener: listener)
     }
 
     // MARK: Rights
@@ -66,7 +69,7 @@ final class Access {
         return ruling.isAllowed
             || desk.tolerates(
                 Refusal(request: api.name, operation: operation, resource: resource, ruling: ruling),
-                of: actor(login.principal))
+                of: client(login.principal))
     }
 
     /// Whether the rules allow something, also while they are only observed.
@@ -121,9 +124,10 @@ final class Access {
     /// Returns the function that audits what the request that is being served will change.
     func changeAuditor(_ api: ApiKey, request: UInt64) -> (_ changes: () -> [String], _ isConfirmed: Bool) -> Void {
         guard desk.audit.isComplete else { return { _, _ in } }
-        let (actor, rulings) = (actor(login.principal), grounds.request == request ? grounds.rulings : [])
+        let (client, rulings) = (client(login.principal), grounds.request == request ? grounds.rulings : [])
         return { [audit = desk.audit] changes, isConfirmed in
-            audit.write(changes().map { .changed($0, request: api.name, rulings, isConfirmed: isConfirmed) }, by: actor)
+            audit.write(
+                changes().map { .changed($0, request: api.name, rulings, isConfirmed: isConfirmed) }, by: client)
         }
     }
 }

@@ -1,13 +1,15 @@
 import Authorization
 import Bytes
 import Configuration
+import Logging
 import Metadata
 import Runtime
 
 /// The rules of access as one shard knows them.
 final class AccessDesk {
-    /// The memory for `wanted`, in bytes.
-    private static let maximumWantedBytes = 8 << 20
+    /// How many rules `wanted` may have for one principal, and for all.
+    private static let wantedPerPrincipal = 5_000
+    private static let maximumWanted = 50_000
 
     /// nil if everybody may do everything.
     private(set) var authorizer: Authorizer?
@@ -17,8 +19,9 @@ final class AccessDesk {
     private(set) var generation = 0
     let audit: AuditDesk
     /// The rules that would allow what was observed.
-    private var wanted: Set<AclBinding> = []
-    private var wantedBytes = 0
+    private var wanted: [Principal: Set<AclBinding>] = [:]
+    private var wantedCount = 0
+    private let log = Logger(label: "broker")
     private let view: ClusterView
     private let peers: Peers<AccessDesk>
 
@@ -42,28 +45,44 @@ final class AccessDesk {
         readMode()
     }
 
+    /// Whoever may change settings while the rules are observed must not be able to keep them so.
     private func readMode() {
-        isObserving = view.liveSettings.inForce.value(of: "martlet.authorizer.mode")?.text == "observe"
-        if !isObserving { (wanted, wantedBytes) = ([], 0) }
+        let (key, live, wasObserving) = (BrokerKeys.authorizerMode, view.liveSettings, isObserving)
+        let atStart = live.settings.written[key]?.text
+        isObserving = atStart != "enforce" && (live.cluster[key]?.trimmed ?? atStart) == "observe"
+        if !isObserving { (wanted, wantedCount) = ([:], 0) }
+        if isObserving, !wasObserving, peers.index == 0 { log.warning("no ACL is enforced: \(key) is observe") }
     }
 
     /// Audits that the rules refuse something. Returns whether it may pass all the same.
-    func tolerates(_ refusal: Refusal, of actor: AuditActor) -> Bool {
-        audit.count(.refused(refusal, isEnforced: !isObserving), by: actor)
-        guard isObserving else { return false }
+    func tolerates(_ refusal: Refusal, of client: AuditedClient) -> Bool {
+        var shown = refusal
+        shown.resource = Resource(refusal.resource.type, refusal.resource.name.text.clippedForAudit)
+        audit.count(.refused(shown, isEnforced: !isObserving), by: client)
         let pattern = ResourcePattern(refusal.resource.type, refusal.resource.name)
         // A client that calls its topic `*` must not be suggested a right to all topics.
-        if refusal.ruling == .nothingAllows, !pattern.isWildcard, actor.principal != .everybody,
-            wantedBytes < AccessDesk.maximumWantedBytes,
-            wanted.insert(AclBinding(.allow, actor.principal, refusal.operation, pattern)).inserted
+        if isObserving, refusal.ruling == .nothingAllows, shown == refusal, !pattern.isWildcard,
+            client.principal != .everybody
         {
-            wantedBytes += 200 + pattern.name.text.utf8.count
+            want(AclBinding(.allow, client.principal, refusal.operation, pattern))
         }
-        return true
+        return isObserving
+    }
+
+    private func want(_ rule: AclBinding) {
+        func hasRoom() -> Bool {
+            wantedCount < AccessDesk.maximumWanted && wanted[rule.principal]?.count ?? 0 < AccessDesk.wantedPerPrincipal
+        }
+        guard hasRoom(), wanted[rule.principal, default: []].insert(rule).inserted else { return }
+        wantedCount += 1
+        guard !hasRoom() else { return }
+        log.warning(
+            "too much was observed: 'martlet acl suggest' will miss rules", metadata: ["principal": "\(rule.principal)"]
+        )
     }
 
     /// Gives the rules that would allow what all shards have observed.
     func suggest(then: @escaping ([AclBinding]) -> Void) {
-        peers.askAll({ $0.wanted }, then: { then(Array($0.joined())) })
+        peers.askAll({ Array($0.wanted.values.joined()) }, then: { then(Array($0.joined())) })
     }
 }

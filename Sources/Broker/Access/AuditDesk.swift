@@ -30,7 +30,7 @@ final class AuditDesk {
         isComplete = context.configuration.settings.auditFile != nil || context.configuration.settings.auditTopic != nil
     }
 
-    func count(_ event: AuditEvent, by actor: AuditActor) {
+    func count(_ event: AuditEvent, by client: AuditedClient) {
         switch event {
         case .loggedIn:
             counts.logins += 1
@@ -41,11 +41,11 @@ final class AuditDesk {
         case .changed, .flood: preconditionFailure("only logins and refusals are counted")
         }
         if tally.lines.isEmpty { peers.tell(0) { $0.collectSoon() } }
-        tally.add(AuditLine(event: event, actor: actor, time: loop.wallClockMs))
+        tally.add(AuditLine(event: event, client: client, time: loop.wallClockMs))
     }
 
-    func write(_ changes: [AuditEvent], by actor: AuditActor) {
-        let lines = changes.map { AuditLine(event: $0, actor: actor, time: loop.wallClockMs) }
+    func write(_ changes: [AuditEvent], by client: AuditedClient) {
+        let lines = changes.map { AuditLine(event: $0, client: client, time: loop.wallClockMs) }
         if !lines.isEmpty { peers.tell(0) { $0.write(lines) } }
     }
 

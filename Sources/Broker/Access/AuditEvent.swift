@@ -3,8 +3,13 @@ import Bytes
 import Logging
 import Metadata
 
+extension String {
+    /// The beginning of a name that a client has chosen. Each name of a topic fits.
+    var clippedForAudit: String { String(decoding: utf8.prefix(255), as: UTF8.self) }
+}
+
 /// Who has done something, and from where.
-struct AuditActor: Hashable, Sendable {
+struct AuditedClient: Hashable, Sendable {
     let principal: Principal
     let host: String
     let listener: String
@@ -14,7 +19,7 @@ struct AuditActor: Hashable, Sendable {
 struct Refusal: Hashable, Sendable {
     let request: String
     let operation: AclOperation
-    let resource: Resource
+    var resource: Resource
     let ruling: Ruling
 }
 
@@ -23,8 +28,8 @@ enum AuditEvent: Hashable, Sendable {
     case loginFailed(mechanism: String, reason: String)
     case refused(Refusal, isEnforced: Bool)
     case changed(String, request: String, [Ruling], isConfirmed: Bool)
-    /// Stands for logins and refusals of which there were too many different ones in a second.
-    case flood
+    /// Stands for failed logins, or for refusals of one kind of request, beyond the lines that a second may have.
+    case flood(request: String)
 
     var name: String {
         switch self {
@@ -32,7 +37,7 @@ enum AuditEvent: Hashable, Sendable {
         case .loginFailed: "login failed"
         case .refused(_, let isEnforced): isEnforced ? "refused" : "would refuse"
         case .changed(_, _, _, let isConfirmed): isConfirmed ? "changed" : "change not confirmed"
-        case .flood: "further logins and refusals"
+        case .flood: "further refusals"
         }
     }
 
@@ -48,7 +53,7 @@ enum AuditEvent: Hashable, Sendable {
             ]
         case .changed(let change, let request, let rulings, _):
             [("request", request), ("change", change), ("rule", rulings.map(\.description).joined(separator: "; "))]
-        case .flood: []
+        case .flood(let request): [("request", request)]
         }
     }
 }
@@ -57,13 +62,13 @@ enum AuditEvent: Hashable, Sendable {
 struct AuditLine: Sendable {
     let event: AuditEvent
     /// nil for a flood from too many addresses.
-    let actor: AuditActor?
+    let client: AuditedClient?
     /// Of the first of the equal events, in milliseconds since 1970.
     var time: Int64
     var count = 1
 
     func metadata(on broker: NodeID) -> LogMetadata {
-        let who = actor.map { [("principal", "\($0.principal)"), ("host", $0.host), ("listener", $0.listener)] } ?? []
+        let who = client.map { [("principal", "\($0.principal)"), ("host", $0.host), ("listener", $0.listener)] } ?? []
         let texts = (who + event.fields).map { key, text in
             (key, LogValue.string(String(decoding: text.utf8.prefix(key == "change" ? 65_536 : 1_024), as: UTF8.self)))
         }
@@ -76,37 +81,48 @@ struct AuditLine: Sendable {
     }
 }
 
-/// Makes one line of equal events.
+/// Makes one line of equal events. Logins always get their line. Of refusals, each client has a share for each kind of
+/// request, so that a flood of one kind hides no other.
 struct AuditTally: Sendable {
     private struct Key: Hashable {
         let event: AuditEvent
-        let actor: AuditActor?
+        let client: AuditedClient?
+
+        /// The line that counts this one when its share is used up; nil if there is no limit.
+        var flood: Key? {
+            switch (event, client) {
+            case (.refused(let refusal, _), _): Key(event: .flood(request: refusal.request), client: client)
+            case (.loginFailed, let client?):
+                Key(
+                    event: .flood(request: "login"),
+                    client: .init(principal: .everybody, host: client.host, listener: client.listener))
+            default: nil
+            }
+        }
     }
 
-    /// So that one client cannot crowd out what others do.
-    private static let linesPerHost = 200
-    private static let maximumLines = 2_000
+    private static let share = 100
+    private static let maximumLines = 5_000
 
     private(set) var lines: [AuditLine] = []
     private var places: [Key: Int] = [:]
-    private var linesByHost: [String?: Int] = [:]
+    private var usedShares: [Key: Int] = [:]
 
     mutating func add(_ line: AuditLine) {
-        let key = Key(event: line.event, actor: line.actor)
-        if let place = places[key] {
-            lines[place].count += line.count
-            lines[place].time = min(lines[place].time, line.time)
-        } else if lines.count >= AuditTally.maximumLines, line.actor != nil {
-            add(AuditLine(event: .flood, actor: nil, time: line.time, count: line.count))
-        } else if let actor = line.actor, linesByHost[actor.host, default: 0] >= AuditTally.linesPerHost,
-            line.event != .flood
-        {
-            let host = AuditActor(principal: .everybody, host: actor.host, listener: actor.listener)
-            add(AuditLine(event: .flood, actor: host, time: line.time, count: line.count))
-        } else {
-            places[key] = lines.count
-            lines.append(line)
-            linesByHost[line.actor?.host, default: 0] += 1
+        var key = Key(event: line.event, client: line.client)
+        if places[key] == nil, let flood = key.flood {
+            if lines.count >= AuditTally.maximumLines {
+                key = Key(event: flood.event, client: nil)
+            } else {
+                usedShares[flood, default: 0] += 1
+                if usedShares[flood, default: 0] > AuditTally.share { key = flood }
+            }
         }
+        guard let place = places[key] else {
+            places[key] = lines.count
+            return lines.append(AuditLine(event: key.event, client: key.client, time: line.time, count: line.count))
+        }
+        lines[place].count += line.count
+        lines[place].time = min(lines[place].time, line.time)
     }
 }

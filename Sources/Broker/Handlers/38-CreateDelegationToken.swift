@@ -26,7 +26,9 @@ enum CreateDelegationTokenHandler {
         guard context.access.login.mayManageTokens, context.access.login.groups.isEmpty else {
             return refuse(.delegationTokenRequestNotAllowed)
         }
-        guard owner == requester || context.may(.createTokens, .user(owner.description)) else {
+        // The right is needed while the rules are only observed too, since the token would outlast that.
+        let user = Resource.user(owner.description)
+        guard owner == requester || context.may(.createTokens, user) && context.access.has(.createTokens, user) else {
             return refuse(.delegationTokenAuthorizationFailed)
         }
         // A token logs in as a user, so an owner of another type would become the user of that name.

@@ -29,9 +29,10 @@ enum DescribeDelegationTokenHandler {
         context.answer(response)
     }
 
+    /// Also while the rules are only observed, since the token would outlast that.
     private static func isVisible(_ token: DelegationToken, _ context: RequestContext) -> Bool {
-        token.principals.contains(context.principal) || context.sees(.describe, .delegationToken(token.id.text))
-            || context.sees(.describeTokens, .user(token.owner.description))
+        token.principals.contains(context.principal) || context.access.has(.describe, .delegationToken(token.id.text))
+            || context.access.has(.describeTokens, .user(token.owner.description))
     }
 
     private static func row(_ token: DelegationToken, secretKey: [UInt8], version: Int16) -> Response

@@ -1,4 +1,3 @@
-import Authorization
 import Bytes
 import Controller
 import KafkaProtocol
@@ -15,13 +14,13 @@ import Metadata
 enum IncrementalAlterConfigsHandler {
     static func handle(_ context: RequestContext) throws {
         var body = try context.decode(IncrementalAlterConfigsRequest.self, maximumElements: RequestLimits.settings)
-        var refused = body.resources.removeRefused { row in
-            context.denial(.alterConfigs, Resource(configured: row.resourceType, row.resourceName)).map { denial in
-                IncrementalAlterConfigsResponse.AlterConfigsResourceResponse(denial) {
-                    ($0.resourceType, $0.resourceName) = (row.resourceType, row.resourceName)
-                }
-            }
+        let refused: [IncrementalAlterConfigsResponse.AlterConfigsResourceResponse]? = context.screen(&body.resources) {
+            controller, rows in
+            var stored = IncrementalAlterConfigsRequest()
+            stored.resources = rows
+            return controller.incrementalAlterConfigs(stored, loggers: { _ in }).records
         }
+        guard let refused else { return }
         let proposals = context.desks.proposals
         if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.store", body, context) {
             let store = change.configOperation == 0 ? change.value : nil
@@ -33,25 +32,27 @@ enum IncrementalAlterConfigsHandler {
         {
             return proposals.recoverMetadata(isTrial: body.validateOnly, then: answerLater(change.name, body, context))
         }
-        let trial = TLSTrial.outcome(for: context, types: body.resources.map(\.resourceType)) { [body] controller in
-            var stored = body
-            stored.validateOnly = false
-            return controller.incrementalAlterConfigs(stored, loggers: { _ in }).records
-        }
-        guard let trial else { return }
-        refused += body.resources.removeRefused { row in
-            trial.refusal(of: row.resourceType, row.resourceName).map { refusal in
-                IncrementalAlterConfigsResponse.AlterConfigsResourceResponse(refusal) {
-                    ($0.resourceType, $0.resourceName) = (row.resourceType, row.resourceName)
-                }
-            }
-        }
+        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
         context.decide { [body] controller, _ in
             controller.incrementalAlterConfigs(body) { changes throws(ControllerError) in
                 try BrokerLoggers(.shared).alter(changes, validateOnly: body.validateOnly)
             }
-        } amend: {
-            $0.responses += refused
+        } amend: { [body] response in
+            audit({ changedLoggers(body, response) }, true)
+            response.responses += refused
+        }
+    }
+
+    /// The levels of loggers are not in the metadata, whose changes are audited by their records.
+    private static func changedLoggers(
+        _ body: IncrementalAlterConfigsRequest, _ response: IncrementalAlterConfigsResponse
+    ) -> [String] {
+        let loggers: Int8 = 8
+        guard !body.validateOnly,
+            response.responses.contains(where: { $0.resourceType == loggers && $0.errorCode == 0 })
+        else { return [] }
+        return body.resources.filter { $0.resourceType == loggers }.flatMap(\.configs).map {
+            "set logger \($0.name) to \($0.value ?? "its default")"
         }
     }
 
@@ -77,9 +78,7 @@ enum IncrementalAlterConfigsHandler {
         return { error in
             if !body.validateOnly { audit({ ["change \(key)"] }, error == nil) }
             var response = IncrementalAlterConfigsResponse()
-            response.responses = body.resources.map { row in
-                .init(error) { ($0.resourceType, $0.resourceName) = (row.resourceType, row.resourceName) }
-            }
+            response.responses = body.resources.map { .init(error, for: $0) }
             answer(response)
         }
     }

@@ -26,8 +26,8 @@ struct RegistryCaller: Sendable {
             password: String(decoding: bytes[(colon + 1)...], as: UTF8.self))
     }
 
-    fileprivate func audited(as principal: Principal) -> AuditActor {
-        AuditActor(principal: principal, host: peer.hostText, listener: "registry")
+    fileprivate func audited(as principal: Principal) -> AuditedClient {
+        AuditedClient(principal: principal, host: peer.hostText, listener: "registry")
     }
 }
 
@@ -46,15 +46,17 @@ final class RegistryGate {
     private let logins: LoginDesk
     private let post: Post
     private let needsTLS: Bool
+    private let admitsAnonymous: Bool
     /// By the digest of the header.
     private var remembered: [[UInt8]: (login: Login, until: MonotonicTime)] = [:]
 
     init(
-        _ loop: Shard, _ settings: BrokerSettings, _ service: RegistryService, _ access: AccessDesk,
+        _ loop: Shard, _ configuration: BrokerConfiguration, _ service: RegistryService, _ access: AccessDesk,
         _ logins: LoginDesk, post: @escaping Post
     ) {
         (self.loop, self.service, self.access, self.logins, self.post) = (loop, service, access, logins, post)
-        needsTLS = settings.value(of: "martlet.sasl.plain.without.tls") != .boolean(true)
+        admitsAnonymous = configuration.admitsAnonymous
+        needsTLS = configuration.settings.value(of: "martlet.sasl.plain.without.tls") != .boolean(true)
     }
 
     func serve(_ operation: RegistryOperation, of caller: RegistryCaller, then: @escaping (RegistryResponse) -> Void) {
@@ -86,8 +88,11 @@ final class RegistryGate {
     }
 
     private func logIn(_ caller: RegistryCaller, then: @escaping (Result<Login, RegistryError>) -> Void) {
-        guard access.authorizer != nil, let header = caller.authorization else { return then(.success(.anonymous)) }
-        guard let credentials = caller.credentials, caller.isSecure || !needsTLS else {
+        if admitsAnonymous, access.authorizer == nil || caller.authorization == nil {
+            return then(.success(.anonymous))
+        }
+        guard let header = caller.authorization, let credentials = caller.credentials, caller.isSecure || !needsTLS
+        else {
             let reason = "a login is by Basic or Bearer, and needs HTTPS"
             auditFailure(of: caller, reason)
             return then(.failure(RegistryError(.unauthorized, "Unauthorized: \(reason).")))
@@ -99,7 +104,11 @@ final class RegistryGate {
             case nil: then(.failure(RegistryError(.timedOut, "The login cannot be checked now: try again.")))
             case .failure(let error):
                 auditFailure(of: caller, "\(error)")
-                then(.failure(RegistryError(.unauthorized, "Unauthorized: the password or the token is not accepted.")))
+                loop.schedule(after: .milliseconds(logins.settings.refusalDelayMs)) {
+                    then(
+                        .failure(
+                            RegistryError(.unauthorized, "Unauthorized: the password or the token is not accepted.")))
+                }
             case .success(let identity):
                 let login = Login(identity, credentials.mechanism)
                 let leftMs = min((identity.expiryMs ?? .max) - loop.wallClockMs, Self.memory.milliseconds)
@@ -114,7 +123,10 @@ final class RegistryGate {
 
     private func auditFailure(of caller: RegistryCaller, _ reason: String) {
         let credentials = caller.credentials
-        let claimed = if case .plain(let user, _) = credentials { Principal.user(user) } else { Principal.anonymous }
+        let claimed =
+            if case .plain(let user, _) = credentials { Principal.user(user.clippedForAudit) } else {
+                Principal.anonymous
+            }
         access.audit.count(
             .loginFailed(mechanism: credentials?.mechanism.rawValue ?? "HTTP", reason: reason),
             by: caller.audited(as: claimed))
@@ -139,7 +151,6 @@ private struct CallerRights: RegistryRights {
     private func refusal(_ action: RegistryAction, _ target: RegistryResource) -> Refusal? {
         let resource: Resource =
             switch target {
-            case .topic(let name): .topic(name)
             case .subject(let name): .subject(name)
             case .cluster: .cluster
             }
@@ -151,10 +162,8 @@ private struct CallerRights: RegistryRights {
             case .configure: .alterConfigs
             }
         let ruling = authorizer.decide(requester, operation, resource)
-        // A serializer has to look its schema up, and its user may have no right to read the topic's records.
-        if ruling.isAllowed || operation == .read && ruling == .nothingAllows && refusal(.register, target) == nil {
-            return nil
-        }
-        return Refusal(request: "registry", operation: operation, resource: resource, ruling: ruling)
+        if ruling.isAllowed { return nil }
+        return Refusal(
+            request: "registry", operation: operation, resource: resource.topicOfSubject ?? resource, ruling: ruling)
     }
 }

@@ -5,7 +5,7 @@ import SchemaRegistry
 import Synchronization
 
 /// Where the threads of the HTTP server meet the registry. They answer lookups themselves, from the newest image, and send
-/// every other request to shard 0. With an authorizer they are given no image, and send all.
+/// every other request to shard 0. Where logins count they are given no image, and send all.
 final class RegistryHTTP: Sendable {
     typealias Serve =
         @Sendable (RegistryOperation, RegistryCaller, _ then: @escaping @Sendable (RegistryResponse) -> Void) -> Void

@@ -1,6 +1,5 @@
 import BrokerLinks
 import Bytes
-import Configuration
 import KafkaProtocol
 import Metadata
 import Partitions
@@ -13,6 +12,7 @@ final class AuditTopic: AuditSink {
     private let name: String
     private unowned let shard: BrokerShard
     private let topics: TopicTable
+    private lazy var links = ShardLoop(shard.loop, shard.view.context)
     /// To the partition's leader, if that is another broker.
     private var connection: BrokerConnection?
 
@@ -78,14 +78,13 @@ final class AuditTopic: AuditSink {
 
     private func connection(to broker: NodeID) -> BrokerConnection? {
         let context = shard.view.context
-        let listeners = InterBrokerListeners(
-            chosen: context.configuration.replication.listener, own: context.configuration.listeners.map(\.name))
+        let listeners = InterBrokerListeners(context.configuration)
         let address = shard.view.image.brokers[broker].flatMap(listeners.address)
         guard address != connection?.endpoint else { return connection }
         connection?.shut()
         connection = address.map { address in
             BrokerConnection(
-                endpoint: address, loop: ShardLoop(shard: shard.loop, resolvers: context.resolvers),
+                endpoint: address, loop: links,
                 configuration: .init(clientId: "broker-\(context.nodeID)-audit"), seed: 0)
         }
         return connection

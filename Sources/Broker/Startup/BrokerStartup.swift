@@ -74,6 +74,11 @@ struct BrokerStartup {
         threads.http = try BrokerHTTP.start(configuration.observability, status, https)
         // An audit that cannot be written is better noticed now.
         if let path = configuration.settings.auditFile { _ = try fileSystem.open(path, .readWriteCreate) }
+        if let topic = configuration.settings.auditTopic,
+            TopicName.problem(with: topic) != nil || configuration.topics.internalTopics[topic] != nil
+        {
+            throw StartupError(.configuration, "martlet.audit.topic: '\(topic)' is not valid, or is an internal topic")
+        }
         let context = try makeContext(directories, status, &threads)
         if cluster != nil, let problem = context.interBroker.problem { throw problem }
         let registry = try startRegistry(context, &threads)
@@ -117,10 +122,10 @@ struct BrokerStartup {
         _ registry: RegistryHTTP, on shard: BrokerShard,
         post: @escaping @Sendable (@escaping @Sendable (BrokerShard) -> Void) -> Void
     ) {
-        let settings = shard.view.context.configuration.settings
-        if !settings.hasAuthorizer { shard.schemas.publish(to: registry) }
+        let configuration = shard.view.context.configuration
+        if configuration.admitsAnonymous, !configuration.settings.hasAuthorizer { shard.schemas.publish(to: registry) }
         shard.schemas.gate = RegistryGate(
-            shard.loop, settings, shard.schemas.registry, shard.services.access, shard.connections.logins
+            shard.loop, configuration, shard.schemas.registry, shard.services.access, shard.connections.logins
         ) { work in
             post { work($0.services.access) }
         }

@@ -6,14 +6,14 @@ import TLS
 
 /// The certificate of all addresses with `https://`. Its settings are those that a listener named HTTPS would have.
 struct HTTPSecurity: Sendable {
-    private static let listener = Configuration.Listener(name: "HTTPS", securityProtocol: .saslTLS, host: "", port: 0)
+    fileprivate static let listener = Configuration.Listener(
+        name: "HTTPS", securityProtocol: .saslTLS, host: "", port: 0)
 
     private var certificate: Renewable<HTTPCertificate>?
 
     /// Reads files.
     init(_ configuration: BrokerConfiguration) throws(StartupError) {
-        guard (configuration.observability.httpListeners + configuration.registryListeners).contains(where: \.usesTLS)
-        else { return }
+        guard configuration.tlsListeners.contains(Self.listener) else { return }
         do {
             certificate = try Renewable(ListenerTLS(Self.listener, configuration.settings).settings) { settings in
                 guard settings.clientAuthentication == .none, let identity = try settings.identities().first else {
@@ -51,5 +51,13 @@ struct HTTPSecurity: Sendable {
         } catch {
             throw StartupError(.configuration, "\(error)")
         }
+    }
+}
+
+extension BrokerConfiguration {
+    /// The listeners with TLS, and the one that stands for all addresses with `https://`.
+    package var tlsListeners: [Configuration.Listener] {
+        let hasHTTPS = (observability.httpListeners + registryListeners).contains(where: \.usesTLS)
+        return listeners.filter(\.securityProtocol.usesTLS) + (hasHTTPS ? [HTTPSecurity.listener] : [])
     }
 }

@@ -3,8 +3,8 @@ import TLS
 
 /// What a listener with TLS needs for new connections. Making one reads files.
 package struct ListenerTLS: Sendable {
-    package let settings: TLSSettings
-    package let context: TLSContext
+    package private(set) var settings: TLSSettings
+    package private(set) var context: TLSContext
     /// nil if users log in by SASL, not by their certificates.
     let mapping: PrincipalMapping?
 
@@ -23,5 +23,12 @@ package struct ListenerTLS: Sendable {
         } catch {
             throw TLSError("listener \(listener.name): \(error)")
         }
+    }
+
+    func renewingRevocationLists() throws(TLSError) -> ListenerTLS {
+        var renewed = self
+        renewed.settings = try settings.renewingRevocationLists()
+        if renewed.settings != settings { renewed.context = try TLSContext(server: renewed.settings) }
+        return renewed
     }
 }

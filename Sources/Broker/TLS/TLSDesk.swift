@@ -24,14 +24,15 @@ final class TLSDesk {
     /// The outcomes for postponed requests, by the numbers of their sessions.
     var trials: [UInt64: TLSTrial] = [:]
     private var listeners: [String: ListenerTLS] = [:]
-    /// The oldest comes first.
-    private var handshakes: [(session: ClientSession, start: MonotonicTime)] = []
+    /// By address, the oldest first. No list is empty.
+    private var handshakes: [String: [(session: ClientSession, start: MonotonicTime)]] = [:]
+    private var handshakeCount = 0
 
     /// Uses `tls` for the listener's new connections, and closes those whose certificate it revokes.
     func renew(_ listener: String, _ tls: ListenerTLS, sessions: some Sequence<ClientSession>) {
         listeners[listener] = tls
         for session in sessions where session.identity.listener.name == listener {
-            guard let certificate = transport(of: session)?.peerCertificate, tls.context.hasRevoked(certificate) else {
+            guard transport(of: session)?.peerChain.contains(where: tls.context.hasRevoked) == true else {
                 continue
             }
             close(session, .certificate("certificate revoked"))
@@ -45,25 +46,39 @@ final class TLSDesk {
         guard let transport = transport(of: session) else { return }
         if let failure = transport.failure { report(failure, of: session) }
         guard !transport.isEstablished else { return }
-        handshakes.removeAll { $0.session === session }
+        forgetHandshake(of: session)
         if session.connection.closeReason == .noFirstFrame { report(TLSDesk.tooSlow, of: session) }
     }
 
     private func begin(_ session: ClientSession) -> TLSContext? {
-        let now = session.services.loop.now
-        if handshakes.count >= TLSDesk.mostHandshakes, let oldest = handshakes.first {
-            guard now - oldest.start > TLSDesk.patience else {
+        let (now, host) = (session.services.loop.now, session.connection.peer.hostText)
+        if handshakeCount >= TLSDesk.mostHandshakes,
+            let crowd = handshakes.values.max(by: { ($0.count, $1[0].start) < ($1.count, $0[0].start) })
+        {
+            // An address with many handshakes does not keep others waiting.
+            guard crowd.count > 2 * handshakes[host, default: []].count + 1 || now - crowd[0].start > TLSDesk.patience
+            else {
                 session.connection.pauseReading(until: now + TLSDesk.retryDelay)
                 return nil
             }
-            close(handshakes.removeFirst().session, TLSDesk.tooSlow)
+            forgetHandshake(of: crowd[0].session)
+            close(crowd[0].session, TLSDesk.tooSlow)
         }
-        handshakes.append((session, now))
+        handshakes[host, default: []].append((session, now))
+        handshakeCount += 1
         return tls(of: session).context
     }
 
+    private func forgetHandshake(of session: ClientSession) {
+        let host = session.connection.peer.hostText
+        guard let place = handshakes[host]?.firstIndex(where: { $0.session === session }) else { return }
+        handshakes[host]?.remove(at: place)
+        if handshakes[host]?.isEmpty == true { handshakes[host] = nil }
+        handshakeCount -= 1
+    }
+
     private func end(_ session: ClientSession, _ certificate: Certificate?) throws(TLSError) {
-        handshakes.removeAll { $0.session === session }
+        forgetHandshake(of: session)
         guard let certificate else { return }
         let tls = tls(of: session)
         // The handshake may have begun before the newest list came.

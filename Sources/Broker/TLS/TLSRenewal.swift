@@ -33,26 +33,25 @@ final class TLSRenewal {
         let earlier = loop.now - since < TLSRenewal.longestUse ? current : nil
         loop.run(
             patientlyOn: view.context.pool,
-            job: { Result { () throws(TLSError) in try ListenerTLS(listener, settings.inForce, earlier: earlier) } },
-            then: take)
+            job: { [current] () -> (ListenerTLS, TLSError?) in
+                do throws(TLSError) {
+                    return (try ListenerTLS(listener, settings.inForce, earlier: earlier), nil)
+                } catch {
+                    // A key store that cannot be read must not keep a certificate from being revoked.
+                    return ((try? current.renewingRevocationLists()) ?? current, error)
+                }
+            }, then: take)
     }
 
-    private func take(_ result: Result<ListenerTLS, TLSError>) {
+    private func take(_ new: ListenerTLS, problem: TLSError?) {
         loop.schedule(after: .seconds(1), read)
-        switch result {
-        case .failure(let problem):
-            if problem != loggedProblem {
-                log.error("TLS is not renewed, and goes on as before", metadata: ["error": "\(problem)"])
-            }
-            loggedProblem = problem
-        case .success(let new):
-            loggedProblem = nil
-            guard new.context !== current.context || new.mapping?.text != current.mapping?.text else { return }
-            publish(new)
-            if new.settings != current.settings {
-                log.info("TLS is renewed", metadata: ["listener": "\(listener.name)"])
-            }
-            (current, since) = (new, loop.now)
+        if let problem, problem != loggedProblem {
+            log.error("TLS is not renewed, and goes on as before", metadata: ["error": "\(problem)"])
         }
+        loggedProblem = problem
+        guard new.context !== current.context else { return }
+        publish(new)
+        if new.settings != current.settings { log.info("TLS is renewed", metadata: ["listener": "\(listener.name)"]) }
+        (current, since) = (new, loop.now)
     }
 }

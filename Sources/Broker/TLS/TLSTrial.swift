@@ -24,7 +24,7 @@ struct TLSTrial: Sendable {
         let (view, session) = (context.view, context.session)
         if let outcome = session.services.tls.trials.removeValue(forKey: session.identity.number) { return outcome }
         let passed = TLSTrial(node: view.nodeID)
-        let listeners = view.context.configuration.listeners.filter(\.securityProtocol.usesTLS)
+        let listeners = view.context.configuration.tlsListeners
         guard !listeners.isEmpty, types.contains(ConfigurationResource.Kind.broker.rawValue) else { return passed }
         let controller = Controller(configuration: view.context.configuration, image: view.image)
         let (settings, resume) = (view.liveSettings, session.postpone())

@@ -10,24 +10,14 @@ public enum RegistryAction: String, Sendable {
     case configure
 }
 
-/// The thing whose rules decide on a request. There is one for each subject, so no rule opens what another closes.
+/// What a request is about.
 public enum RegistryResource: Sendable {
-    /// For the subjects `TOPIC-key` and `TOPIC-value` of the default context.
-    case topic(String)
-    /// Any other subject, written `:.context:name` outside the default context.
+    /// Written `:.context:name` outside the default context.
     case subject(String)
     /// For contexts, and for what reaches beyond one subject.
     case cluster
 
-    init(_ subject: SubjectName) {
-        let bytes = Array(subject.name.text.utf8)
-        let ending = ["-key", "-value"].map(\.utf8).first { bytes.dropFirst().suffix($0.count).elementsEqual($0) }
-        if let ending, subject.isInDefaultContext {
-            self = .topic(String(decoding: bytes.dropLast(ending.count), as: UTF8.self))
-        } else {
-            self = subject.isContext ? .cluster : .subject(subject.description)
-        }
-    }
+    init(_ subject: SubjectName) { self = subject.isContext ? .cluster : .subject(subject.description) }
 }
 
 /// What the sender of a request may do. Asked on any thread.

@@ -11,6 +11,8 @@ import Runtime
 /// - Throws: the exit status of the process, unless it is success.
 func serve(_ options: BrokerOptions, logFormat: LogFormat) throws {
     ProcessSetup.tuneAllocator()
+    // Records, credentials and the audit are not for the other users of the machine.
+    umask(umask(0) | 0o007)
     _ = ProcessSetup.raiseDescriptorLimit()
     ProcessSetup.block(endingSignals)
     let manager = ServiceManager()
@@ -36,9 +38,12 @@ private func run(_ options: BrokerOptions, _ manager: ServiceManager) throws {
     _ = try Shard.start(name: "signals") { awaitSignal(on: $0, interruption, end) }
     let server = try BrokerServer.start(
         configuration, build: Version.build, interruption: interruption, failed: { _ in kill(getpid(), SIGTERM) })
-    for endpoint in server.endpoints where !isLoopback(endpoint) {
+    for (endpoint, listener) in zip(server.endpoints, configuration.listeners)
+    where !isLoopback(endpoint) && !configuration.settings.authenticates(on: listener)
+        && !configuration.settings.hasAuthorizer
+    {
         log.warning(
-            "every client that can connect may do everything: there is no authentication yet",
+            "every client that can connect may do everything: see 'martlet secure'",
             metadata: ["listener": "\(endpoint)"])
     }
     notify { () throws(SystemError) in try manager.isReady(on: server.endpoints.map(\.description)) }

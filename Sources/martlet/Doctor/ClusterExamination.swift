@@ -1,5 +1,6 @@
 import Bytes
 import CommandLine
+import Configuration
 import KafkaClientCore
 import KafkaProtocol
 import Runtime
@@ -117,9 +118,11 @@ final class ClusterExamination {
     /// the address leads to the right one.
     private func askSettings(_ index: Int, _ client: Client) {
         let id = facts.nodes[index].id
-        client.describeSettings(of: [.broker(id)], names: ["node.id"]) { results in
+        client.describeSettings(of: [.broker(id)], names: ["node.id", BrokerKeys.authorizerMode]) { results in
             switch results.first {
-            case .success?: self.facts.nodes[index].isItself = true
+            case .success(let settings)?:
+                self.facts.nodes[index].isItself = true
+                if settings.contains(where: { $0.value == "observe" }) { self.facts.observesAcls = true }
             case .failure(let error)? where error.code == .broker(.invalidRequest):
                 self.facts.nodes[index].isItself = false
             case .failure?, nil: break

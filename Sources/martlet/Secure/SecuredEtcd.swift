@@ -1,5 +1,6 @@
 import EtcdGateway
 import Runtime
+import TLS
 
 /// The files, settings and commands for an etcd that asks for a certificate and for a login.
 ///
@@ -24,10 +25,19 @@ struct SecuredEtcd {
             }
         }
         let members = address.endpoints.map(\.host)
+        if !folder.has("etcd/peer.pem") { try makePeerCertificate(for: members) }
         try folder.issue("etcd/member.pem", to: "etcd", isOrganization: true, hosts: members)
         try folder.issue("\(own)/etcd.pem", to: "etcd client", isOrganization: true, hosts: [host])
         try folder.write("\(own)/etcd.password", readText(folder["etcd/martlet.password"]))
         return isNew ? [instructions] : []
+    }
+
+    /// Who may speak Raft to etcd can change any key. So its members have an authority of their own, whose key is dropped.
+    private func makePeerCertificate(for members: [String]) throws {
+        let authority = try TLSIdentity.authority(named: "Peers of etcd", days: 3_650)
+        let peer = try authority.issue(to: "etcd peer", isOrganization: true, hosts: members, days: 3_650)
+        try folder.write("etcd/peer-authority.pem", authority.chainPEM)
+        try folder.write("etcd/peer.pem", peer.chainPEM + peer.keyPEM)
     }
 
     func settings(_ own: String) -> String {
@@ -46,15 +56,15 @@ struct SecuredEtcd {
     private var instructions: String {
         let (member, authority) = (folder["etcd/member.pem"], folder["authority.pem"])
         return """
-            Copy \(member) and \(authority) to /etc/etcd on etcd's machines, for the user etcd alone.
+            Copy \(folder["etcd/*.pem"]) and \(authority) to /etc/etcd on etcd's machines, for the user etcd alone.
             Give all its URLs https://, and add to /etc/default/etcd:
                 ETCD_CERT_FILE=/etc/etcd/member.pem
                 ETCD_KEY_FILE=/etc/etcd/member.pem
                 ETCD_TRUSTED_CA_FILE=/etc/etcd/authority.pem
                 ETCD_CLIENT_CERT_AUTH=true
-                ETCD_PEER_CERT_FILE=/etc/etcd/member.pem
-                ETCD_PEER_KEY_FILE=/etc/etcd/member.pem
-                ETCD_PEER_TRUSTED_CA_FILE=/etc/etcd/authority.pem
+                ETCD_PEER_CERT_FILE=/etc/etcd/peer.pem
+                ETCD_PEER_KEY_FILE=/etc/etcd/peer.pem
+                ETCD_PEER_TRUSTED_CA_FILE=/etc/etcd/peer-authority.pem
                 ETCD_PEER_CLIENT_CERT_AUTH=true
                 ETCD_AUTO_COMPACTION_RETENTION=1h
 

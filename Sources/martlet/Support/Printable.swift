@@ -4,10 +4,10 @@ extension StringProtocol {
     var printable: String {
         var text = ""
         for scalar in unicodeScalars {
-            switch scalar.properties.generalCategory {
-            case .control, .lineSeparator, .paragraphSeparator: text += "\\u{\(String(scalar.value, radix: 16))}"
-            default: text.unicodeScalars.append(scalar)
-            }
+            let isControl = [.control, .lineSeparator, .paragraphSeparator].contains(scalar.properties.generalCategory)
+            text +=
+                isControl || scalar.properties.isBidiControl
+                ? "\\u{\(String(scalar.value, radix: 16))}" : String(scalar)
         }
         return text
     }

@@ -93,7 +93,8 @@ import Testing
             plan.maximumWait = .seconds(3_600)
             let desk = FollowerDesk(
                 ReplicaFetcher.Environment(
-                    loop: ShardLoop(shard: loop, resolvers: pool), node: 9, plan: plan, requestTimeout: .seconds(20)),
+                    loop: ShardLoop(shard: loop, resolvers: pool, security: .plaintext), node: 9, plan: plan,
+                    requestTimeout: .seconds(20)),
                 InterBrokerListeners(chosen: nil, own: ["BROKERS"]))
             desk.update(image)
             inbox.open { partition in

@@ -103,7 +103,7 @@ import Testing
         _ = try simulation.run(in: client) {
             let pool = try BlockingPool(name: "resolver", threads: 1)
             return try Shard.start(name: "client") { shard in
-                let loop = ShardLoop(shard: shard, resolvers: pool)
+                let loop = ShardLoop(shard: shard, resolvers: pool, security: .plaintext)
                 let connection = BrokerConnection(
                     endpoint: BrokerAddress(host: "10.0.0.\(broker)", port: 9092), loop: loop,
                     configuration: .init(clientId: "producer"), seed: 1)

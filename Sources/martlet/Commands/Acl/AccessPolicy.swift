@@ -1,4 +1,5 @@
 import Authorization
+import Configuration
 import KafkaClientCore
 import Metadata
 
@@ -9,8 +10,8 @@ struct AccessPolicy {
     let settings: [String: String]
     var rules: [AclBinding] = []
 
-    var isOfMartlet: Bool { settings["martlet.authorizer.mode"] != nil }
-    var isObserving: Bool { settings["martlet.authorizer.mode"] == "observe" }
+    var isOfMartlet: Bool { settings[BrokerKeys.authorizerMode] != nil }
+    var isObserving: Bool { settings[BrokerKeys.authorizerMode] == "observe" }
 
     var authorizer: Authorizer {
         Authorizer(
@@ -22,7 +23,7 @@ struct AccessPolicy {
     static func read(_ session: ClusterSession, then: @escaping (AccessPolicy) -> Void) {
         let found = session.orFail { (cluster: ClusterMetadata) in
             let brokers = cluster.brokers.keys.sorted()
-            let names = ["super.users", "allow.everyone.if.no.acl.found", "martlet.authorizer.mode"]
+            let names = ["super.users", "allow.everyone.if.no.acl.found", BrokerKeys.authorizerMode]
             session.client.describeSettings(of: brokers.prefix(1).map { .broker($0) }, names: names) { results in
                 let pairs = ((try? results.first?.get()) ?? []).map { ($0.name, $0.value ?? "") }
                 var policy = AccessPolicy(brokers: brokers, settings: Dictionary(pairs) { first, _ in first })

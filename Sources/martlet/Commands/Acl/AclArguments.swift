@@ -47,15 +47,13 @@ enum AclRole: Equatable, ExpressibleByArgument {
     static var valueKind: ValueKind { .choice(all.map(\.argumentText)) }
 
     /// Empty if the role means nothing for this type.
-    func operations(on type: ResourceType, _ permission: AclPermission) -> [AclOperation] {
+    func operations(on type: ResourceType) -> [AclOperation] {
         switch (self, type) {
         case (.admin, _): [.all]
         case (.only(let operation), _): [operation]
         case (.reader, .topic), (.reader, .group), (.reader, .subject): [.read]
         case (.reader, .cluster): [.describe, .describeConfigs]
-        // A serializer looks its schema up before it registers it.
-        case (.writer, .subject): permission == .allow ? [.read, .write] : [.write]
-        case (.writer, .topic), (.writer, .transactionalID): [.write]
+        case (.writer, .topic), (.writer, .transactionalID), (.writer, .subject): [.write]
         default: []
         }
     }
@@ -106,13 +104,16 @@ struct AclRuleArguments: ParsableArguments {
     func rules(_ permission: AclPermission) throws -> [AclBinding] {
         let host = try scope.hostSpellings().last ?? "*"
         return try scope.resources(topics: topics).flatMap { resource in
-            let (operations, text) = (role.operations(on: resource.type, permission), resource.name.text)
+            let (operations, text) = (role.operations(on: resource.type), resource.name.text)
             guard !operations.isEmpty else {
                 throw ValidationError(
                     "the role \(role.argumentText) means nothing for a \(resource.type.name)",
                     hint:
                         "Groups belong to readers, transactional ids to writers. Give each role by a command of its own."
                 )
+            }
+            if permission == .allow, let topic = resource.topicOfSubject {
+                throw ValidationError("the subject \(text) follows the rules of the \(topic)")
             }
             guard !text.isEmpty, !text.dropLast().contains("*") else {
                 throw ValidationError("'\(text)' is no pattern: give a name, or a prefix with * at its end")

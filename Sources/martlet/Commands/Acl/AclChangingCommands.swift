@@ -92,7 +92,8 @@ struct AclSuggestCommand: ParsableCommand {
             discussion: """
                 With martlet.authorizer.mode=observe each broker remembers, until it stops, what it would have refused. This prints \
                 the commands that allow it. Read them first: they allow whatever anybody has tried. Nothing is suggested \
-                against a rule that denies, and rules for clients without a login are only printed as comments.
+                against a rule that denies. Rules for clients without a login, for changes of the cluster and for topics \
+                that begin with _ are only printed as comments.
                 """,
             examples: [Example("print the commands", "martlet acl suggest")], seeAlso: ["martlet acl grant"])
     }
@@ -136,11 +137,17 @@ struct AclSuggestCommand: ParsableCommand {
 }
 
 extension AclBinding {
-    /// Clients choose the names, so one must not be read as a wider pattern or as an option.
+    /// Clients choose what is observed. So a name must not be read as a wider pattern or as an option, and no right may
+    /// lead to others.
     fileprivate var isSafeToSuggest: Bool {
         let name = pattern.name.text
-        return principal != .anonymous && !name.contains("*") && name.first != "-"
-            && ![.user, .delegationToken].contains(pattern.type)
+        guard principal != .anonymous, !name.contains("*"), name.first != "-" else { return false }
+        switch pattern.type {
+        case .cluster: return [.describe, .describeConfigs, .idempotentWrite].contains(operation)
+        case .topic: return name.first != "_"
+        case .group, .transactionalID, .subject: return true
+        case .user, .delegationToken: return false
+        }
     }
 }
 

@@ -86,8 +86,9 @@ struct AclExplainCommand: ParsableCommand {
     private func explain(_ ruling: Ruling, on resource: Resource, _ session: ClusterSession) {
         session.write("\(principal) may \(ruling.isAllowed ? "" : "not ")\(operation.name) \(resource)\n")
         session.write("  because: \(ruling.description.printable)\n")
+        let guarded = resource.topicOfSubject ?? resource
         var command =
-            "grant " + AclBinding(.allow, principal, operation, ResourcePattern(resource.type, resource.name)).arguments
+            "grant " + AclBinding(.allow, principal, operation, ResourcePattern(guarded.type, guarded.name)).arguments
         if case .rule(let rule) = ruling { command = "revoke --deny \(rule.arguments)" }
         if !ruling.isAllowed { session.write("  to change that: \(session.hint("martlet acl \(command)"))\n") }
     }

@@ -4,7 +4,15 @@ import Metadata
 import Runtime
 
 extension Diagnosis {
-    mutating func examine(_ rule: AclBinding) {
+    mutating func examineAcls(of cluster: ClusterFacts) {
+        for rule in cluster.acls { examine(rule) }
+        guard cluster.observesAcls else { return }
+        find(
+            .warning, "acl.observed", "the ACLs are only observed", why: "Everybody may do everything.",
+            fix: "martlet config set --broker default martlet.authorizer.mode=enforce")
+    }
+
+    private mutating func examine(_ rule: AclBinding) {
         guard let flaw = rule.flaw else { return }
         find(
             rule.permission == .deny ? .error : .warning, "acl.unmatchable",

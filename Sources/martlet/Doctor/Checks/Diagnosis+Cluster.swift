@@ -36,7 +36,7 @@ extension Diagnosis {
         }
         for broker in cluster.fenced { examineFenced(broker) }
         examineVersions(cluster.nodes)
-        for rule in cluster.acls { examine(rule) }
+        examineAcls(of: cluster)
         examine(cluster.partitions)
         if let skew = cluster.skew { examine(skew) }
     }

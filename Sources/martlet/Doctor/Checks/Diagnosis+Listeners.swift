@@ -77,7 +77,7 @@ extension Diagnosis {
     private mutating func examineExposure(_ listener: ListenerFacts) {
         guard !listener.addresses.isEmpty, !listener.isLoopback else { return }
         let shelter = "protect it by a firewall or a private network, or listen on localhost"
-        if listener.advertised == nil {
+        if listener.name == "HTTP" {
             find(
                 .note, "listener.open", "everybody who can connect to \(listener.address) may read the metrics",
                 why: "They contain the names of topics and groups.", fix: shelter)
@@ -90,7 +90,9 @@ extension Diagnosis {
             find(
                 .warning, "listener.unencrypted", "clients log in at \(listener.address) without TLS",
                 why: "Whoever is on the way can read all records, and take over a connection after its login.",
-                fix: "give \(listener.name) the protocol SASL_SSL in listener.security.protocol.map")
+                fix: listener.advertised == nil
+                    ? "write https:// before the address"
+                    : "give \(listener.name) the protocol SASL_SSL in listener.security.protocol.map")
         }
     }
 }

@@ -61,6 +61,7 @@ struct ClusterFacts: Sendable {
     var id: String?
     var nodes: [Node] = []
     /// Brokers that the cluster takes for dead.
+    var observesAcls = false
     var acls: [AclBinding] = []
     var fenced: [RegisteredBroker] = []
     var partitions = Partitions()

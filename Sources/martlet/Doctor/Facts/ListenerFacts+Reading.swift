@@ -11,8 +11,7 @@ extension ListenerFacts {
                 name: listener.name, key: "listeners", address: HostPort(host: listener.host, port: listener.port))
             facts.probe()
             facts.isEncrypted = listener.securityProtocol.usesTLS
-            let needsCertificate = configuration.settings.tlsLookup(for: listener)("ssl.client.auth") == "required"
-            facts.authenticates = listener.securityProtocol.usesSASL || facts.isEncrypted && needsCertificate
+            facts.authenticates = configuration.settings.authenticates(on: listener)
             let named = configuration.advertisedListeners.map { $0[index] }
             let host = named?.host ?? (listener.isWildcard ? ProcessSetup.hostName : listener.host)
             let told = HostPort(host: host, port: named?.port ?? listener.port)
@@ -25,6 +24,14 @@ extension ListenerFacts {
                 name: "HTTP", key: "martlet.http.listeners", address: HostPort(host: listener.host, port: listener.port)
             )
             facts.probe()
+            all.append(facts)
+        }
+        for listener in configuration.registryListeners {
+            var facts = ListenerFacts(
+                name: "registry", key: "martlet.registry.listeners",
+                address: HostPort(host: listener.host, port: listener.port))
+            facts.probe()
+            (facts.isEncrypted, facts.authenticates) = (listener.usesTLS, !configuration.admitsAnonymous)
             all.append(facts)
         }
         return all
