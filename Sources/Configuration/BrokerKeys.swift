@@ -8,10 +8,9 @@ public enum BrokerKeys {
 
     private static let byName: [String: ConfigurationKey] = {
         let tables = [
-            tls, javaTLS,
-            access,
             identity, log, network, replication, cleaner, groups, shareAndStreamsGroups, coordinators, quorum, tiered,
-            quotas, operations, security, sasl, observability, cluster, followers, registry, transactions,
+            quotas, operations, security, tls, javaTLS, sasl, access, observability, cluster, followers, registry,
+            transactions,
         ]
         return Dictionary(uniqueKeysWithValues: tables.joined().map { ($0.name, $0) })
     }()

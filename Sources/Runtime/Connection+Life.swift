@@ -96,7 +96,10 @@ extension Connection {
     /// the memory that is there; and one connection of a shard may exceed the budget, so that somebody's frame gets whole
     /// and frees its memory. The others stop reading (nil).
     func readAllowance() -> Int? {
-        guard shard.memory.isExceeded else { return Connection.readLimit }
+        guard shard.memory.isExceeded else {
+            // What is read may have to be kept, so a peer that may send only small frames gets only small reads.
+            return min(Connection.readLimit, max(maximumFrameSize, Scratch.smallestRead))
+        }
         if charged == 0, input.memoryBytes == 0 { return Scratch.smallestRead }
         if let buffer = input.frame, input.frameFilled < buffer.capacity || shard.enterOverdraft(self) { return 0 }
         stop(.starved)

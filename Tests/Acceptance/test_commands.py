@@ -241,7 +241,7 @@ def test_the_start_is_logged_with_version_addresses_and_directory(broker, make_b
     assert re.search(r"starting.*version=.*martlet \d+\.\d+\.\d+", log)
     assert re.search(rf"started .*listeners=\S*{broker.address}", log)
     assert re.search(rf"started .*data=\S*{re.escape(str(broker.data))}", log)
-    warning = "every client that can connect may do everything: there is no authentication yet"
+    warning = "every client that can connect may do everything: see 'martlet secure'"
     assert warning not in log
     assert warning in make_broker("open", host="0.0.0.0").start().log_text()
 

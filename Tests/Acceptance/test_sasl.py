@@ -19,6 +19,7 @@ from clients import wait_until
 from clusters import Cluster
 from conftest import need
 from sasl import MECHANISMS, PASSWORD, SHA256, SHA512, Key, Peer, Provider, Refused, initial_credentials, jaas
+from secured import AUTHORIZER
 from tools import Tools
 
 pytestmark = pytest.mark.martlet
@@ -346,6 +347,14 @@ def test_who_may_do_what_with_a_token(shared):
     bob.ask("RenewDelegationToken", 2, hmac=token["hmac"], renewPeriodMs=1)
     wait_until(lambda: refusal(Peer(shared).delegated, token))
     assert bob.ask("RenewDelegationToken", 2, hmac=token["hmac"])["errorCode"] == 66
+
+
+def test_observed_rules_give_away_no_token(make_broker):
+    broker = make_broker(settings=SETTINGS | AUTHORIZER | {"martlet.authorizer.mode": "observe"}).start()
+    bob, carol = Peer(broker).plain("bob"), Peer(broker).plain("carol")
+    assert bob.ask("CreateDelegationToken", 3)["errorCode"] == 0
+    assert carol.ask("DescribeDelegationToken", 3, owners=None)["tokens"] == []
+    assert carol.ask("CreateDelegationToken", 3, ownerPrincipalType="User", ownerPrincipalName="bob")["errorCode"] == 65
 
 
 def test_expired_tokens_are_removed(make_broker):

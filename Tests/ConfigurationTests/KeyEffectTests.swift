@@ -5,9 +5,11 @@ import Testing
 
 /// A key is marked as having an effect exactly if the program reads it.
 struct KeyEffectTests {
-    /// Keys whose names are composed in the code that reads them.
+    /// Keys whose names are composed, or a constant, in the code that reads them.
     private let composed: Set<String> = [
         "martlet.metrics.groups", "martlet.metrics.partitions", "martlet.metrics.topics",
+        "sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.credentials.client.secret",
+        "sasl.oauthbearer.scope", "sasl.oauthbearer.token.endpoint.url", BrokerKeys.authorizerMode,
     ]
 
     /// The texts in quotes in all sources except the tables of keys, and the lists of how keys change.

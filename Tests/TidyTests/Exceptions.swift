@@ -20,7 +20,7 @@ enum Exceptions {
             "Sources/SchemaRegistry/Store/SchemaParser.swift",
             "parsed schemas that the registry's pools share; no shard does"
         ),
-        ("Sources/Broker/TLS/Renewable.swift", "any thread takes the newest certificate, once for a connection"),
+        ("Sources/Broker/Context/Renewable.swift", "any thread takes the newest certificate, once for a connection"),
         ("Sources/Logging/", "levels that can be changed while the program runs"),
         ("Sources/Files/", "the simulated disk, which tests share between threads"),
         ("Sources/Bytes/Buffer.swift", "one bit by which memory for another thread is handed over once"),

@@ -18,6 +18,7 @@ final class ConnectionDesk {
     private let services: SessionServices
     private let server: RequestDispatcher
     let logins: LoginDesk
+    private let handshakes = TLSDesk()
     private let peers: Peers<ConnectionDesk>
     private let log = Logger(label: "broker")
     private(set) var sessions = SessionTable()
@@ -62,8 +63,8 @@ final class ConnectionDesk {
 
     /// Gives every shard the keys and certificates of a listener. Called on the first shard.
     func renew(_ listener: String, _ tls: ListenerTLS) {
-        services.tls.renew(listener, tls, sessions: sessions.all)
-        peers.tellOthers { $0.services.tls.renew(listener, tls, sessions: $0.sessions.all) }
+        handshakes.renew(listener, tls, sessions: sessions.all)
+        peers.tellOthers { $0.handshakes.renew(listener, tls, sessions: $0.sessions.all) }
     }
 
     // MARK: Accepting
@@ -155,12 +156,12 @@ final class ConnectionDesk {
                     access: Access(services.access, peer: connection.peer, listener: listener.name),
                     isRestricted: services.access.authorizer != nil))
         }
-        services.tls.opened(session)
+        handshakes.opened(session)
         return gate.map { GatedConnection($0, session) } ?? session
     }
 
     private func closed(_ session: ClientSession) {
-        services.tls.closed(session)
+        handshakes.closed(session)
         sessions.remove(session.identity.number)
         log.debug(
             "connection closed",

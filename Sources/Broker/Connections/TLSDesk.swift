@@ -21,8 +21,6 @@ final class TLSDesk {
         func endHandshake(with certificate: Certificate?) throws(TLSError) { try desk.end(session, certificate) }
     }
 
-    /// The outcomes for postponed requests, by the numbers of their sessions.
-    var trials: [UInt64: TLSTrial] = [:]
     private var listeners: [String: ListenerTLS] = [:]
     /// By address, the oldest first. No list is empty.
     private var handshakes: [String: [(session: ClientSession, start: MonotonicTime)]] = [:]
@@ -42,7 +40,7 @@ final class TLSDesk {
     func opened(_ session: ClientSession) { transport(of: session)?.acceptor = Acceptor(desk: self, session: session) }
 
     func closed(_ session: ClientSession) {
-        trials[session.identity.number] = nil
+        session.services.tlsTrials[session.identity.number] = nil
         guard let transport = transport(of: session) else { return }
         if let failure = transport.failure { report(failure, of: session) }
         guard !transport.isEstablished else { return }
@@ -87,7 +85,7 @@ final class TLSDesk {
         guard let user = mapping.user(for: certificate.subject) else {
             throw TLSError("no rule of ssl.principal.mapping.rules matches its name")
         }
-        session.logIn(Login(.user(user), mechanism: "SSL"))
+        session.identity.access.logIn(Login(.user(user), mechanism: "SSL"))
     }
 
     private func tls(of session: ClientSession) -> ListenerTLS {
@@ -108,6 +106,8 @@ final class TLSDesk {
 
     private func report(_ failure: TLSFailure, of session: ClientSession) {
         session.warn(of: .handshake(failure))
-        if case .certificate(let reason) = failure { session.refuseLogin(user: nil, mechanism: "SSL", reason: reason) }
+        if case .certificate(let reason) = failure {
+            session.identity.access.refuseLogin(user: nil, mechanism: "SSL", reason: reason)
+        }
     }
 }

@@ -151,7 +151,7 @@ final class SaslGate: RequestServer {
             (login, attempt.user) = (new, identity.user)
             enter(.open(until: lifetimeMs.map { loop.now + .milliseconds($0) } ?? .distantFuture), session)
             session.connection.maximumFrameSize = session.connection.options.maximumFrameSize
-            session.logIn(new)
+            session.identity.access.logIn(new)
             send(message, lifetimeMs: lifetimeMs ?? 0, reply, session)
         }
     }
@@ -188,7 +188,9 @@ final class SaslGate: RequestServer {
     }
 
     private func audit(_ reason: String, _ session: ClientSession) {
-        if !hasRefused { session.refuseLogin(user: attempt.user, mechanism: attempt.mechanism, reason: reason) }
+        if !hasRefused {
+            session.identity.access.refuseLogin(user: attempt.user, mechanism: attempt.mechanism, reason: reason)
+        }
         hasRefused = true
     }
 }

@@ -22,7 +22,9 @@ struct TLSTrial: Sendable {
         for context: RequestContext, types: [Int8], records: @escaping @Sendable (Controller) -> [MetadataRecord]
     ) -> TLSTrial? {
         let (view, session) = (context.view, context.session)
-        if let outcome = session.services.tls.trials.removeValue(forKey: session.identity.number) { return outcome }
+        if let problem = session.services.tlsTrials.removeValue(forKey: session.identity.number) {
+            return TLSTrial(node: view.nodeID, problem: problem)
+        }
         let passed = TLSTrial(node: view.nodeID)
         let listeners = view.context.configuration.tlsListeners
         guard !listeners.isEmpty, types.contains(ConfigurationResource.Kind.broker.rawValue) else { return passed }
@@ -31,7 +33,7 @@ struct TLSTrial: Sendable {
         session.services.loop.run(
             patientlyOn: view.context.pool, job: { passed.trying(records(controller), over: settings, on: listeners) }
         ) { outcome in
-            if !session.isClosed { session.services.tls.trials[session.identity.number] = outcome }
+            if !session.isClosed { session.services.tlsTrials[session.identity.number] = .some(outcome.problem) }
             resume()
         }
         return nil

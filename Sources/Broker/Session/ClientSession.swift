@@ -5,6 +5,7 @@ import Logging
 import Partitions
 import Replication
 import Runtime
+import TLS
 
 /// Serves the requests that sessions read from their connections.
 protocol RequestServer: AnyObject {
@@ -24,8 +25,9 @@ final class SessionServices {
     let quotas: ShardQuotas
     let access: AccessDesk
     let lostBrokers: LostBrokers
-    let tls = TLSDesk()
     let log = Logger(label: "broker")
+    /// For requests that were postponed to try TLS settings, by the numbers of their sessions: the problem, if any.
+    var tlsTrials: [UInt64: TLSError?] = [:]
     /// Logs that a client asked for something that this broker does not serve.
     var warn: (UnservedClients.Client) -> Void = { _ in }
     /// Finds the address by which clients of a listener reach a broker.

@@ -14,13 +14,3 @@ struct SessionIdentity {
     var login: Login { access.login }
     var principal: Principal { login.principal }
 }
-
-extension ClientSession {
-    /// Makes further requests count as those of this login.
-    func logIn(_ login: Login) { identity.access.logIn(login) }
-
-    /// Audits a login that has failed.
-    func refuseLogin(user: String?, mechanism: String, reason: String) {
-        identity.access.refuseLogin(user: user, mechanism: mechanism, reason: reason)
-    }
-}

@@ -10,7 +10,7 @@ extension SecurityFacts {
     /// Reads the files that the settings name, and asks etcd.
     static func read(_ configuration: BrokerConfiguration) -> SecurityFacts {
         var facts = SecurityFacts()
-        for listener in configuration.listeners where listener.securityProtocol.usesTLS {
+        for listener in configuration.tlsListeners {
             do {
                 let tls = try ListenerTLS(listener, configuration.settings)
                 facts.weakCipherSuites.append((listener.name, tls.context.weakCipherSuites))
