@@ -20,7 +20,6 @@ final class ConnectionDesk {
     let logins: LoginDesk
     private let handshakes = TLSDesk()
     private let peers: Peers<ConnectionDesk>
-    private let log = Logger(label: "broker")
     private(set) var sessions = SessionTable()
     /// Limits the broker's connections. Used only on the first shard.
     private var limits: ConnectionLimits
@@ -92,7 +91,7 @@ final class ConnectionDesk {
     /// Counts a new connection from that address, or returns the limit that refuses it.
     private func refuse(_ peer: SocketAddress) -> ConnectionLimits.Refusal? {
         guard let refusal = limits.opened(peer, now: services.loop.now) else { return nil }
-        log.debug("connection refused", metadata: ["peer": "\(peer)", "limit": "\(refusal.limit)"])
+        services.log.debug("connection refused", metadata: ["peer": "\(peer)", "limit": "\(refusal.limit)"])
         return refusal
     }
 
@@ -139,14 +138,15 @@ final class ConnectionDesk {
             try services.loop.adopt(handoff, options: options(for: listener)) { accept($0, listener, ordinal: ordinal) }
         } catch {
             connectionEnded(handoff.peer)
-            log.warning(
+            services.log.warning(
                 "an accepted connection could not be served",
                 metadata: ["peer": "\(handoff.peer)", "error": "\(error)"])
         }
     }
 
     private func accept(_ connection: Connection, _ listener: ListenerInfo, ordinal: UInt64) -> any ConnectionHandler {
-        log.debug("connection opened", metadata: ["peer": "\(connection.peer)", "listener": "\(listener.name)"])
+        services.log.debug(
+            "connection opened", metadata: ["peer": "\(connection.peer)", "listener": "\(listener.name)"])
         let gate = logins.settings.listeners[listener.name].map { SaslGate($0, server, logins) }
         let session = sessions.open { number in
             ClientSession(
@@ -163,7 +163,7 @@ final class ConnectionDesk {
     private func closed(_ session: ClientSession) {
         handshakes.closed(session)
         sessions.remove(session.identity.number)
-        log.debug(
+        services.log.debug(
             "connection closed",
             metadata: ["peer": "\(session.connection.peer)", "listener": "\(session.identity.listener.name)"])
         connectionEnded(session.connection.peer)

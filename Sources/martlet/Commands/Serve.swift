@@ -31,6 +31,11 @@ func serve(_ options: BrokerOptions, logFormat: LogFormat) throws {
 private func run(_ options: BrokerOptions, _ manager: ServiceManager) throws {
     let terminal = Terminal.current()
     let configuration = try BrokerConfiguration(try options.configurationInput())
+    if options.config == nil, !configuration.settings.hasAuthorizer,
+        let folder = configuration.logDirectories.map(SecurityFolder.path).first(where: { access($0, F_OK) == 0 })
+    {
+        throw ForgottenSecurity(folder: folder)
+    }
     log.info("starting", metadata: ["version": "\(Version.text)"])
     notify(manager.isOpening)
     let interruption = StartInterruption()
@@ -55,6 +60,18 @@ private func run(_ options: BrokerOptions, _ manager: ServiceManager) throws {
     if let failure = server.failure { throw failure }
 }
 
+/// The data directory was prepared by `martlet secure`, and the broker was started without those settings.
+private struct ForgottenSecurity: Error, CustomStringConvertible {
+    let folder: String
+
+    var description: String {
+        """
+        this data was secured by 'martlet secure', and would now be open to everybody. Start the broker with \
+        --config \(folder)/broker-HOST/server.properties, or move \(folder) away if it is to be open
+        """
+    }
+}
+
 /// Why the broker did not start, or ended.
 private struct ServerFailure {
     /// Never empty.
@@ -67,6 +84,9 @@ private struct ServerFailure {
         switch error {
         case let problems as ConfigurationProblems:
             reasons = problems.problems.map(\.description)
+            exitCode = .usage
+        case let error as ForgottenSecurity:
+            reasons = [error.description]
             exitCode = .usage
         case let error as UnreadableFile:
             reasons = ["--config: \(error)"]

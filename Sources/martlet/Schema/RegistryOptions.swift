@@ -21,11 +21,15 @@ struct RegistryOptions: ParsableArguments {
     /// The registry of the first broker that serves one; those named by `--bootstrap` come first.
     private static func find(_ connection: ConnectionOptions) throws -> String {
         var found: String?
+        var isRefused = false
         try ClusterSession.run(connection) { session in
             func ask(_ brokers: ArraySlice<(id: Int32, address: BrokerAddress)>) {
                 guard found == nil, let broker = brokers.first else { return session.finish() }
                 session.client.describeSettings(of: [.broker(broker.id)], names: [setting]) { results in
                     let listeners = (try? results.first?.get())?.first?.value ?? ""
+                    if case .failure(let error) = results.first, error.code == .broker(.clusterAuthorizationFailed) {
+                        isRefused = true
+                    }
                     found = url(of: listeners, on: broker.address.host)
                     ask(brokers.dropFirst())
                 }
@@ -40,10 +44,16 @@ struct RegistryOptions: ParsableArguments {
                 }
             }
         }
+        guard found != nil || !isRefused else {
+            throw SchemaFailure(
+                "this user may not ask the brokers where the schema registry is. Name it with --registry https://HOST:PORT, "
+                    + "or by schema.registry.url in the client's settings")
+        }
         guard let found else {
             throw SchemaFailure(
                 "no broker says where a schema registry is. Name one with --registry URL, or start the broker with "
-                    + "--set \(setting)=localhost:8081")
+                    + "--set \(setting)=\(connection.settings["sasl.mechanism"] == nil ? "" : "https://")localhost:8081"
+            )
         }
         return found
     }

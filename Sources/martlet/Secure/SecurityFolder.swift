@@ -17,7 +17,7 @@ struct SecurityFolder {
 
     /// Makes the authority if there is none.
     init(data: String, authorityKey: String?) throws {
-        path = "\(data)/security"
+        path = SecurityFolder.path(in: data)
         let (key, certificate) = (authorityKey ?? "\(path)/authority.key", "\(path)/authority.pem")
         self.authorityKey = key
         guard access(certificate, F_OK) == 0 || access(key, F_OK) == 0 else {
@@ -32,6 +32,8 @@ struct SecurityFolder {
         }
         authority = found
     }
+
+    static func path(in data: String) -> String { "\(data)/security" }
 
     /// The path of a file in the folder.
     subscript(name: String) -> String { "\(path)/\(name)" }

@@ -143,6 +143,7 @@ final class ClusterSession {
             return """
                 Is a broker running at \(options.bootstrap.argumentText)? Name another with --bootstrap HOST:PORT, or start \
                 one: martlet server --listen localhost:9092 --data ./data
+                A secured broker needs --command-config FILE, or --profile NAME.
                 """
         case .refused:
             return "TLS and the login are set by --command-config FILE, or by a profile: see 'martlet profile --help'."
@@ -151,7 +152,7 @@ final class ClusterSession {
             .broker(.transactionalIdAuthorizationFailed):
             return """
                 The cluster's ACLs do not allow this user that. An administrator sees why by 'martlet acl explain', and \
-                allows it by 'martlet acl grant'.
+                allows it by 'martlet acl grant'. The broker's audit, or else its log, names the missing right.
                 """
         case .broker(.kafkaStorageError):
             return "The broker's log has the reason; 'martlet doctor' on the broker's machine can find it, too."

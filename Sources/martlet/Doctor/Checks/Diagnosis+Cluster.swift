@@ -15,6 +15,7 @@ extension Diagnosis {
                 fix: failure.code == .refused
                     ? "give the settings of TLS and of the login by --command-config FILE"
                     : """
+                    give --command-config FILE if the cluster is secured; else \
                     start a broker there (martlet server --listen HOST:PORT), or check the network: \
                     nc -vz \(cluster.bootstrap[0].host) \(cluster.bootstrap[0].port)
                     """)

@@ -46,7 +46,9 @@ extension Diagnosis {
             }
         switch problem.kind {
         case .unused: return "remove it \(place), or ignore this"
-        case .unserved: return "remove it \(place), if the broker may run without it"
+        case .unserved:
+            return
+                "add what it needs, or check the spelling of that; remove it \(place) only if the broker may run without this protection"
         case .unsuitable: return "correct it \(place); docs/CONFIGURATION.md lists all settings"
         case .unknownKey: break
         }
