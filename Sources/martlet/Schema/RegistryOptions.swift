@@ -1,6 +1,7 @@
 import BrokerLinks
 import CommandLine
 import KafkaClientCore
+import KafkaProtocol
 import Runtime
 
 /// The option that says where the schema registry is.
