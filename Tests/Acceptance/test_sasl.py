@@ -434,4 +434,4 @@ def test_the_start_is_refused(make_broker, key, value, advice):
 def test_no_request_changes_who_may_log_in(shared):
     answer = Peer(shared).scram("alice").ask("IncrementalAlterConfigs", 1, resources=[{
         "resourceType": 4, "resourceName": "1", "configs": [{"name": f"listener.name.plaintext.{KEYS_URL}", "value": "file:/keys"}]}])
-    assert "at a restart only" in answer["responses"][0]["errorMessage"]
+    assert "Cannot update these configs dynamically" in answer["responses"][0]["errorMessage"]
