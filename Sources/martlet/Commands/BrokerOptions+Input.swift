@@ -30,13 +30,6 @@ private func absolutePaths(_ list: String) -> String {
         .map { absolutePath(String($0.drop { $0 == " " })) }.joined(separator: ",")
 }
 
-/// Returns an absolute path. An empty path stays empty.
-func absolutePath(_ path: String) -> String {
-    guard !path.isEmpty, !path.hasPrefix("/"), let directory = getcwd(nil, 0) else { return path }
-    defer { free(directory) }
-    return "\(String(cString: directory))/\(path.hasPrefix("./") ? path.dropFirst(2) : path[...])"
-}
-
 private func environment() -> [String: String] {
     var variables: [String: String] = [:]
     var entry = environ
