@@ -1,4 +1,5 @@
 """Streams, Connect and MirrorMaker 2 with exactly-once delivery switched on, and kafka-transactions.sh."""
+import itertools
 import json
 import shutil
 import time
@@ -25,11 +26,43 @@ def broker(request, make_broker):
     return make_broker(settings=transactions.SETTINGS | getattr(request, "param", {})).start()
 
 
-def wait_for_records(reader, count, program):
-    try:
-        transactions.wait_until(lambda: len(reader.values[0]) >= count)
-    except AssertionError:
-        pytest.fail(f"{len(reader.values[0])} of {count} records:\n" + "\n".join(program.lines[-60:]))
+class Worker:
+    """A process of Connect, which is started again when its task has died of a race in Java's producer.
+
+    The producer of 4.3.1 may send a commit before the transaction's first record (docs/TRANSACTIONS.md). Apache Kafka refuses
+    that too, and the records that are still unsent fail with the error of the commit.
+    """
+
+    def __init__(self, tools, task, *command):
+        self.tools, self.task, self.command = tools, task, command
+        self.program = tools.start(*command)
+
+    def has_committed_too_early(self):
+        return any(
+            f"{{id={self.task}}} failed to send record" in line and "InvalidTxnStateException" in reason
+            for line, reason in itertools.pairwise(self.program.lines))
+
+    def run_until(self, condition):
+        def is_met():
+            if self.has_committed_too_early():
+                print(f"{self.task} has sent a commit before its records, and is started again")
+                self.program.stop()
+                self.program = self.tools.start(*self.command)
+            return condition()
+
+        transactions.wait_until(is_met)
+
+    def wait_for_records(self, reader, count):
+        try:
+            self.run_until(lambda: len(reader.values[0]) >= count)
+        except AssertionError:
+            pytest.fail(f"{len(reader.values[0])} of {count} records:\n" + "\n".join(self.program.lines[-60:]))
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.program.__exit__()
 
 
 def test_streams_counts_words_exactly_over_kills_and_the_loss_of_its_state(kafka_tools, broker, java_classes, tmp_path):
@@ -90,15 +123,15 @@ def test_a_source_of_connect_writes_each_line_once_over_kills(kafka_tools, broke
     clients.create_topic(broker, "lines")
     append(lines[:10_000])
     with Reader(broker, "lines") as reader:
-        with kafka_tools.start("connect-distributed", settings) as worker:
+        with Worker(kafka_tools, "source-0", "connect-distributed", settings) as worker:
             transactions.wait_until(lambda: put_connector(rest, connector))
-            wait_for_records(reader, 1000, worker)
+            worker.wait_for_records(reader, 1000)
             broker.restart_after_kill()
             append(lines[10_000:25_000])
-            wait_for_records(reader, 11_000, worker)
+            worker.wait_for_records(reader, 11_000)
         append(lines[25_000:])
-        with kafka_tools.start("connect-distributed", settings) as worker:
-            wait_for_records(reader, len(lines), worker)
+        with Worker(kafka_tools, "source-0", "connect-distributed", settings) as worker:
+            worker.wait_for_records(reader, len(lines))
             check_exactly_once([read_settled(broker, "lines")], [lines])
     assert described(broker, "connect-source-0")["producerEpoch"] > 2, "an epoch for each transaction"
 
@@ -122,12 +155,12 @@ def test_mirror_maker_copies_what_is_committed_once_over_a_kill_of_the_target(ka
         writer.commit()
 
     write(values[:8000])
-    with kafka_tools.start("connect-mirror-maker", settings, "--clusters", "b") as mirror:
-        transactions.wait_until(lambda: transactions.ends([target], "a.t") > [500])
+    with Worker(kafka_tools, "MirrorSourceConnector-0", "connect-mirror-maker", settings, "--clusters", "b") as mirror:
+        mirror.run_until(lambda: transactions.ends([target], "a.t") > [500])
         target.restart_after_kill()
         write(values[8000:])
         with Reader(target, "a.t") as reader:
-            wait_for_records(reader, len(values), mirror)
+            mirror.wait_for_records(reader, len(values))
         check_exactly_once([read_settled(target, "a.t")], [values])
     assert described(target, "a-mm2-MirrorSourceConnector-0")["producerEpoch"] > 2, "an epoch for each transaction"
 
