@@ -199,12 +199,14 @@ def test_a_client_that_asks_for_gssapi_gets_the_mechanisms(shared):
     assert refusal(Peer(shared).handshake, "GSSAPI") == (33, MECHANISMS)
 
 
-def test_what_comes_before_a_login_is_bounded(shared, make_broker):
-    peer = Peer(shared).handshake("PLAIN")
+def test_what_comes_before_a_login_is_bounded(make_broker, tmp_path):
+    # In the shared broker, the failed logins of other tests may have used up this address's share of the audit.
+    broker = make_broker("audited", settings=SETTINGS | {"martlet.audit.file": tmp_path / "audit"}).start()
+    peer = Peer(broker).handshake("PLAIN")
     peer.socket.sendall(struct.pack(">i", 40_000))
     assert peer.is_closed()
-    wait_until(lambda: "sasl.server.max.receive.size" in (shared.directory / "audit").read_text())
-    peer = Peer(shared)
+    wait_until(lambda: "sasl.server.max.receive.size" in (tmp_path / "audit").read_text())
+    peer = Peer(broker)
     with pytest.raises(ConnectionError):
         for _ in range(5):
             peer.api_versions()
