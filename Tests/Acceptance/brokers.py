@@ -1,5 +1,7 @@
 """A broker as a process of its own: Martlet's release binary or, with REFERENCE=1, Apache Kafka."""
+import itertools
 import os
+import random
 import re
 import shutil
 import signal
@@ -14,6 +16,10 @@ BINARY = Path(os.environ.get("MARTLET_BINARY", ROOT / ".build/release/martlet"))
 REFERENCE = os.environ.get("REFERENCE") == "1"
 KAFKA_HOME = os.environ.get("KAFKA_HOME")
 WIRE_HOME = os.environ.get("WIRE_HOME")
+# The workers of pytest share the ports from 15,000 to 19,999. Linux chooses higher ones by itself.
+WORKER, WORKERS = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]), int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", 1))
+PORTS_PER_WORKER = 5_000 // WORKERS
+OWN_PORTS = itertools.cycle(random.sample(range(15_000 + WORKER % WORKERS, 20_000, WORKERS), PORTS_PER_WORKER))
 
 
 class StartFailed(Exception):
@@ -23,16 +29,20 @@ class StartFailed(Exception):
         self.log = log
 
 
+def is_free(port):
+    with socket.socket() as probe:
+        try:
+            probe.bind(("127.0.0.1", port))
+            return True
+        except OSError:
+            return False
+
+
 def free_ports(count):
-    """Ports of the loopback that nobody has at this moment."""
-    sockets = [socket.socket() for _ in range(count)]
-    try:
-        for each in sockets:
-            each.bind(("127.0.0.1", 0))
-        return [each.getsockname()[1] for each in sockets]
-    finally:
-        for each in sockets:
-            each.close()
+    """Ports of the loopback that nobody has, and that neither Linux nor another worker of pytest gives away meanwhile."""
+    ports = list(itertools.islice(filter(is_free, itertools.islice(OWN_PORTS, PORTS_PER_WORKER)), count))
+    assert len(ports) == count, "no port is free"
+    return ports
 
 
 def broker_environment():

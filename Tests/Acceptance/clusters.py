@@ -68,6 +68,8 @@ class Cluster:
                 "node.id": node, "martlet.metadata.store": self.etcd.store, "default.replication.factor": 3,
                 "min.insync.replicas": 2, **(settings or {})})
             for node in (1, 2, 3)]
+        for broker in self.brokers:
+            broker.port, = brokers.free_ports(1)
         for broker, machine in zip(self.brokers, self.machines):
             broker.host, broker.port, broker.prefix = machine.address, networks.PORT, machine.prefix
 
