@@ -125,6 +125,11 @@ class Broker:
         self.process.send_signal(signal.SIGTERM)
         return self.process.wait(within)
 
+    def suspend(self):
+        """SIGSTOP. The other threads go on until one of them has had a processor to take the signal, so that is awaited."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.pid, os.WSTOPPED)
+
     def restart_after_kill(self):
         self.kill()
         return self.start()

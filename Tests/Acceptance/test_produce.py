@@ -100,7 +100,7 @@ def test_lines_without_an_answer_may_be_written(make_broker):
     with start(broker, "frozen", "--delivery-timeout", "3") as command:
         feed(command, ["1"])
         wait_for(broker, "frozen", ["1"])
-        broker.process.send_signal(signal.SIGSTOP)
+        broker.suspend()
         feed(command, ["2"])
         try:
             assert command.wait(60) == 1

@@ -142,7 +142,7 @@ def test_timeouts(broker, name, start_producing):
 def test_an_unconfirmed_commit_has_its_own_status(broker, name, start_producing):
     process = start_producing("--delivery-timeout", "2")
     await_state(broker, name, "Ongoing")
-    broker.process.send_signal(signal.SIGSTOP)
+    broker.suspend()
     try:
         errors = process.communicate(timeout=30)[1]
     finally:

@@ -131,7 +131,7 @@ def test_a_marker_that_overtakes_a_verification_keeps_the_batch_out(tmp_path):
         producer, peer = Producer(coordinator), Peer(leader)
         clients.wait_until(lambda: not producer.add_partitions().errors(producer.peer))
         batch = producer.produce("overtaken")
-        coordinator.process.send_signal(signal.SIGSTOP)
+        coordinator.suspend()
         peer.send(batch.frame)
         assert transactions.ends([leader], "t") == [0]
         producer.marker(False).done(Peer(leader))
