@@ -19,6 +19,8 @@ SHA256, SHA512 = "SCRAM-SHA-256", "SCRAM-SHA-512"
 MECHANISMS = ["PLAIN", SHA256, SHA512, "OAUTHBEARER"]
 HASHES = {SHA256: "sha256", SHA512: "sha512"}
 PASSWORD = "open-sesame"
+# Longer than the random ids of clusters and topics, which may have the same three letters.
+ANY_TOKEN = r"eyJ[\w-]{22}"
 
 
 def text(content):

@@ -18,7 +18,7 @@ import group_protocol
 from clients import wait_until
 from clusters import Cluster
 from conftest import need
-from sasl import MECHANISMS, PASSWORD, SHA256, SHA512, Key, Peer, Provider, Refused, initial_credentials, jaas
+from sasl import ANY_TOKEN, MECHANISMS, PASSWORD, SHA256, SHA512, Key, Peer, Provider, Refused, initial_credentials, jaas
 from secured import AUTHORIZER
 from tools import Tools
 
@@ -64,7 +64,7 @@ def shared(tmp_path_factory, protocols):
     with brokers.Martlet(place, settings) as broker:
         yield broker
         assert broker.stop() == 0
-    assert not re.search(f"{PASSWORD}|key-of-tokens|eyJ", broker.log_text() + (place / "audit").read_text())
+    assert not re.search(f"{PASSWORD}|key-of-tokens|{ANY_TOKEN}", broker.log_text() + (place / "audit").read_text())
 
 
 def refusal(login, *arguments, **options):

@@ -60,7 +60,7 @@ def broker(tmp_path_factory):
         admin.register("referrer", referring(avro(order="Order"), "Order", "orders-value"))
         yield broker
         assert broker.stop() == 0
-    assert not re.search("s3cret|eyJ", broker.log_text() + (place / "audit").read_text())
+    assert not re.search(f"s3cret|{sasl.ANY_TOKEN}", broker.log_text() + (place / "audit").read_text())
 
 
 def await_audit(broker, *words):
