@@ -1,17 +1,26 @@
 import CSystem
 import Glibc
+import Synchronization
 
 /// Memory that the process has freed, and that the kernel still counts as its own because the allocator keeps it.
 public enum FreedMemory {
-    /// Gives it back to the kernel where it is more than `slack` bytes; whether it was. It may hold the allocator's locks
-    /// for some milliseconds, and reads `/proc/self`: not for a thread that must not wait.
-    @discardableResult
-    public static func release(above slack: Int) -> Bool {
-        guard residentAnonymousBytes - martlet_allocated_bytes() - InputBufferPool.mappedBytes > slack else {
-            return false
-        }
+    /// The bytes that were resident, and those that the allocator had handed out, after the last release.
+    private static let lastResident = Atomic<Int>(0)
+    private static let lastAllocated = Atomic<Int>(0)
+
+    /// Gives it back to the kernel if what is resident or what is allocated has changed by more than `slack` bytes since
+    /// the last time. It may hold the allocator's locks for some milliseconds, and reads `/proc/self`: not for a thread
+    /// that must not wait.
+    public static func release(above slack: Int) {
+        // The difference of the two would not tell: buffers that were never touched are allocated, but not resident.
+        let allocated = martlet_allocated_bytes()
+        guard
+            abs(residentAnonymousBytes - lastResident.load(ordering: .relaxed)) > slack
+                || abs(allocated - lastAllocated.load(ordering: .relaxed)) > slack
+        else { return }
         martlet_trim_allocator()
-        return true
+        lastResident.store(residentAnonymousBytes, ordering: .relaxed)
+        lastAllocated.store(allocated, ordering: .relaxed)
     }
 
     /// Gives back what is free at the end of the calling thread's own heap, where it is more than `slack` bytes; that end

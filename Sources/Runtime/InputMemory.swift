@@ -1,5 +1,4 @@
 import CSystem
-import Synchronization
 
 /// Memory for bytes received, owned by whoever holds it until it is given back to the pool it came from.
 struct InputBuffer {
@@ -20,10 +19,6 @@ struct InputBufferPool {
     private static let largestKept = 8 << 20
     private static let mostKept = 64
     private static let pageSize = 4_096
-    private static let mapped = Atomic<Int>(0)
-
-    /// Of all shards: what their buffers have mapped, touched or not.
-    static var mappedBytes: Int { mapped.load(ordering: .relaxed) }
 
     private var kept: [InputBuffer] = []
     private(set) var keptBytes = 0
@@ -107,20 +102,17 @@ struct InputBufferPool {
     private static func map(_ capacity: Int) -> InputBuffer {
         let size = wholePages(capacity)
         guard let base = martlet_map_pages(size) else { return allocate(capacity) }
-        mapped.wrappingAdd(size, ordering: .relaxed)
         return InputBuffer(base: base, capacity: size, isMapped: true)
     }
 
     private static func resize(_ buffer: InputBuffer, to capacity: Int) -> InputBuffer? {
         let size = wholePages(capacity)
         guard let base = martlet_resize_pages(buffer.base, buffer.capacity, size) else { return nil }
-        mapped.wrappingAdd(size - buffer.capacity, ordering: .relaxed)
         return InputBuffer(base: base, capacity: size, isMapped: true)
     }
 
     private static func free(_ buffer: InputBuffer) {
         if buffer.isMapped {
-            mapped.wrappingSubtract(buffer.capacity, ordering: .relaxed)
             martlet_unmap_pages(buffer.base, buffer.capacity)
         } else {
             buffer.base.deallocate()

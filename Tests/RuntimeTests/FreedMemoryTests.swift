@@ -24,6 +24,23 @@ import Testing
             handle.join()
         }
     }
+
+    @Test(.enabled(if: allocations_are_counted() != 0, "a sanitizer has its own malloc"))
+    func buffersThatWereNeverTouchedDoNotHideWhatIsFreed() async {
+        await #expect(processExitsWith: .success) {
+            ProcessSetup.tuneAllocator()
+            let untouched = UnsafeMutableRawPointer.allocate(byteCount: 256 << 20, alignment: 16)
+            FreedMemory.release(above: 1 << 20)
+            let count = 64 << 10
+            let pieces = (0..<512).map { _ in UnsafeMutableRawPointer.allocate(byteCount: count, alignment: 16) }
+            for piece in pieces { piece.initializeMemory(as: UInt8.self, repeating: 1, count: count) }
+            // The last piece keeps the others from being the end of the heap.
+            for piece in pieces.dropLast() { piece.deallocate() }
+            #expect(isResident(pieces[256]), "what is freed is kept")
+            FreedMemory.release(above: 1 << 20)
+            #expect(!isResident(pieces[256]) && !isResident(untouched))
+        }
+    }
 }
 
 /// Whether the page behind the one in which `address` lies takes memory.

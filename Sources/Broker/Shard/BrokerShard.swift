@@ -91,7 +91,7 @@ final class BrokerShard {
         let slack = 4 << 20
         FreedMemory.releaseEndOfOwnHeap(above: slack)
         if mesh.index == 0 {
-            loop.run(patientlyOn: view.context.pool, job: { FreedMemory.release(above: slack) }, then: { _ in })
+            loop.run(patientlyOn: view.context.pool, job: { FreedMemory.release(above: slack) }, then: {})
         }
     }
 
