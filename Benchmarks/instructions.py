@@ -10,6 +10,7 @@ says which functions the instructions are of. Needs valgrind, strace and cc.
 import argparse
 import bisect
 import collections
+import contextlib
 import os
 import pathlib
 import re
@@ -42,8 +43,9 @@ class Server:
         self.process.wait()
 
 
+@contextlib.contextmanager
 def prepared(words, folder, binary, cell, requests, acls=0):
-    """A server that has answered so many requests of the cell, and is stopped."""
+    """A server that has answered so many requests of the cell."""
     with tempfile.TemporaryDirectory(dir=folder) as data:
         server = Server(words, binary, data, acls)
         try:
@@ -56,14 +58,21 @@ def prepared(words, folder, binary, cell, requests, acls=0):
             if cell[0] == "fetch":
                 run.load(folder, server.port, cell, "produce", 512)
             run.load(folder, server.port, cell, requests=requests)
+            yield server
         finally:
             server.stop()
+
+
+def observe(*arguments):
+    """Runs a server to its end, under a tool that writes a file."""
+    with prepared(*arguments):
+        pass
 
 
 def count(folder, binary, cell, requests, acls=0):
     """Instructions by function, as callgrind names them."""
     out = folder / f"callgrind.{requests}"
-    prepared(["valgrind", "--tool=callgrind", f"--callgrind-out-file={out}"], folder, binary, cell, requests, acls)
+    observe(["valgrind", "--tool=callgrind", f"--callgrind-out-file={out}"], folder, binary, cell, requests, acls)
     text = subprocess.run(["callgrind_annotate", "--threshold=100", out], capture_output=True, text=True).stdout
     counts = collections.Counter()
     for line in text.splitlines():
@@ -108,7 +117,7 @@ def system_calls(folder, binary, cell):
     totals = []
     for requests in (FEW, MANY):
         out = folder / f"strace.{requests}"
-        prepared(["strace", "-f", "-c", "-o", out], folder, binary, cell, requests)
+        observe(["strace", "-f", "-c", "-o", out], folder, binary, cell, requests)
         lines = (line.split() for line in out.read_text().splitlines())
         totals.append({line[-1]: int(line[3]) for line in lines if len(line) >= 5 and line[3].isdigit() and line[-1] != "total"})
     few, many = totals
