@@ -12,45 +12,43 @@ extension BrokerConfiguration {
         /// Whether old revisions may be deleted.
         public let compactsHistory: Bool
 
-        /// A store that needs no user and no files.
-        public init(address: String) {
-            self.address = address
-            (user, passwordFile, authoritiesFile, certificateFile, keyFile) = (nil, nil, nil, nil, nil)
-            compactsHistory = true
+        private enum Key {
+            static let user = "martlet.metadata.store.user"
+            static let password = "martlet.metadata.store.password.file"
+            static let authorities = "martlet.metadata.store.ca.file"
+            static let certificate = "martlet.metadata.store.certificate.file"
+            static let key = "martlet.metadata.store.key.file"
         }
 
-        /// Returns nil for a broker that is alone.
+        /// Returns nil for a broker that is alone. It may have the other keys, for the store that it grows to.
         init?(_ settings: BrokerSettings, _ problems: inout [ConfigurationProblem]) {
-            func text(_ key: String) -> String? {
-                settings.value(of: key).map(\.text).flatMap { $0.isEmpty ? nil : $0 }
-            }
-            func require(_ condition: Bool, _ key: String, _ message: String) {
-                if condition { return }
-                problems.append(ConfigurationProblem(key: key, origin: settings.origin(of: key), message: message))
-            }
-            let (userKey, passwordKey) = ("martlet.metadata.store.user", "martlet.metadata.store.password.file")
-            let (authoritiesKey, certificateKey, keyKey) = (
-                "martlet.metadata.store.ca.file", "martlet.metadata.store.certificate.file",
-                "martlet.metadata.store.key.file"
-            )
-            (user, passwordFile) = (text(userKey), text(passwordKey))
-            (authoritiesFile, certificateFile, keyFile) = (text(authoritiesKey), text(certificateKey), text(keyKey))
-            compactsHistory = settings.value(of: "martlet.metadata.store.compact")?.boolean ?? true
-            guard let address = text("martlet.metadata.store") else {
-                for key in [userKey, passwordKey, authoritiesKey, certificateKey, keyKey] {
-                    require(text(key) == nil, key, "needs martlet.metadata.store, which names the etcd")
+            for (one, other) in [(Key.user, Key.password), (Key.certificate, Key.key)] {
+                for (key, needed) in [(one, other), (other, one)] where settings.filledText(needed) == nil {
+                    problems += settings.problemsIfSet(key, "needs \(needed)")
                 }
-                return nil
             }
+            guard let address = settings.filledText("martlet.metadata.store") else { return nil }
+            self.init(at: address, settings, &problems)
+        }
+
+        fileprivate init(at address: String, _ settings: BrokerSettings, _ problems: inout [ConfigurationProblem]) {
             self.address = address
-            require(user == nil || passwordFile != nil, userKey, "needs \(passwordKey)")
-            require(passwordFile == nil || user != nil, passwordKey, "needs \(userKey)")
-            require(certificateFile == nil || keyFile != nil, certificateKey, "needs \(keyKey)")
-            require(keyFile == nil || certificateFile != nil, keyKey, "needs \(certificateKey)")
-            for key in [authoritiesKey, certificateKey] {
-                require(address.hasPrefix("etcds://") || text(key) == nil, key, "needs an address with etcds://")
+            (user, passwordFile) = (settings.filledText(Key.user), settings.filledText(Key.password))
+            authoritiesFile = settings.filledText(Key.authorities)
+            (certificateFile, keyFile) = (settings.filledText(Key.certificate), settings.filledText(Key.key))
+            compactsHistory = settings.value(of: "martlet.metadata.store.compact")?.boolean ?? true
+            for key in [Key.authorities, Key.certificate] where !address.hasPrefix("etcds://") {
+                problems += settings.problemsIfSet(key, "needs an address with etcds://")
             }
         }
+    }
+
+    /// A store that `martlet.metadata.store` does not name, with the user and the files of this configuration.
+    public func metadataStore(at address: String) throws(ConfigurationProblems) -> MetadataStore {
+        var problems: [ConfigurationProblem] = []
+        let store = MetadataStore(at: address, settings, &problems)
+        guard problems.isEmpty else { throw ConfigurationProblems(problems: problems) }
+        return store
     }
 
     /// The name of the listener for connections between brokers.
@@ -75,6 +73,13 @@ extension BrokerConfiguration {
 }
 
 extension BrokerSettings {
+    /// Returns nil for an empty value too.
+    fileprivate func filledText(_ key: String) -> String? { value(of: key).flatMap { $0.text.isEmpty ? nil : $0.text } }
+
+    fileprivate func problemsIfSet(_ key: String, _ message: String) -> [ConfigurationProblem] {
+        filledText(key) == nil ? [] : [ConfigurationProblem(key: key, origin: origin(of: key), message: message)]
+    }
+
     /// The name of the listener that is chosen for brokers, and the key that chooses it. As in Kafka, a protocol stands for
     /// the listener of its name.
     var chosenInterBrokerListener: (key: String, name: String)? {

@@ -1,4 +1,5 @@
 """What `martlet secure` prints works when it is pasted, and `martlet doctor` names what is not safe."""
+import contextlib
 import json
 import os
 import re
@@ -75,22 +76,28 @@ def test_the_printed_lines_start_a_broker_and_connect(tmp_path):
         assert password not in broker.printed + broker.log_text() + Path(broker.config).read_text()
 
 
+@contextlib.contextmanager
+def secured_etcd(etcd, broker):
+    """Runs etcd with the settings that were printed for the broker. Logins are not turned on yet."""
+    for name in ("authority.pem", "etcd/member.pem", "etcd/peer.pem", "etcd/peer-authority.pem"):
+        shutil.copy(broker.data / "security" / name, broker.directory)
+    variables = [line.replace("/etc/etcd", str(broker.directory)) for line in broker.lines("ETCD_")]
+    with Program("env", *variables, *(str(word).replace("http:", "https:") for word in etcd.command), "--bcrypt-cost", 4):
+        wait_until(lambda: shell("; ".join([*broker.lines("export"), "etcdctl endpoint health"])).returncode == 0)
+        yield
+
+
 def test_a_cluster_over_an_etcd_with_certificates_and_logins(tmp_path):
     etcd = clusters.Etcd(tmp_path)
     store = "--etcd " + etcd.store.replace("etcd:", "etcds:")
     first = Secured(tmp_path, store)
     second = Secured(tmp_path, f"{store} --broker 127.0.0.1", ["--data", tmp_path / "second"])
-    folder = first.data / "security"
-    for name in ("authority.pem", "etcd/member.pem", "etcd/peer.pem", "etcd/peer-authority.pem"):
-        shutil.copy(folder / name, tmp_path)
-    variables = [line.replace("/etc/etcd", str(tmp_path)) for line in first.lines("ETCD_")]
-    exports = "; ".join(first.lines("export"))
+    folder, exports = first.data / "security", "; ".join(first.lines("export"))
 
     def etcdctl(user, words):
         return shell(f"{exports}; etcdctl --user {user}:$(< {folder}/etcd/{user.split('-')[0]}.password) {words}")
 
-    with Program("env", *variables, *(str(word).replace("http:", "https:") for word in etcd.command), "--bcrypt-cost", 4):
-        wait_until(lambda: shell(f"{exports}; etcdctl endpoint health").returncode == 0)
+    with secured_etcd(etcd, first):
         assert findings(f"--config {first.config}") == ["etcd.open"]
         output("\n".join(first.lines("export|etcdctl")))
         assert findings(f"--config {first.config}") == []
@@ -102,6 +109,26 @@ def test_a_cluster_over_an_etcd_with_certificates_and_logins(tmp_path):
                 output(f"martlet topic create {topic} --replication-factor 2 --config min.insync.replicas=2 {first.login}")
                 output(f"echo hello | martlet produce {topic} {first.login}")
             assert "token" not in first.log_text()
+
+
+def test_a_broker_grows_to_an_etcd_with_certificates_and_logins(tmp_path):
+    etcd, first = clusters.Etcd(tmp_path), Secured(tmp_path)
+    store = "--etcd " + etcd.store.replace("etcd:", "etcds:")
+    first.printed = output(f"{first.secure} {store}")
+    grow, = first.lines("martlet cluster grow")
+    with secured_etcd(etcd, first):
+        output("\n".join(first.lines("export|etcdctl")))
+        with open(first.config, "a") as settings:
+            print(*first.lines("martlet.metadata.store"), sep="\n", file=settings)
+        assert "martlet cluster grow" not in output(f"{first.secure} {store}")
+        with first:
+            output(f"martlet topic create kept {first.login}; echo hello | martlet produce kept {first.login}")
+            assert "needs an address with etcds://" in shell(grow.replace("etcds:", "etcd:")).stderr
+            output(grow)
+            first.restart_after_kill()
+            with Secured(tmp_path, f"{store} --broker 127.0.0.1", ["--data", tmp_path / "second"]):
+                assert "kept is on 2" in output(f"martlet cluster move kept --to 2 {first.login}")
+                assert output(f"martlet consume kept --from beginning --until-end {first.login}") == "hello\n"
 
 
 def test_doctor_names_what_is_not_safe(tmp_path):

@@ -3,10 +3,14 @@ import Testing
 
 /// The settings for the etcd of a cluster.
 @Suite struct MetadataStoreTests {
-    private func store(_ settings: [String: String]) throws -> BrokerConfiguration.MetadataStore? {
+    private func configuration(_ settings: [String: String]) throws -> BrokerConfiguration {
         var input = ConfigurationInput()
         input.arguments = settings.map { .init(key: "martlet.metadata.store\($0.key)", value: $0.value) }
-        return try BrokerConfiguration(input).metadataStore
+        return try BrokerConfiguration(input)
+    }
+
+    private func store(_ settings: [String: String]) throws -> BrokerConfiguration.MetadataStore? {
+        try configuration(settings).metadataStore
     }
 
     @Test func aBrokerIsAloneWithoutAStore() throws {
@@ -17,8 +21,16 @@ import Testing
         #expect(found?.compactsHistory == false)
     }
 
+    @Test func aBrokerThatIsAloneKeepsItsLoginForTheStoreThatItGrowsTo() throws {
+        let alone = try configuration([".user": "u", ".password.file": "p", ".ca.file": "c"])
+        #expect(alone.metadataStore == nil)
+        let found = try alone.metadataStore(at: "etcds://a/x")
+        #expect(found.user == "u" && found.passwordFile == "p" && found.authoritiesFile == "c")
+        #expect(throws: ConfigurationProblems.self) { try alone.metadataStore(at: "etcd://a/x") }
+    }
+
     @Test(arguments: [
-        ([".user": "u"], "needs martlet.metadata.store,"),
+        ([".user": "u"], "needs martlet.metadata.store.password.file"),
         (["": "etcd://a/x", ".user": "u"], "needs martlet.metadata.store.password.file"),
         (["": "etcd://a/x", ".password.file": "p"], "needs martlet.metadata.store.user"),
         (["": "etcd://a/x", ".ca.file": "p"], "needs an address with etcds://"),

@@ -1,5 +1,6 @@
 import Bytes
 import Configuration
+import EtcdGateway
 import LogStorage
 import Partitions
 import Runtime
@@ -53,11 +54,23 @@ final class BrokerContext: Sendable {
     var directories: [BrokerDirectory] { partitions.directories }
     var pool: BlockingPool { partitions.pool }
 
-    /// The settings for a metadata store that the configuration does not name.
+    /// The settings for a metadata store that the configuration does not name. Its user and its files count all the same.
     func clusterSettings(at address: String) throws(StartupError) -> ClusterSettings {
         if let problem = interBroker.problem { throw problem }
-        return try ClusterSettings(
-            BrokerConfiguration.MetadataStore(address: address), makeClient: makeEtcdClient, partitions.fileSystem)
+        let store: BrokerConfiguration.MetadataStore
+        do throws(ConfigurationProblems) {
+            store = try configuration.metadataStore(at: address)
+        } catch {
+            throw StartupError(.configuration, error.description)
+        }
+        return try ClusterSettings(store, makeClient: makeEtcdClient, partitions.fileSystem)
+    }
+
+    /// The settings for the store that a log directory names. If the configuration names the same cluster, its address
+    /// counts: the servers of etcd may have moved, or have got TLS.
+    func clusterSettings(noted address: String) throws(StartupError) -> ClusterSettings {
+        if let cluster, cluster.address.name == (try? EtcdAddress(address))?.name { return cluster }
+        return try clusterSettings(at: address)
     }
 
     /// Whether every log directory is new, or was left by a clean stop.

@@ -16,14 +16,12 @@ struct LogMove {
         _ context: BrokerContext, _ loop: Shard, _ jobs: PoolJobs, _ successor: LogSuccessor
     ) throws(StartupError) {
         (self.context, self.loop, self.jobs, self.successor) = (context, loop, jobs, successor)
-        let known = try context.clusterSettings(at: successor.address)
-        settings = context.cluster ?? known
-        // The servers of etcd may have other addresses now.
-        guard settings.address.name == known.address.name else {
+        settings = try context.clusterSettings(noted: successor.address)
+        if let configured = context.cluster?.address.name, configured != settings.address.name {
             throw StartupError(
                 .configuration,
                 "the metadata of this broker has moved to \(successor.address), but martlet.metadata.store names the cluster "
-                    + "'\(settings.address.name)'")
+                    + "'\(configured)'")
         }
     }
 

@@ -19,9 +19,7 @@ struct LogReturn {
         do {
             guard let returning = try ReturningLog.find(context) else { return then(nil) }
             guard let store = try returning.formerStore() else { return settle(returning, isGone: false, then) }
-            let former = try context.clusterSettings(at: store)
-            // The configuration may have a password, or newer addresses.
-            let settings = context.cluster.flatMap { $0.address.name == former.address.name ? $0 : nil } ?? former
+            let settings = try context.clusterSettings(noted: store)
             let removal = LogRemoval(
                 try settings.makeClient(loop), timers: ShardTimers(loop), random: ProcessRandomNumberGenerator(),
                 prefix: settings.address.prefix, clusterID: context.formattedClusterID ?? "")

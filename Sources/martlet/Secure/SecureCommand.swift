@@ -32,7 +32,7 @@ struct SecureCommand: ParsableCommand {
     var interBrokerPort = 9093
     @Option(valueName: "NAME", help: "The name of the first user.")
     var user = "admin"
-    @Option(valueName: "ADDRESS", help: "The etcd of a new cluster: etcds://HOST:PORT,HOST:PORT/NAME.")
+    @Option(valueName: "ADDRESS", help: "The etcd of the broker's cluster: etcds://HOST:PORT,HOST:PORT/NAME.")
     var etcd: String?
     @Option(valueName: "FILE", kind: .file, help: "Where the authority's key is. (default: DIR/security/authority.key)")
     var authorityKey: String?
@@ -74,11 +74,18 @@ struct SecureCommand: ParsableCommand {
         if let store { parts += try store.prepare(brokerFolder: own, host: broker) }
         if folder.has("\(own)/server.properties") {
             parts.append("The certificates in \(folder[own]) are renewed. Its server.properties is kept as it is.")
+            if let store, try !hasSettingsForEtcd(folder["\(own)/server.properties"]) {
+                parts.append(store.growthInstructions(own))
+            }
         } else {
             try folder.write("\(own)/server.properties", settings(folder, own) + (store?.settings(own) ?? ""))
         }
         parts.append(instructions(folder, own, clients))
         try Terminal.current().write(parts.joined(separator: "\n\n") + "\n")
+    }
+
+    private func hasSettingsForEtcd(_ path: String) throws -> Bool {
+        try readText(path).split(separator: "\n").contains { $0.hasPrefix("martlet.metadata.store") }
     }
 
     private func settings(_ folder: SecurityFolder, _ own: String) throws -> String {

@@ -40,9 +40,20 @@ struct SecuredEtcd {
         try folder.write("etcd/peer.pem", peer.chainPEM + peer.keyPEM)
     }
 
-    func settings(_ own: String) -> String {
+    func settings(_ own: String) -> String { "martlet.metadata.store=\(text)\n" + accessSettings(own) }
+
+    /// What is to be done for a broker whose settings were made without etcd.
+    func growthInstructions(_ own: String) -> String {
         """
-        martlet.metadata.store=\(text)
+        To make it the first broker of the cluster, add these lines there, and start it again:
+        \(accessSettings(own).split(separator: "\n").map { "    \($0)" }.joined(separator: "\n"))
+        Then move its metadata to etcd:
+            martlet cluster grow --store \(text) --command-config \(folder["client.properties"])
+        """
+    }
+
+    private func accessSettings(_ own: String) -> String {
+        """
         martlet.metadata.store.ca.file=\(folder[own])/authority.pem
         martlet.metadata.store.certificate.file=\(folder[own])/etcd.pem
         martlet.metadata.store.key.file=\(folder[own])/etcd.pem

@@ -9,7 +9,9 @@ struct ClusterGrowCommand: ParsableCommand {
                 The broker moves its metadata into etcd, and goes on serving its clients meanwhile. Its later starts find \
                 the metadata there by themselves. If the command is interrupted, run it again: it waits for the same move.
 
-                Nothing is changed if etcd does not answer, or if it has a cluster of this name already.
+                Nothing is changed if etcd does not answer, or if it has a cluster of this name already. If etcd asks for \
+                a login or a certificate, start the broker with the settings martlet.metadata.store.* first, but without \
+                martlet.metadata.store itself.
                 """,
             examples: [
                 Example(
