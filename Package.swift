@@ -101,9 +101,13 @@ let package = Package(
             ], exclude: ["README.md"], swiftSettings: strict, linkerSettings: [.linkedLibrary(":libmd.a")]),
         room("Authorization", ["Bytes", "KafkaProtocol", "KafkaProtocolMore", "Metadata"]),
         room("Quotas", ["Metadata"]),
+        room("Mirroring", ["Bytes", "Configuration", "KafkaProtocol", "KafkaProtocolMore", "Metadata", "Records"]),
         room(
             "Controller",
-            ["Authorization", "Bytes", "Metadata", "SASL", "KafkaProtocol", "KafkaProtocolMore", "Configuration"]),
+            [
+                "Authorization", "Bytes", "Metadata", "Mirroring", "SASL", "KafkaProtocol", "KafkaProtocolMore",
+                "Configuration",
+            ]),
         room("EmbeddedStore", ["Bytes", "CSystem", "Files", "Metadata"]),
         room("EtcdStore", ["Bytes", "CSystem", "Files", "Metadata"]),
         room("EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"]),
@@ -135,7 +139,7 @@ let package = Package(
         room(
             "KafkaClientCore",
             [
-                "Authorization", "Metadata", "BrokerLinks", "Bytes", "Collections", "KafkaProtocol",
+                "Authorization", "Metadata", "Mirroring", "BrokerLinks", "Bytes", "Collections", "KafkaProtocol",
                 "KafkaProtocolMore", "Records", "Runtime", "SASL",
             ]),
         room(
@@ -144,7 +148,8 @@ let package = Package(
                 "Authorization",
                 "BrokerLinks", "Bytes", "Collections", "Configuration", "Controller", "Coordination", "DiskScheduler",
                 "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer",
-                "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Metadata", "Metrics", "Partitions",
+                "KafkaClientCore", "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Metadata", "Metrics",
+                "Mirroring", "Partitions",
                 "Quotas", "Re2Patterns", "Records", "RegularExpressions", "Replication", "Runtime", "SchemaRegistry",
                 "Schemas", "Cryptography", "SASL", "TLS",
                 "TransactionCoordinator",
@@ -155,7 +160,8 @@ let package = Package(
             dependencies: [
                 "Authorization", "Broker", "BrokerLinks", "Bytes", "CProgram", "CSystem", "CommandLine",
                 "Configuration", "Cryptography", "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaClientCore",
-                "KafkaProtocol", "LogStorage", "Logging", "ProtobufSchemas", "Records", "Runtime", "SASL",
+                "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Mirroring", "ProtobufSchemas",
+                "Records", "Runtime", "SASL",
                 "SchemaRegistry", "Schemas", "TLS", "TextFormats",
             ],
             exclude: ["README.md"], swiftSettings: strict),
@@ -227,6 +233,7 @@ let package = Package(
                 "Bytes", "Configuration", "DiskScheduler", "Files", "LogStorage", "Metadata", "Records", "Replication",
                 "Runtime",
             ]),
+        tests("Mirroring", ["Bytes", "KafkaProtocol", "Metadata", "Records"]),
         tests("Quotas", ["Metadata"]),
         tests("Coordination", ["Bytes", "KafkaProtocol"]),
         .target(

@@ -50,11 +50,45 @@ public final class ShardLoop: ClientLoop {
     public func connect(
         to endpoint: BrokerAddress, timeout: Interval, maximumFrameSize: Int, handler: any ClientLinkHandler
     ) -> any ClientLink {
+        connect(to: endpoint, by: securer, timeout, maximumFrameSize, handler)
+    }
+
+    /// This loop, for connections with other settings of security. Unlike this loop, it may be dropped while the shard runs.
+    public func secured(by security: LinkSecurity) -> any ClientLoop {
+        SecuredLoop(base: self, securer: LinkSecurer(security, on: shard, pool: resolvers))
+    }
+
+    fileprivate func connect(
+        to endpoint: BrokerAddress, by securer: LinkSecurer, _ timeout: Interval, _ maximumFrameSize: Int,
+        _ handler: any ClientLinkHandler
+    ) -> any ClientLink {
         let link = ShardLink(
             shard: shard, securer, endpoint: endpoint, timeout: timeout, maximumFrameSize: maximumFrameSize,
             handler: handler)
         link.start(resolvers)
         return link
+    }
+}
+
+private final class SecuredLoop: ClientLoop {
+    private let base: ShardLoop
+    private let securer: LinkSecurer
+
+    init(base: ShardLoop, securer: LinkSecurer) { (self.base, self.securer) = (base, securer) }
+
+    var now: MonotonicTime { base.now }
+    var wallClockMs: Int64 { base.wallClockMs }
+
+    func schedule(after delay: Interval, _ action: @escaping () -> Void) -> ClientTimer {
+        base.schedule(after: delay, action)
+    }
+    func cancel(_ timer: ClientTimer) { base.cancel(timer) }
+    func atEndOfTick(_ action: @escaping () -> Void) { base.atEndOfTick(action) }
+
+    func connect(
+        to endpoint: BrokerAddress, timeout: Interval, maximumFrameSize: Int, handler: any ClientLinkHandler
+    ) -> any ClientLink {
+        base.connect(to: endpoint, by: securer, timeout, maximumFrameSize, handler)
     }
 }
 

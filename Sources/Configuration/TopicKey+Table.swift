@@ -5,7 +5,7 @@ extension TopicKey {
     static let definitions: [TopicKey: ConfigurationKey] = {
         var definitions: [TopicKey: ConfigurationKey] = [:]
         let tables = [
-            timeAndSize, content, replication, compaction, elections, throttles, schemas, remote.withoutEffect,
+            timeAndSize, content, replication, compaction, elections, throttles, mirrors, schemas, remote.withoutEffect,
         ]
         for key in tables.joined() {
             guard let name = TopicKey(rawValue: key.name) else { preconditionFailure("\(key.name) is no topic key") }
@@ -122,6 +122,14 @@ extension TopicKey {
         list(
             "follower.replication.throttled.replicas", "", .throttledReplicas, update: .clusterWide,
             about: "Followers limited by follower.replication.throttled.rate: partition:broker pairs; *: all."),
+    ]
+
+    private static let mirrors: [ConfigurationKey] = [
+        string(
+            "martlet.mirror.origins", "", update: .clusterWide,
+            about:
+                "Set by a mirror: the ids of the clusters that this copy has come through. No mirror copies it back there."
+        )
     ]
 
     private static let schemas: [ConfigurationKey] = ["key", "value"].flatMap { part in

@@ -35,6 +35,7 @@ public enum TopicKey: String, CaseIterable, Sendable {
     case uncleanLeaderElectionEnable = "unclean.leader.election.enable"
 
     // Apache Kafka does not have these.
+    case mirrorOrigins = "martlet.mirror.origins"
     case keySchemaValidation = "martlet.key.schema.validation"
     case keySubjectNameStrategy = "martlet.key.subject.name.strategy"
     case valueSchemaValidation = "martlet.value.schema.validation"
@@ -95,7 +96,8 @@ extension TopicKey {
         case .segmentJitterMs: [.same("log.roll.jitter.ms"), .hours("log.roll.jitter.hours")]
         case .segmentMs: [.same("log.roll.ms"), .hours("log.roll.hours")]
         case .followerReplicationThrottledReplicas, .leaderReplicationThrottledReplicas, .remoteLogCopyDisable,
-            .remoteLogDeleteOnDisable, .remoteStorageEnable, .keySchemaValidation, .keySubjectNameStrategy,
+            .remoteLogDeleteOnDisable, .remoteStorageEnable, .mirrorOrigins, .keySchemaValidation,
+            .keySubjectNameStrategy,
             .valueSchemaValidation, .valueSubjectNameStrategy, .confluentKeySchemaValidation,
             .confluentKeySubjectNameStrategy, .confluentValueSchemaValidation, .confluentValueSubjectNameStrategy:
             []

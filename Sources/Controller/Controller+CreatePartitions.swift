@@ -40,6 +40,14 @@ extension Controller {
         guard let topic = image.topics[wanted.name] else {
             throw ControllerError(.unknownTopicOrPartition, nil)
         }
+        if let refusal = ControllerError(changingCopy: topic, in: image) { throw refusal }
+        return try addPartitions(wanted, to: topic, atMost: limit, using: &generator)
+    }
+
+    func addPartitions(
+        _ wanted: CreatePartitionsRequest.CreatePartitionsTopic, to topic: TopicImage, atMost limit: Int,
+        using generator: inout some RandomNumberGenerator
+    ) throws(ControllerError) -> [MetadataRecord] {
         let (count, present) = (Int(wanted.count), topic.partitions.count)
         if count == present { throw ControllerError(.invalidPartitions, "Topic already has \(present) partition(s).") }
         if count < present {

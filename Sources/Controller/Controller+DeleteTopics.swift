@@ -107,6 +107,9 @@ private struct TopicDeletion {
             let message = "\(topic.name) cannot be deleted: open transactions would never end."
             return answer(topic.name, topic.id, ControllerError(.policyViolation, message))
         }
+        if let refusal = ControllerError(changingCopy: topic, in: image) {
+            return answer(topic.name, topic.id, refusal)
+        }
         guard permits(topic.partitions.count) else { return answer(topic.name, topic.id, .overQuota) }
         result.records.append(.topicRemoval(TopicRemovalRecord(topicId: topic.id)))
         answer(topic.name, topic.id, nil)

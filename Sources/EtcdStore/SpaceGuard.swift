@@ -55,7 +55,7 @@ extension MetadataRecord {
         // A right can always be taken away.
         case .acl(let record): record.isRemoval || record.rule.permission == .deny
         case .account(.credentialRemoval), .account(.tokenRemoval): true
-        case .topic, .configuration, .featureLevel, .producerIds, .clientQuota, .account: false
+        case .topic, .configuration, .featureLevel, .producerIds, .clientQuota, .account, .mirror: false
         }
     }
 }

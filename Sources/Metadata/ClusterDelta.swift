@@ -44,6 +44,7 @@ public struct ClusterDelta: Sendable {
     public private(set) var aclsChanged = false
     public private(set) var featuresChanged = false
     public private(set) var clientQuotasChanged = false
+    public private(set) var mirrorsChanged = false
     /// A copy of the topic to which the last partition records belong. Changing the topic within the image would copy
     /// it for each record.
     private var openTopic: TopicImage?
@@ -57,7 +58,7 @@ public struct ClusterDelta: Sendable {
     public var isEmpty: Bool {
         changedTopics.isEmpty && removedTopics.isEmpty && changedConfigurations.isEmpty && changedBrokers.isEmpty
             && !aclsChanged && !featuresChanged && !clientQuotasChanged && image.nextProducerId == base.nextProducerId
-            && image.accounts == base.accounts
+            && !mirrorsChanged && image.accounts == base.accounts
     }
 
     /// Applies the record at a position of the metadata log.
@@ -129,6 +130,9 @@ public struct ClusterDelta: Sendable {
         case .producerIds(let record): image.nextProducerId = record.nextId
         case .clientQuota(let record): apply(record)
         case .account(let record): image.accounts.apply(record)
+        case .mirror(let record):
+            image.mirrors.apply(record, image.topics)
+            mirrorsChanged = true
         }
     }
 
@@ -169,6 +173,7 @@ public struct ClusterDelta: Sendable {
         guard let topic = image.topics[record.topicId] else { throw .unknownTopic(record.topicId) }
         image.topics.remove(topic)
         changedTopics.remove(topic.id)
+        if image.mirrors.removeCopy(topic.id) { mirrorsChanged = true }
         if base.topics[topic.id] != nil { removedTopics[topic.id] = topic.name }
         let resource = ConfigurationResource.topic(topic.name)
         guard image.configurations[resource] != nil else { return }
@@ -229,6 +234,7 @@ extension ClusterDelta {
         for id in Set(base.brokers.keys).union(image.brokers.keys) where base.brokers[id] != image.brokers[id] {
             changedBrokers.insert(id)
         }
+        mirrorsChanged = base.mirrors != image.mirrors
         aclsChanged = base.acls != image.acls
         featuresChanged = base.features != image.features
         clientQuotasChanged = base.clientQuotas != image.clientQuotas

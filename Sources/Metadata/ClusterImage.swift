@@ -43,6 +43,7 @@ public struct ClusterImage: Sendable, Equatable {
     public internal(set) var brokers: [NodeID: BrokerImage] = [:]
     public internal(set) var acls = AclsImage()
     public internal(set) var accounts = Accounts()
+    public internal(set) var mirrors = MirrorsImage()
     /// Settings made at run time.
     public internal(set) var configurations: PersistentMap<ConfigurationResource, [String: String]> = [:]
     /// The quotas of clients, by Kafka's names of the quotas.
@@ -122,6 +123,7 @@ public struct ClusterImage: Sendable, Equatable {
         }
         records += clientQuotaRecords()
         records += accounts.snapshotRecords.map { .account($0) }
+        records += mirrors.snapshotRecords.map { .mirror($0) }
         if nextProducerId > 0 {
             records.append(
                 .producerIds(ProducerIdsRecord(brokerId: .none, brokerEpoch: .unknown, nextId: nextProducerId)))

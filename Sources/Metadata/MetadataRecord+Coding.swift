@@ -25,6 +25,7 @@ private enum RecordType: UInt16 {
     case clientQuota = 22
     case acl = 30
     case account = 31
+    case mirror = 40
 
     var newestVersion: UInt8 {
         switch self {
@@ -57,6 +58,7 @@ extension MetadataRecord {
         case .producerIds: .producerIds
         case .clientQuota: .clientQuota
         case .account: .account
+        case .mirror: .mirror
         }
     }
 
@@ -99,6 +101,7 @@ extension MetadataRecord {
         case .producerIds(let record): record.encode(into: &writer)
         case .clientQuota(let record): record.encode(into: &writer)
         case .account(let record): record.encode(into: &writer)
+        case .mirror(let record): record.encode(into: &writer)
         }
     }
 
@@ -146,6 +149,7 @@ extension MetadataRecord {
         case .producerIds: .producerIds(try ProducerIdsRecord(from: &cursor))
         case .clientQuota: .clientQuota(try ClientQuotaRecord(from: &cursor))
         case .account: .account(try AccountRecord(from: &cursor))
+        case .mirror: .mirror(try MirrorRecord(from: &cursor))
         }
     }
 }
@@ -313,7 +317,7 @@ extension ProducerIdsRecord {
 }
 
 extension ClientQuotaRecord {
-    fileprivate func encode(into writer: inout ByteWriter) {
+    func encode(into writer: inout ByteWriter) {
         writer.writeUnsignedVarint(UInt32(entity.parts.count))
         for part in entity.parts {
             writer.write(part.kind.rawValue)
@@ -324,7 +328,7 @@ extension ClientQuotaRecord {
         if let value { writer.write(value) }
     }
 
-    fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
+    init(from cursor: inout ByteCursor) throws(DecodeError) {
         entity = ClientQuotaEntity(
             try cursor.elements(minimumSize: 2) { cursor throws(DecodeError) in
                 guard let kind = ClientQuotaEntity.Kind(rawValue: try cursor.uint8()) else { throw .unsupportedVersion }
@@ -345,7 +349,7 @@ extension ByteWriter {
         writeText(text)
     }
 
-    fileprivate mutating func writeOptionalField(_ text: String?) {
+    mutating func writeOptionalField(_ text: String?) {
         if let text { writeField(text) } else { writeUnsignedVarint(0) }
     }
 
@@ -358,7 +362,7 @@ extension ByteWriter {
 extension ByteCursor {
     mutating func field() throws(DecodeError) -> String { try string(compact: true) }
 
-    fileprivate mutating func optionalField() throws(DecodeError) -> String? { try nullableString(compact: true) }
+    mutating func optionalField() throws(DecodeError) -> String? { try nullableString(compact: true) }
 
     fileprivate mutating func brokers() throws(DecodeError) -> [NodeID] {
         try elements(minimumSize: 4) { cursor throws(DecodeError) in NodeID(try cursor.int32()) }

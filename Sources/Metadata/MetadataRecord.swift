@@ -15,6 +15,7 @@ public enum MetadataRecord: Sendable, Equatable {
     case producerIds(ProducerIdsRecord)
     case clientQuota(ClientQuotaRecord)
     case account(AccountRecord)
+    case mirror(MirrorRecord)
 }
 
 /// The cluster's level of a feature; 0 removes it.

@@ -9,6 +9,8 @@ public enum ControlRecordType: Int16, Sendable {
     case snapshotFooter = 4
     case kraftVersion = 5
     case kraftVoters = 6
+    /// Martlet's own; see `CopyEndMarker`.
+    case copyEnd = 10_000
 
     static let version: Int16 = 0
 
@@ -66,9 +68,6 @@ public struct EndTransactionMarker: Equatable, Sendable {
 
     /// The control batch with this marker; `timestamp` is in milliseconds since 1970.
     public func batch(producerId: Int64, producerEpoch: Int16, timestamp: Int64) -> Buffer {
-        var key = ByteWriter(capacity: 16)
-        key.write(ControlRecordType.version)
-        key.write(outcome.type.rawValue)
         var value = ByteWriter(capacity: 16)
         value.write(EndTransactionMarker.version)
         value.write(coordinatorEpoch)
@@ -76,9 +75,33 @@ public struct EndTransactionMarker: Equatable, Sendable {
         options.producerId = producerId
         options.producerEpoch = producerEpoch
         options.isTransactional = true
+        return outcome.type.batch(value: value.bytes, timestamp: timestamp, options)
+    }
+}
+
+/// The record behind the last one that a mirror has copied from another cluster. The producers in front of it are those of that
+/// cluster, so a log forgets them here. Clients pass over it, as over every control record that they do not know.
+public enum CopyEndMarker {
+    /// The control batch with this marker; `timestamp` is in milliseconds since 1970.
+    public static func batch(timestamp: Int64) -> Buffer {
+        ControlRecordType.copyEnd.batch(value: [0, 0], timestamp: timestamp, BatchBuilder.Options())
+    }
+}
+
+extension RecordBatchHeader {
+    /// Whether the batch is a `CopyEndMarker`: in a topic, no other control batch is without a producer.
+    @inlinable public var isCopyEnd: Bool { attributes.isControl && !hasProducerId }
+}
+
+extension ControlRecordType {
+    fileprivate func batch(value: [UInt8], timestamp: Int64, _ options: BatchBuilder.Options) -> Buffer {
+        var key = ByteWriter(capacity: 16)
+        key.write(ControlRecordType.version)
+        key.write(rawValue)
+        var options = options
         options.isControl = true
         var builder = BatchBuilder(options)
-        let isTaken = builder.append(timestamp: timestamp, key: key.bytes, value: value.bytes)
+        let isTaken = builder.append(timestamp: timestamp, key: key.bytes, value: value)
         precondition(isTaken, "the first record always fits")
         return builder.finish()
     }

@@ -92,6 +92,12 @@ public final class Partition {
         leadership?.hasEnoughInSyncReplicas(minimumInSyncReplicas) ?? false
     }
 
+    /// Whether this is the leader, and each in-sync replica has shown in this epoch that its log ends where this one does.
+    public var isFullyReplicated: Bool {
+        leadership?.committedOffset(durable: log.acknowledgeableOffset, minimumInSyncReplicas: minimumInSyncReplicas)
+            == log.logEndOffset
+    }
+
     /// Whether this is the leader, and there are other in-sync replicas, but none of them on these brokers.
     public func isIsolated(reaching brokers: Set<NodeID>) -> Bool {
         guard let others = leadership?.inSyncReplicas.filter({ $0 != node }), !others.isEmpty else { return false }

@@ -19,7 +19,8 @@ struct Martlet: ParsableCommand {
             ],
             subcommands: [
                 ServerCommand.self, TopicCommand.self, ConfigCommand.self, ProduceCommand.self, ConsumeCommand.self,
-                GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, QuotaCommand.self,
+                GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, MirrorsCommand.self,
+                QuotaCommand.self,
                 UserCommand.self, AclCommand.self, ProfileCommand.self,
                 LogCommand.self, SecureCommand.self, DoctorCommand.self, BenchCommand.self, CompletionCommand.self,
                 ManualCommand.self,

@@ -17,6 +17,7 @@ extension MetadataRecord {
             }
         case .acl(let record): "\(record.isRemoval ? "remove" : "add") rule: \(record.rule.text)"
         case .account(let record): record.description
+        case .mirror(let record): record.summary(over: base)
         case .configuration(let record): record.auditText
         case .clientQuota(let record):
             assignment(

@@ -14,6 +14,11 @@ protocol DecisionMaker: AnyObject {
         _ decision:
             @escaping (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) -> ControllerResult<Response>,
         reply: @escaping @Sendable (Response, ProposedChange) -> Void)
+
+    /// The same for a decision whose reply is no answer of Kafka's protocol. The reply is nil if the change was not stored.
+    func decide<Reply>(
+        _ decision: @escaping (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
+        reply: @escaping @Sendable (Reply?, ProposedChange) -> Void)
 }
 
 /// What a decision has made of the metadata.
@@ -23,6 +28,8 @@ struct ProposedChange: Sendable {
     let records: [MetadataRecord]
     /// If false, the records may have been stored all the same, as when etcd's answer was lost.
     let isConfirmed: Bool
+
+    var auditTexts: [String] { records.compactMap { $0.auditText(over: base) } }
 }
 
 /// An answer to a request that changes metadata.

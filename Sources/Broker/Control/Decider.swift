@@ -107,6 +107,18 @@ final class Decider {
 }
 
 extension Decider: DecisionMaker {
+    func decide<Reply>(
+        _ body: @escaping (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
+        reply: @escaping @Sendable (Reply?, ProposedChange) -> Void
+    ) {
+        decide { [self] controller, random in
+            let result = body(controller, &random)
+            return decision(result) {
+                reply($0, ProposedChange(base: controller.image, records: result.records, isConfirmed: $0 != nil))
+            }
+        }
+    }
+
     func decide<Response: ChangeResponse>(
         within limit: MutationLimit?,
         _ body: @escaping (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) -> ControllerResult<Response>,

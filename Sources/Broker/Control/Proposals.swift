@@ -47,6 +47,15 @@ final class Proposals {
         control?.post(.decide { $0.decide(within: limit, decision) { decided(($0, $1)) } })
     }
 
+    /// The same for a decision whose reply is no answer of Kafka's protocol. `then` gets nil if the change was not stored.
+    func decide<Reply>(
+        _ decision: @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
+        then: @escaping (Reply?, ProposedChange) -> Void
+    ) {
+        let decided = loop.expect(then)
+        control?.post(.decide { $0.decide(decision) { decided(($0, $1)) } })
+    }
+
     /// Has the metadata take up changes of in-sync replicas. `then` is given the partitions for which that was refused.
     func changeInSyncReplicas(_ changes: [InSyncProposal], then: @escaping (Set<PartitionKey>) -> Void) {
         control?.post(.changeInSyncReplicas(changes, reply: loop.expect(then)))

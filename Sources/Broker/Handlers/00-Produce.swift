@@ -1,5 +1,6 @@
 import Authorization
 import Bytes
+import Collections
 import Coordination
 import KafkaProtocol
 import Metadata
@@ -29,6 +30,7 @@ enum ProduceHandler {
         } else if !(-1...1).contains(reader.acks) {
             pending.fail(.invalidRequiredAcks)
         } else {
+            if desks.mirrors.hasCopies { warnOfCopies(pending, context) }
             if pending.needsValidation { validation = validate(pending, context) }
             if validation == .undecided { return desks.schemas.validator.whenInformed(session.postpone()) }
             if let id = reader.transactionalId {
@@ -57,6 +59,14 @@ enum ProduceHandler {
         guard let id else { return false }
         return !context.session.identity.isRestricted
             || context.may(.write, .transactionalID(String(decoding: id, as: UTF8.self)))
+    }
+
+    @inline(never)
+    private static func warnOfCopies(_ pending: PendingProduce, _ context: RequestContext) {
+        for batch in pending.batches {
+            guard let copy = context.image.mirrors.topics[batch.topic.id], !copy.isPromoted else { continue }
+            return context.warn(of: .copiedTopic(batch.topic.name, mirror: copy.mirror))
+        }
     }
 
     /// How long a produce request may wait for its batches to be committed. The client's timeout is meant for

@@ -68,7 +68,7 @@ extension MarkerOrder {
             marker: TransactionMarker(
                 producer: producer, isCommit: row.transactionResult, coordinatorEpoch: row.coordinatorEpoch),
             version: row.transactionVersion >= 2 ? .two : .one,
-            decisionOffset: row.decisionOffset < 0 ? nil : row.decisionOffset)
+            decisionOffset: row.decisionOffset < 0 ? nil : row.decisionOffset, isOfTool: row.decisionOffset < 0)
     }
 }
 

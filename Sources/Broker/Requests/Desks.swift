@@ -11,13 +11,15 @@ final class Desks {
     let transactions: TransactionDesk
     let proposals: Proposals
     let schemas: SchemaDesk
+    let mirrors: MirrorDesk
     let services: SessionServices
     /// The APIs that are served.
     let dispatch: DispatchTable
 
     init(
         view: ClusterView, partitions: PartitionHost, fetches: FetchDesk, coordinators: CoordinatorHost,
-        transactions: TransactionDesk, proposals: Proposals, schemas: SchemaDesk, services: SessionServices,
+        transactions: TransactionDesk, proposals: Proposals, schemas: SchemaDesk, mirrors: MirrorDesk,
+        services: SessionServices,
         dispatch: DispatchTable
     ) {
         self.view = view
@@ -28,6 +30,7 @@ final class Desks {
         self.transactions = transactions
         self.proposals = proposals
         self.schemas = schemas
+        self.mirrors = mirrors
         self.services = services
         self.dispatch = dispatch
     }

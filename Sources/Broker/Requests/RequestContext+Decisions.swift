@@ -33,7 +33,7 @@ extension RequestContext {
         session.beginBusy()
         let audit = access.changeAuditor(request.key, request: request.number)
         desks.proposals.decide(within: limit, decision) { response, change in
-            audit({ change.records.compactMap { $0.auditText(over: change.base) } }, change.isConfirmed)
+            audit({ change.auditTexts }, change.isConfirmed)
             var response = response
             amend(&response)
             var throttle = Throttle()

@@ -13,6 +13,8 @@ enum UnservedWish: Sendable, Equatable {
     /// The number of an API that is not served. Kafka may not know the number either.
     case api(Int16)
     case longRequest(Int32)
+    /// Records for a topic that a mirror copies.
+    case copiedTopic(String, mirror: String)
     /// Bytes that are not a request of Kafka's protocol, or a malformed request; with the reason.
     case unreadable(String)
 
@@ -42,6 +44,7 @@ enum UnservedWish: Sendable, Equatable {
         case .version: "a client uses a version of an API that is not served yet"
         case .handshake(let failure): "TLS with a client fails: \(failure)"
         case .api: "a client uses an API that is not served"
+        case .copiedTopic: "a producer waits for a topic that is still a copy from another cluster"
         case .longRequest: "a client sends a request that is too long"
         case .unreadable: "a client sends a malformed request"
         }
@@ -59,6 +62,8 @@ enum UnservedWish: Sendable, Equatable {
         case .handshake(.certificate): "check the client's certificate against the listener's trust store"
         case .handshake(.other): "check that the client trusts the broker's certificate, and has TLS 1.2 or 1.3"
         case .api: "see README.md for what is served"
+        case .copiedTopic(_, let mirror):
+            "write to the source, or end the copying by 'martlet mirror promote \(mirror)'"
         case .longRequest: "raise socket.request.max.bytes, or let the client send less at a time"
         case .unreadable: "check that it is a Kafka client"
         }
@@ -74,6 +79,7 @@ enum UnservedWish: Sendable, Equatable {
                 "served": "\(served.lowerBound) to \(served.upperBound)",
             ]
         case .api(let number): ["api": "\(ApiKey(rawValue: number)?.name ?? "\(number)")"]
+        case .copiedTopic(let topic, _): ["topic": "\(topic)"]
         case .longRequest(let length): ["bytes": LogValue(length)]
         case .unreadable(let reason): ["reason": "\(reason)"]
         }

@@ -23,6 +23,7 @@ final class BrokerShard {
     let connections: ConnectionDesk
     let proposals: Proposals
     let schemas: SchemaDesk
+    let mirrors: MirrorDesk
     let services: SessionServices
 
     init(index: ShardIndex, loop: Shard, context: BrokerContext, keepers: [DirectoryKeeper], dispatch: DispatchTable) {
@@ -48,11 +49,13 @@ final class BrokerShard {
         proposals = Proposals(loop: loop, autoCreatesTopics: configuration.topics.autoCreates)
         schemas = SchemaDesk(view, partitions, coordinators.writer, proposals, mesh.peers { $0.schemas })
         transactions = TransactionDesk(view, partitions, coordinators, proposals, mesh.peers { $0.transactions })
+        mirrors = MirrorDesk(
+            view, partitions, coordinators, proposals, schemas, services.access.audit, mesh.peers { $0.mirrors })
         let dispatcher = RequestDispatcher(
             Desks(
                 view: view, partitions: partitions, fetches: fetches, coordinators: coordinators,
                 transactions: transactions, proposals: proposals,
-                schemas: schemas, services: services, dispatch: dispatch))
+                schemas: schemas, mirrors: mirrors, services: services, dispatch: dispatch))
         connections = ConnectionDesk(view, services, dispatcher, mesh.peers { $0.connections })
         partitions.events = self
         services.endpoint = { [view] id, listener in
@@ -135,12 +138,14 @@ final class BrokerShard {
         coordinators.update(delta)
         transactions.update(delta)
         schemas.metadataChanged()
+        mirrors.update(delta)
     }
 
     // MARK: The end
 
     /// Ends this shard's connections. `then` is called when none is left.
     func endConnections(within timeout: Interval, then: @escaping @Sendable () -> Void) {
+        mirrors.end()
         transactions.end()
         coordinators.end()
         followers.end()
@@ -154,11 +159,13 @@ extension BrokerShard: PartitionEvents {
         followers.becameLeader(partition.follower)
         coordinators.becameLeader(partition)
         transactions.host.becameLeader(partition)
+        mirrors.becameLeader(partition)
     }
 
     func becameFollower(_ partition: HostedPartition, of leader: NodeID) {
         coordinators.closed(partition)
         transactions.host.coordinators.closed(partition)
+        mirrors.closed(partition)
         followers.becameFollower(partition.follower, of: leader)
     }
 
@@ -169,6 +176,7 @@ extension BrokerShard: PartitionEvents {
     func closed(_ partition: HostedPartition) {
         coordinators.closed(partition)
         transactions.host.coordinators.closed(partition)
+        mirrors.closed(partition)
         followers.closed(partition.follower)
     }
 

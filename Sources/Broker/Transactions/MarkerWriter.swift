@@ -19,6 +19,8 @@ struct MarkerOrder: Sendable {
     var decisionOffset: Int64?
     /// The only leader epoch in which the marker may be written: another leader would not know its copies.
     var leaderEpoch = LeaderEpoch.unknown
+    /// Whether a person has ordered the marker, and no coordinator.
+    var isOfTool = false
 }
 
 /// Writes markers into the partitions that this broker leads.
@@ -55,6 +57,8 @@ final class MarkerWriter {
         case .success(let found): hosted = found
         case .failure(let refused): return then(refused.error)
         }
+        // A copy has no records of this cluster's transactions, and the source's are not for this cluster to end.
+        if hosted.isReadOnly { return then(order.isOfTool ? .policyViolation : .none) }
         if let error = refusal(of: order, by: hosted) { return then(error) }
         guard order.version == .one, let offset = order.decisionOffset else {
             return append(order, to: hosted, then: then)

@@ -72,6 +72,8 @@ final class TransactionalAppender {
     }
 
     private func hold(_ parcel: BufferParcel, _ batch: Batch, for hosted: HostedPartition) {
+        // The gate would judge the batch by the producers of another cluster.
+        if hosted.isReadOnly { return batch.options.report(hosted.appender.append(parcel, batch.options), from: host) }
         gate.admit(batch.claim, to: hosted, bytes: parcel.count) { [self] admission in
             let key = PartitionProducer(hosted, batch.claim.producer)
             let isUnknown = hosted.log.producer(batch.claim.producer.id) == nil

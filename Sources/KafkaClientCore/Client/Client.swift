@@ -167,7 +167,7 @@ extension Client {
     }
 
     /// Calls `handler` whenever metadata arrived.
-    func observeMetadata(_ handler: @escaping () -> Void) { observers.append(handler) }
+    package func observeMetadata(_ handler: @escaping () -> Void) { observers.append(handler) }
 
     /// Makes sure that metadata of `topic` is asked for, now and from now on.
     func track(topic: String) { track(topics: CollectionOfOne(topic)) }
@@ -180,13 +180,13 @@ extension Client {
     }
 
     /// Forgets what is known of a topic.
-    func forget(topic: String) {
+    package func forget(topic: String) {
         metadataState.topics.remove(topic)
         metadata.forget(topic: topic)
     }
 
     /// Asks for metadata, soon: not again within the retry backoff, and not twice at a time.
-    func refreshMetadata() {
+    package func refreshMetadata() {
         guard !isClosed else { return }
         if metadataState.isInFlight {
             metadataState.isWantedAgain = true

@@ -53,6 +53,10 @@ public struct ClusterMetadata: Sendable {
 
     public func partition(_ partition: TopicPartition) -> Partition? {
         guard let partitions = topics[partition.topic]?.partitions else { return nil }
+        let place = Int(partition.partition)
+        if partitions.indices.contains(place), partitions[place].index == partition.partition {
+            return partitions[place]
+        }
         return partitions.first { $0.index == partition.partition }
     }
 

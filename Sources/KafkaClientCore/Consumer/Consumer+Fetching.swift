@@ -4,13 +4,11 @@ import KafkaProtocol
 import Runtime
 
 extension Consumer {
-    /// A partition in a fetch request.
     private struct Asked {
-        let partition: TopicPartition
-        let topicId: UUID
+        let wanted: WantedRecords
         let generation: Int
-        let offset: Int64
-        let leaderEpoch: Int32
+
+        var partition: TopicPartition { wanted.partition }
     }
 
     /// Asks each leader that is not busy for all its partitions that are ready.
@@ -24,11 +22,10 @@ extension Consumer {
                 continue
             }
             guard !busyBrokers.contains(leader.nodeId) else { continue }
-            byLeader[leader.nodeId, default: []].append(
-                Asked(
-                    partition: partition, topicId: client.metadata.topics[partition.topic]?.id ?? .zero,
-                    generation: position.generation, offset: position.offset,
-                    leaderEpoch: client.metadata.partition(partition)?.leaderEpoch ?? -1))
+            let wanted = WantedRecords(
+                partition, topicId: client.metadata.topics[partition.topic]?.id ?? .zero, offset: position.offset,
+                leaderEpoch: client.metadata.partition(partition)?.leaderEpoch ?? -1)
+            byLeader[leader.nodeId, default: []].append(Asked(wanted: wanted, generation: position.generation))
         }
         for (node, asked) in byLeader {
             for entry in asked { positions[entry.partition]?.phase = .fetching }
@@ -46,45 +43,17 @@ extension Consumer {
 
     private func transmit(_ asked: [Asked], to node: Int32) {
         busyBrokers.insert(node)
-        let parameters = parameters
-        let partitionMaximumBytes = configuration.partitionMaximumBytes
-        let byTopic = Dictionary(grouping: asked, by: \.partition.topic)
-        // Version 13 names topics by id only.
-        let hasIds = asked.allSatisfy { !$0.topicId.isZero }
-        let versions = FetchRequestView.versions
-        let request = OutgoingRequest(
-            apiKey: .fetch, versions: hasIds ? versions : versions.lowerBound...12,
-            deadline: client.loop.now + configuration.maximumWait + client.configuration.requestTimeout,
-            encode: { (writer, version) throws(EncodeError) in
-                var request = try FetchRequestWriter(
-                    version: version, parameters: parameters, topicCount: byTopic.count, into: &writer)
-                for (topic, entries) in byTopic {
-                    try request.beginTopic(
-                        name: topic, topicId: entries[0].topicId, partitionCount: entries.count, into: &writer)
-                    for entry in entries {
-                        var partition = FetchPartition(
-                            index: entry.partition.partition, fetchOffset: entry.offset,
-                            partitionMaxBytes: partitionMaximumBytes)
-                        partition.currentLeaderEpoch = entry.leaderEpoch
-                        request.partition(partition, into: &writer)
-                    }
-                    request.endTopic(into: &writer)
-                }
-                try request.beginForgottenTopics(count: 0, into: &writer)
-                try request.end(into: &writer)
-            },
-            complete: { [weak self] in self?.finished(asked, at: node, $0.mapError(ClientError.init)) })
-        do throws(ClientError) {
-            try client.transmit(request, to: .node(node), purpose: .fetch)
-        } catch {
-            finished(asked, at: node, .failure(error))
+        client.fetch(
+            asked.map(\.wanted), from: node, parameters, partitionMaximumBytes: configuration.partitionMaximumBytes
+        ) { [weak self] result in
+            guard let self else { return }
+            busyBrokers.remove(node)
+            switch result {
+            case .success(let fetched): settle(asked, fetched)
+            case .failure(let error): retry(asked, error)
+            }
+            scheduleStep()
         }
-    }
-
-    private func finished(_ asked: [Asked], at node: Int32, _ result: Result<ReceivedResponse, ClientError>) {
-        busyBrokers.remove(node)
-        answered(asked, result)
-        scheduleStep()
     }
 
     private var parameters: FetchParameters {
@@ -96,23 +65,6 @@ extension Consumer {
         return parameters
     }
 
-    private func answered(_ asked: [Asked], _ result: Result<ReceivedResponse, ClientError>) {
-        switch result {
-        case .failure(let error):
-            retry(asked, error)
-        case .success(let received):
-            do throws(DecodeError) {
-                let response = try FetchResponseView(received.body, version: received.version)
-                guard response.errorCode == .none else {
-                    return retry(asked, ClientError(response.errorCode.rawValue, doing: "fetching"))
-                }
-                settle(asked, response)
-            } catch {
-                retry(asked, ClientError(.malformedResponse, "an answer to Fetch that cannot be read"))
-            }
-        }
-    }
-
     private func retry(_ asked: [Asked], _ error: ClientError) {
         if error.isRetriable { client.refreshMetadata() }
         for entry in asked where isCurrent(entry) {
@@ -122,22 +74,10 @@ extension Consumer {
 
     private func isCurrent(_ entry: Asked) -> Bool { positions[entry.partition]?.generation == entry.generation }
 
-    private func settle(_ asked: [Asked], _ response: FetchResponseView) {
-        var left: [TopicPartition: Asked] = [:]
-        for entry in asked { left[entry.partition] = entry }
-        for topic in response.topics {
-            let name =
-                response.version >= 13
-                ? asked.first { $0.topicId == topic.topicId }?.partition.topic
-                : String(decoding: topic.name, as: UTF8.self)
-            guard let name else { continue }
-            for answer in topic.partitions {
-                let partition = TopicPartition(topic: name, partition: answer.header.index)
-                guard let entry = left.removeValue(forKey: partition), isCurrent(entry) else { continue }
-                settle(partition, answer)
-            }
+    private func settle(_ asked: [Asked], _ fetched: Client.Fetched) {
+        for entry in asked where isCurrent(entry) {
+            if let answer = fetched[entry.partition] { settle(entry.partition, answer) } else { wait(entry.partition) }
         }
-        for entry in left.values where isCurrent(entry) { wait(entry.partition) }
     }
 
     private func settle(_ partition: TopicPartition, _ answer: FetchResponseView.Partition) {
@@ -159,11 +99,7 @@ extension Consumer {
             let offset = positions[partition]?.offset ?? -1
             fail(partition, ClientError(error.rawValue, doing: "reading \(partition) from offset \(offset)"))
         case _ where error.isRetriable:
-            if let leader = answer.header.currentLeader {
-                client.learn(partition, leader: leader.leaderId, leaderEpoch: leader.leaderEpoch)
-            } else if error.invalidatesMetadata {
-                client.refreshMetadata()
-            }
+            client.findLeader(of: partition, after: answer.header)
             wait(partition)
         default:
             fail(partition, ClientError(error.rawValue, doing: "reading \(partition)"))

@@ -73,7 +73,7 @@ extension Client {
                     let found = parts.flatMap(\.transactions)
                     return OpenTransactions(
                         transactions: found.sorted { ($0.partition, $0.startOffset) < ($1.partition, $1.startOffset) },
-                        problems: problems + parts.flatMap(\.problems))
+                        problems: problems + parts.flatMap(\.problems), finished: parts.flatMap(\.finished))
                 })
         }
     }
@@ -104,6 +104,11 @@ extension OpenTransactions {
                 partition: partition, startOffset: $0.currentTxnStartOffset, producerId: $0.producerId,
                 producerEpoch: Int16(clamping: $0.producerEpoch),
                 lastTimestampMs: $0.lastTimestamp < 0 ? nil : $0.lastTimestamp, coordinatorEpoch: $0.coordinatorEpoch)
+        }
+        finished = row.activeProducers.filter { $0.coordinatorEpoch >= 0 }.map {
+            FinishedProducer(
+                partition: partition, id: $0.producerId, epoch: $0.producerEpoch,
+                idleSinceMs: $0.currentTxnStartOffset < 0 ? $0.lastTimestamp : nil)
         }
         problems =
             row.errorCode == 0

@@ -19,4 +19,23 @@ public struct OpenTransactions: Sendable {
     public let transactions: [OpenTransaction]
     /// Why partitions are missing.
     public let problems: [ClientError]
+    /// Where producers stand that have ended a transaction in a partition.
+    var finished: [FinishedProducer] = []
+
+    /// The partitions in which the transaction's producer has ended it, or a later one. With transaction version 1 only the
+    /// times of the records tell that.
+    public func partitions(pastTransaction open: OpenTransaction) -> [TopicPartition] {
+        finished.filter { other in
+            other.id == open.producerId && other.partition != open.partition
+                && (other.epoch > open.producerEpoch || other.idleSinceMs ?? .min >= open.lastTimestampMs ?? .max)
+        }.map(\.partition).sorted()
+    }
+}
+
+struct FinishedProducer: Sendable {
+    let partition: TopicPartition
+    let id: Int64
+    let epoch: Int32
+    /// The time of its last marker; nil if it has a transaction open again.
+    let idleSinceMs: Int64?
 }

@@ -14,6 +14,7 @@ public struct EnvelopeRequest: KafkaRequest {
     public var requestData: [UInt8] = []
     public var requestPrincipal: [UInt8]? = []
     public var clientHostAddress: [UInt8] = []
+    public var mirror: MirrorCommand?
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -21,7 +22,13 @@ public struct EnvelopeRequest: KafkaRequest {
         requestData = try cursor.bytes(compact: true)
         requestPrincipal = try cursor.nullableBytes(compact: true)
         clientHostAddress = try cursor.bytes(compact: true)
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 10000: mirror = try field.nullableStructure(version: version)
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -29,7 +36,91 @@ public struct EnvelopeRequest: KafkaRequest {
         try writer.write(requestData, compact: true)
         try writer.write(requestPrincipal, compact: true)
         try writer.write(clientHostAddress, compact: true)
-        writer.writeUnsignedVarint(0)
+        let hasMirror = mirror != nil
+        writer.writeTagCount(hasMirror)
+        if hasMirror {
+            let start = writer.beginTaggedField(10000)
+            try writer.writeNullable(mirror, version: version)
+            writer.insertSize(at: start)
+        }
+    }
+
+    public struct MirrorCommand: KafkaStructure {
+        public var action: Int8 = 0
+        public var name = ""
+        public var topics: [String] = []
+        public var settings: [MirrorSettingChange] = []
+        public var offsets: [SourceOffset] = []
+        public init() {}
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            action = try cursor.int8()
+            name = try cursor.string(compact: true)
+            topics = try cursor.array(compact: true)
+            settings = try cursor.array(compact: true, version: version)
+            offsets = try cursor.array(compact: true, version: version)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(action)
+            try writer.write(name, compact: true)
+            try writer.writeArray(topics, compact: true)
+            try writer.writeArray(settings, compact: true, version: version)
+            try writer.writeArray(offsets, compact: true, version: version)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 6 }
+    }
+
+    public struct MirrorSettingChange: KafkaStructure {
+        public var name = ""
+        public var value: String? = ""
+        public init() {}
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            name = try cursor.string(compact: true)
+            value = try cursor.nullableString(compact: true)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(name, compact: true)
+            try writer.write(value, compact: true)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 3 }
+    }
+
+    public struct SourceOffset: KafkaStructure {
+        public var group = ""
+        public var topic = ""
+        public var partition: Int32 = 0
+        public var offset: Int64 = 0
+        public var metadata = ""
+        public init() {}
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            group = try cursor.string(compact: true)
+            topic = try cursor.string(compact: true)
+            partition = try cursor.int32()
+            offset = try cursor.int64()
+            metadata = try cursor.string(compact: true)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(group, compact: true)
+            try writer.write(topic, compact: true)
+            writer.write(partition)
+            writer.write(offset)
+            try writer.write(metadata, compact: true)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 16 }
     }
 }
 
@@ -40,23 +131,221 @@ public struct EnvelopeResponse: KafkaResponse {
 
     public var responseData: [UInt8]?
     public var errorCode: Int16 = 0
+    public var errorMessage: String?
+    public var mirrors: [MirrorStatus] = []
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         responseData = try cursor.nullableBytes(compact: true)
         errorCode = try cursor.int16()
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 10000: errorMessage = try field.nullableString(compact: true)
+            case 10001: mirrors = try field.array(compact: true, version: version)
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         try writer.write(responseData, compact: true)
         writer.write(errorCode)
-        writer.writeUnsignedVarint(0)
+        let hasErrorMessage = errorMessage != nil
+        let hasMirrors = !mirrors.isEmpty
+        writer.writeTagCount(hasErrorMessage, hasMirrors)
+        if hasErrorMessage {
+            let start = writer.beginTaggedField(10000)
+            try writer.write(errorMessage, compact: true)
+            writer.insertSize(at: start)
+        }
+        if hasMirrors {
+            let start = writer.beginTaggedField(10001)
+            try writer.writeArray(mirrors, compact: true, version: version)
+            writer.insertSize(at: start)
+        }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
         body(ErrorCode(rawValue: errorCode))
+    }
+
+    public struct MirrorStatus: KafkaStructure {
+        public var name = ""
+        public var settings: [MirrorSetting] = []
+        public var roundAgeMs: Int64 = -1
+        public var problem: String?
+        public var remarks: [String] = []
+        public var groups: Int32 = 0
+        public var schemas: Int32 = 0
+        public var topics: [CopyStatus] = []
+        public init() {}
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            name = try cursor.string(compact: true)
+            settings = try cursor.array(compact: true, version: version)
+            roundAgeMs = try cursor.int64()
+            problem = try cursor.nullableString(compact: true)
+            remarks = try cursor.array(compact: true)
+            groups = try cursor.int32()
+            schemas = try cursor.int32()
+            topics = try cursor.array(compact: true, version: version)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(name, compact: true)
+            try writer.writeArray(settings, compact: true, version: version)
+            writer.write(roundAgeMs)
+            try writer.write(problem, compact: true)
+            try writer.writeArray(remarks, compact: true)
+            writer.write(groups)
+            writer.write(schemas)
+            try writer.writeArray(topics, compact: true, version: version)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 22 }
+    }
+
+    public struct MirrorSetting: KafkaStructure {
+        public var name = ""
+        public var value = ""
+        public init() {}
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            name = try cursor.string(compact: true)
+            value = try cursor.string(compact: true)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(name, compact: true)
+            try writer.write(value, compact: true)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 3 }
+    }
+
+    public struct CopyStatus: KafkaStructure {
+        public var name = ""
+        public var sourceName = ""
+        public var partitions: [PartitionCopyStatus] = []
+        public init() {}
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            name = try cursor.string(compact: true)
+            sourceName = try cursor.string(compact: true)
+            partitions = try cursor.array(compact: true, version: version)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(name, compact: true)
+            try writer.write(sourceName, compact: true)
+            try writer.writeArray(partitions, compact: true, version: version)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 4 }
+    }
+
+    public struct PartitionCopyStatus: KafkaStructure {
+        public var index: Int32 = 0
+        public var state: Int8 = 0
+        public var problem: String?
+        public var startOffset: Int64 = -1
+        public var committedOffset: Int64 = -1
+        public var verifiedOffset: Int64 = -1
+        public var sourceEndOffset: Int64 = -1
+        public var behindMs: Int64 = -1
+        public var answerAgeMs: Int64 = -1
+        public var quietMs: Int64 = -1
+        public var copiedBytes: Int64 = 0
+        public var gaps: [CopyGap] = []
+        public var transactions: [UnfinishedTransaction] = []
+        public init() {}
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            index = try cursor.int32()
+            state = try cursor.int8()
+            problem = try cursor.nullableString(compact: true)
+            startOffset = try cursor.int64()
+            committedOffset = try cursor.int64()
+            verifiedOffset = try cursor.int64()
+            sourceEndOffset = try cursor.int64()
+            behindMs = try cursor.int64()
+            answerAgeMs = try cursor.int64()
+            quietMs = try cursor.int64()
+            copiedBytes = try cursor.int64()
+            gaps = try cursor.array(compact: true, version: version)
+            transactions = try cursor.array(compact: true, version: version)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(index)
+            writer.write(state)
+            try writer.write(problem, compact: true)
+            writer.write(startOffset)
+            writer.write(committedOffset)
+            writer.write(verifiedOffset)
+            writer.write(sourceEndOffset)
+            writer.write(behindMs)
+            writer.write(answerAgeMs)
+            writer.write(quietMs)
+            writer.write(copiedBytes)
+            try writer.writeArray(gaps, compact: true, version: version)
+            try writer.writeArray(transactions, compact: true, version: version)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 73 }
+    }
+
+    public struct CopyGap: KafkaStructure {
+        public var start: Int64 = 0
+        public var end: Int64 = 0
+        public init() {}
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            self.start = try cursor.int64()
+            end = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(self.start)
+            writer.write(end)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 17 }
+    }
+
+    public struct UnfinishedTransaction: KafkaStructure {
+        public var producerId: Int64 = 0
+        public var producerEpoch: Int16 = 0
+        public var firstOffset: Int64 = 0
+        public init() {}
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            producerId = try cursor.int64()
+            producerEpoch = try cursor.int16()
+            firstOffset = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(producerId)
+            writer.write(producerEpoch)
+            writer.write(firstOffset)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 19 }
     }
 }

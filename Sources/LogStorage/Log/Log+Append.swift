@@ -24,9 +24,9 @@ extension Log {
     ) -> AppendOutcome {
         guard failure == nil, !isTruncating else { return .rejected(.storage) }
         if let error = limits(batch.header, origin) { return .rejected(error) }
-        let baseOffset = origin == .replication ? batch.header.baseOffset : logEndOffset
+        let baseOffset = origin.keepsOffsets ? batch.header.baseOffset : logEndOffset
         guard batch.header.hasPlausibleOffsets(from: baseOffset) else { return .rejected(.corruptMessage) }
-        if origin == .replication, let error = misfit(batch.header, leaderEpoch) { return .rejected(error) }
+        if origin.keepsOffsets, let error = misfit(batch.header, leaderEpoch, origin) { return .rejected(error) }
         let marker = batch.header.attributes.isControl ? EndTransactionMarker(controlBatch: batch.view) : nil
         if batch.header.hasProducerId {
             switch producers.verdict(on: batch.header, marker: marker, origin: origin) {
@@ -47,21 +47,22 @@ extension Log {
                 baseOffset: baseOffset, lastOffset: placed.header.lastOffset, maxTimestamp: placed.header.maxTimestamp))
     }
 
-    /// Why a leader's batch cannot follow the log's last one.
-    private func misfit(_ header: RecordBatchHeader, _ leaderEpoch: LeaderEpoch) -> AppendError? {
+    /// Why a batch that has its offsets already cannot follow the log's last one.
+    private func misfit(_ header: RecordBatchHeader, _ leaderEpoch: LeaderEpoch, _ origin: AppendOrigin) -> AppendError?
+    {
         if header.baseOffset < logEndOffset {
             let isAcross = logStartOffset == logEndOffset && header.lastOffset >= logEndOffset
             return isAcross ? .beginsBeforeEmptyLog : .outOfOrderOffset
         }
         // Indexes cannot express more; no leader has so large a gap.
         guard header.lastOffset - logEndOffset <= Int64(UInt32.max) else { return .corruptMessage }
-        let epoch = LeaderEpoch(header.partitionLeaderEpoch)
+        let epoch = origin == .mirror ? leaderEpoch : LeaderEpoch(header.partitionLeaderEpoch)
         return epoch > leaderEpoch || epoch < epochs.latest?.epoch ?? epoch ? .wrongLeaderEpoch : nil
     }
 
     private func limits(_ header: RecordBatchHeader, _ origin: AppendOrigin) -> AppendError? {
         if origin == .client, header.totalSize > configuration.maxMessageBytes { return .messageTooLarge }
-        if Int64(header.totalSize) > configuration.segmentLimit, origin != .replication { return .recordListTooLarge }
+        if Int64(header.totalSize) > configuration.segmentLimit, !origin.keepsOffsets { return .recordListTooLarge }
         return nil
     }
 
@@ -96,6 +97,8 @@ extension Log {
             if let completed = producers.apply(header, marker: marker), completed.isAborted {
                 segments.active.abortedTransactions.append(AbortedTransaction(completed))
             }
+        } else if header.isCopyEnd {
+            staged[group].replacedProducers += producers.forgetAll()
         }
         staged[group].append(UnsafeRawBufferPointer(batch.bytes))
     }

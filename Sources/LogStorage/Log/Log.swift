@@ -154,6 +154,9 @@ extension Log {
     /// The producer whose open transaction began first.
     public var oldestOpenTransaction: Producer? { producers.openTransactions.first.flatMap { producer($0.producerID) } }
 
+    /// The producers that have a transaction open, the oldest first.
+    public var openTransactions: [Producer] { producers.openTransactions.compactMap { producer($0.producerID) } }
+
     /// How many producers the log knows.
     public var producerCount: Int { producers.entries.count }
 

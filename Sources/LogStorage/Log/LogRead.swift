@@ -1,5 +1,6 @@
 import Bytes
 import Files
+import Records
 
 /// Bytes of whole batches, all of them checked, that may be sent as they are.
 public struct LogRead: Sendable {
@@ -29,6 +30,17 @@ extension LogRead {
     private static func isCached(_ position: Int64, of file: any File) throws(FileError) -> Bool {
         try withUnsafeTemporaryAllocation(byteCount: 1, alignment: 1) { byte throws(FileError) in
             try file.readCached(into: byte, at: position) != nil
+        }
+    }
+
+    /// Reads the batches from the disk itself, past the page cache, and compares their checksums. Blocks.
+    ///
+    /// - Returns: the position in the file of the first batch that is not as it was written; nil if all are.
+    public func readBack() throws(FileError) -> Int64? {
+        try segment.file.withStoredBytes(at: position, count: count) { bytes in
+            var (batches, whole) = (RecordBatches(bytes), 0)
+            while let batch = try? batches.next(), batch.isChecksumValid { whole += batch.bytes.count }
+            return whole == count ? nil : position + Int64(whole)
         }
     }
 
@@ -122,6 +134,28 @@ extension Log {
             return .answer(try segments.read(request, .cached))
         } catch {
             return unanswered(error) { (segments, mode) throws(ReadFailure) in try segments.read(request, mode) }
+        }
+    }
+
+    /// An offset from which on the log has at least so many bytes; its start if it is smaller.
+    public func offset(bytesBeforeEnd bytes: Int64) -> Consulted<Int64> {
+        consult { [logStartOffset] (set, mode) throws(ReadFailure) in
+            var missing = bytes
+            for index in set.segments.indices.reversed() {
+                let position = set.segments[index].writtenSize - missing
+                missing = -position
+                guard position > 0 else { continue }
+                let place = set.place
+                guard
+                    let start = try? set.segments[index].start(
+                        place, mode, where: { entry, _ in Int64(entry.position) <= position })
+                else {
+                    if mode == .cached { throw .needsDisk }
+                    return max(set.segments[index].baseOffset, logStartOffset)
+                }
+                return max(start.expectedOffset, logStartOffset)
+            }
+            return logStartOffset
         }
     }
 

@@ -23,7 +23,7 @@ struct ProducerState: Sendable {
 
     /// Decides whether a batch may be appended.
     func verdict(on header: RecordBatchHeader, marker: EndTransactionMarker?, origin: AppendOrigin) -> Verdict {
-        guard origin != .replication, let entry = entries[header.producerId] else { return .accepted }
+        guard !origin.keepsOffsets, let entry = entries[header.producerId] else { return .accepted }
         if let marker {
             if header.producerEpoch < entry.epoch { return .rejected(.invalidProducerEpoch) }
             if marker.coordinatorEpoch < entry.coordinatorEpoch { return .rejected(.transactionCoordinatorFenced) }
@@ -96,6 +96,14 @@ struct ProducerState: Sendable {
         let forgotten = silent.map { ($0, entries[$0]) }
         forget(silent)
         return forgotten
+    }
+
+    /// Forgets the producers of another cluster, at the end of a copy of its log.
+    ///
+    /// - Returns: the forgotten producers.
+    mutating func forgetAll() -> [(id: Int64, entry: ProducerEntry?)] {
+        defer { (entries, openTransactions) = ([:], []) }
+        return entries.map { ($0.key, $0.value) }
     }
 
     /// Takes the ids as an array: a lazy sequence would still refer to the entries, and the first removal would copy

@@ -218,6 +218,7 @@ extension LogRecoverer {
         _ header: RecordBatchHeader, at position: Int64, _ file: any File, _ index: Int
     ) throws(ReadFailure) {
         epochs.assign(LeaderEpoch(header.partitionLeaderEpoch), startOffset: header.baseOffset)
+        if header.isCopyEnd { _ = producers.forgetAll() }
         guard header.hasProducerId, !PlantedBug.producersNotRestored.isOn else { return }
         var marker: EndTransactionMarker?
         if header.attributes.isControl {

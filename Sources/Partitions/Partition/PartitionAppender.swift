@@ -44,6 +44,9 @@ public struct PartitionAppender {
         if hosted.interruptions.isIsolated || options.acks == -1 && !hosted.replica.hasEnoughInSyncReplicas {
             return ProducedPartition(index: index, error: .notEnoughReplicas)
         }
+        if hosted.copyGate != nil, let refusal = hosted.copier.refusal(of: UnsafeRawBufferPointer(records)) {
+            return refusal
+        }
         let now = resources.loop.wallClockMs
         let verifier = BatchVerifier(
             rules: hosted.rules.verification, produceVersion: options.version, now: now, scratch: resources.codecs)
@@ -165,7 +168,7 @@ public struct PartitionAppender {
     /// Stages a coordinator's records or marker; `token` is told when the batch is committed or has failed. False where the
     /// partition takes none.
     public func append(ownBatch batch: Buffer, _ token: AcknowledgementToken) -> Bool {
-        guard refusal == nil else { return false }
+        guard refusal == nil, !hosted.isReadOnly else { return false }
         let memory = resources.outcomes.allocate(batch.count)
         batch.withUnsafeBytes { memory.copyMemory(from: $0) }
         let outcome = hosted.log.append(

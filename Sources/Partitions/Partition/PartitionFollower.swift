@@ -96,7 +96,7 @@ public struct PartitionFollower {
         }
     }
 
-    private static func next(_ batches: inout FetchedBatches) throws(FollowRefusal) -> StorableBatch? {
+    static func next(_ batches: inout FetchedBatches) throws(FollowRefusal) -> StorableBatch? {
         do throws(FetchedBatchError) { return try batches.next() } catch { throw .corrupt }
     }
 

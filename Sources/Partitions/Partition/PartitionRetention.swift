@@ -90,7 +90,7 @@ public struct PartitionRetention {
     public func deleteRecords(before offset: Int64, timeout: Interval, then: @escaping (Result<Int64, Refusal>) -> Void)
     {
         let policy = log.configuration.cleanupPolicy
-        if policy.contains(.compact), !policy.contains(.delete) {
+        if policy.contains(.compact) && !policy.contains(.delete) || hosted.isReadOnly {
             return then(.failure(Refusal(error: .policyViolation)))
         }
         let wanted = offset == -1 ? hosted.replica.highWatermark : offset

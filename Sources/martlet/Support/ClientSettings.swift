@@ -1,6 +1,8 @@
 import BrokerLinks
 import CommandLine
 import Configuration
+import Mirroring
+import TLS
 
 /// A file with the properties of Kafka's clients. Those that commands have no use for are ignored.
 struct ClientSettings {
@@ -20,6 +22,21 @@ struct ClientSettings {
         } catch {
             throw ValidationError("\(path): \(error)")
         }
+    }
+
+    /// The settings for TLS and the login, with the contents of key and trust stores in place of their paths.
+    func securityWithoutFiles() throws -> [String: String] {
+        var inlined = values.filter { MirrorSettings.isOfSecurity($0.key) && !$0.key.hasPrefix("ssl.") }
+        for key in ["ssl.endpoint.identification.algorithm", "ssl.enabled.protocols", "ssl.cipher.suites"] {
+            inlined[key] = values[key]
+        }
+        let tls = try TLSSettings { values[$0] }
+        let (identity, authorities) = try (tls.identities().first, tls.authorities())
+        (inlined["ssl.keystore.key"], inlined["ssl.keystore.certificate.chain"]) = (
+            identity?.keyPEM, identity?.chainPEM
+        )
+        if !authorities.isEmpty { inlined["ssl.truststore.certificates"] = authorities.map(\.pem).joined() }
+        return inlined
     }
 
     subscript(key: String) -> String? { values[key] }

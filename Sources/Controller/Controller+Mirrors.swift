@@ -1,0 +1,164 @@
+import Bytes
+import Collections
+import Configuration
+import KafkaProtocol
+import KafkaProtocolMore
+import Metadata
+import Mirroring
+
+extension Controller {
+    /// The most mirrors of a cluster. Each has connections to its source on every shard.
+    static let maximumMirrors = 100
+
+    /// Carries out a command that creates, alters, deletes or promotes a mirror, or has a topic copied anew.
+    public func changeMirror(_ command: MirrorCommand) -> ControllerResult<ControllerError?> {
+        do throws(ControllerError) {
+            return ControllerResult(records: try records(of: command), reply: nil)
+        } catch {
+            return ControllerResult(reply: error)
+        }
+    }
+
+    private func records(of command: MirrorCommand) throws(ControllerError) -> [MetadataRecord] {
+        let (name, action) = (command.name, MirrorAction(rawValue: command.action))
+        if action == .create { return try createMirror(command) }
+        guard let texts = image.mirrors.settings[name] else { throw .noMirror(name) }
+        switch action {
+        case .alter: return try alterMirror(command, from: texts)
+        case .promote: return try promote(command, texts)
+        case .recopy:
+            guard !command.topics.isEmpty else { throw ControllerError(.invalidRequest, "Name a topic to copy anew.") }
+            return try copies(of: name, named: command.topics).map { topic, copy throws(ControllerError) in
+                if copy.isPromoted {
+                    throw ControllerError(.policyViolation, "\(topic.name) is promoted, and no copy any more.")
+                }
+                return .topicRemoval(TopicRemovalRecord(topicId: topic.id))
+            }
+        case .delete:
+            if let open = try copies(of: name, named: []).first(where: { !$0.copy.isPromoted }) {
+                throw ControllerError(
+                    .policyViolation,
+                    "\(open.topic.name) is still a copy: end it by 'martlet mirror promote \(name)', with --now to give it up."
+                )
+            }
+            return [.mirror(.removal(mirror: name))]
+        default: throw ControllerError(.invalidRequest, "That is no change of a mirror.")
+        }
+    }
+
+    private func createMirror(_ command: MirrorCommand) throws(ControllerError) -> [MetadataRecord] {
+        guard command.name.utf8.count <= 64, TopicName.problem(with: command.name) == nil else {
+            throw ControllerError(.invalidRequest, "A mirror's name has up to 64 letters, digits, '.', '_' and '-'.")
+        }
+        guard image.mirrors.settings[command.name] == nil else {
+            throw ControllerError(.duplicateResource, "A mirror named \(command.name) exists already.")
+        }
+        guard image.mirrors.settings.count < Controller.maximumMirrors else {
+            throw ControllerError(.policyViolation, "A cluster has at most \(Controller.maximumMirrors) mirrors.")
+        }
+        return [.mirror(.settings(mirror: command.name, try command.applied(to: [:]).texts))]
+    }
+
+    private func alterMirror(_ command: MirrorCommand, from texts: [String: String]) throws(ControllerError)
+        -> [MetadataRecord]
+    {
+        let after = try command.applied(to: texts)
+        guard after.texts != texts else { return [] }
+        guard texts[MirrorSettings.Key.state.rawValue] != MirrorSettings.State.promoted.rawValue,
+            after.state != .promoted
+        else {
+            throw ControllerError(.policyViolation, "A promoted mirror copies nothing any more, and cannot be changed.")
+        }
+        guard after.topics.prefix == texts[MirrorSettings.Key.prefix.rawValue] ?? "" else {
+            throw ControllerError(.invalidConfig, "The prefix of a mirror cannot be changed.")
+        }
+        return [.mirror(.settings(mirror: command.name, after.texts))]
+    }
+
+    private func promote(_ command: MirrorCommand, _ texts: [String: String]) throws(ControllerError)
+        -> [MetadataRecord]
+    {
+        var records: [MetadataRecord] = []
+        for (topic, copy) in try copies(of: command.name, named: command.topics) where !copy.isPromoted {
+            var promoted = copy
+            promoted.isPromoted = true
+            // The topic is this cluster's own now, and may be copied back to where it came from.
+            let origins = ConfigurationRecord(
+                resource: .topic(topic.name), key: TopicKey.mirrorOrigins.name, value: nil)
+            records += [.mirror(.topic(topic.id, promoted)), .configuration(origins)]
+        }
+        guard command.topics.isEmpty else { return records }
+        var ended = texts.filter { !MirrorSettings.isSecret($0.key) }
+        ended[MirrorSettings.Key.state.rawValue] = MirrorSettings.State.promoted.rawValue
+        return records + (ended == texts ? [] : [.mirror(.settings(mirror: command.name, ended))])
+    }
+
+    /// The named topics of a mirror; all if there are no names.
+    private func copies(of mirror: String, named names: [String]) throws(ControllerError) -> [(
+        topic: TopicImage, copy: CopiedTopic
+    )] {
+        let all = image.copies(of: mirror)
+        let wanted = Set(names)
+        if let missing = wanted.subtracting(all.map(\.topic.name)).min() {
+            throw ControllerError(.invalidRequest, "The mirror \(mirror) has no copy named \(missing).")
+        }
+        return all.filter { wanted.isEmpty || wanted.contains($0.topic.name) }
+    }
+
+    /// Stores what the leaders of copied partitions have found. The notes of a leader that was replaced meanwhile are dropped.
+    public func note(_ findings: [CopyFinding]) -> ControllerResult<Void> {
+        let current = findings.filter { finding in
+            guard let partitions = image.topics[finding.topicID]?.partitions,
+                partitions.indices.contains(Int(finding.partition))
+            else { return false }
+            return partitions[Int(finding.partition)].leaderEpoch == finding.leaderEpoch
+                && image.mirrors.notes(of: finding.topicID, finding.partition).end == nil
+        }
+        return ControllerResult(
+            records: current.map { .mirror(.notes($0.topicID, partition: $0.partition, $0.notes)) }, reply: ())
+    }
+}
+
+/// New notes of a copied partition, by its leader.
+public struct CopyFinding: Sendable {
+    let topicID: UUID
+    let partition: Int32
+    let leaderEpoch: LeaderEpoch
+    let notes: CopyNotes
+
+    public init(_ notes: CopyNotes, topicID: UUID, partition: Int32, leaderEpoch: LeaderEpoch) {
+        (self.notes, self.topicID, self.partition, self.leaderEpoch) = (notes, topicID, partition, leaderEpoch)
+    }
+}
+
+extension MirrorCommand {
+    /// The settings after this command's changes.
+    public func applied(to texts: [String: String]) throws(ControllerError) -> MirrorSettings {
+        var changed = texts
+        // New settings for TLS and the login replace the old ones, which nobody can see and so unset.
+        if settings.contains(where: { $0.name == "security.protocol" }) {
+            changed = changed.filter { !MirrorSettings.isOfSecurity($0.key) }
+        }
+        for change in settings { changed[change.name] = change.value }
+        guard changed.count <= 200, changed.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= 512 << 10
+        else {
+            throw ControllerError(.invalidConfig, "A mirror has at most 200 settings, of 512 KiB together.")
+        }
+        do { return try MirrorSettings(changed) } catch { throw ControllerError(.invalidConfig, error.description) }
+    }
+}
+
+extension ControllerError {
+    public static func noMirror(_ name: String) -> ControllerError {
+        ControllerError(.resourceNotFound, "There is no mirror named \(name).")
+    }
+
+    /// The refusal to delete a topic or to add partitions; nil unless the topic is a copy that has not been promoted.
+    init?(changingCopy topic: TopicImage, in image: ClusterImage) {
+        guard let copy = image.mirrors.topics[topic.id], !copy.isPromoted else { return nil }
+        self.init(
+            .policyViolation,
+            "\(topic.name) is a copy that follows its source until 'martlet mirror promote \(copy.mirror) \(topic.name)'."
+        )
+    }
+}

@@ -1,0 +1,35 @@
+import Glibc
+
+extension File {
+    /// What a direct read demands of its position, its length and its memory.
+    private static var blockSize: Int { 4096 }
+
+    /// Reads from the disk itself, and not from the page cache, where the file system can do that. What is only in the cache
+    /// is written first. `body` gets fewer bytes if the file ends earlier.
+    public func withStoredBytes<Result>(
+        at position: Int64, count: Int, _ body: (UnsafeRawBufferPointer) -> Result
+    ) throws(FileError) -> Result {
+        let (block, lead) = (Self.blockSize, Int(position % Int64(Self.blockSize)))
+        let room = UnsafeMutableRawBufferPointer.allocate(
+            byteCount: (lead + count + block - 1) / block * block, alignment: block)
+        defer { room.deallocate() }
+        let start = position - Int64(lead)
+        let end = if let end = try readDirectly(into: room, at: start) { end } else { try read(into: room, at: start) }
+        return body(UnsafeRawBufferPointer(rebasing: room.prefix(end).dropFirst(lead).prefix(count)))
+    }
+
+    /// nil if the file system has no direct reads.
+    private func readDirectly(into room: UnsafeMutableRawBufferPointer, at position: Int64) throws(FileError) -> Int? {
+        guard let descriptor else { return nil }
+        do throws(FileError) {
+            // By its descriptor, because the file may have another name by now, or none.
+            let direct = try call("open", path) {
+                open("/proc/self/fd/\(descriptor)", O_RDONLY | O_CLOEXEC | __O_DIRECT)
+            }
+            defer { close(direct) }
+            return try call("pread", path) { pread(direct, room.baseAddress, room.count, off_t(position)) }
+        } catch  where error.code == EINVAL || error.isMissing {
+            return nil
+        }
+    }
+}

@@ -1,0 +1,150 @@
+public import Bytes
+
+/// A change of a mirror, or of what it has copied.
+public enum MirrorRecord: Sendable, Equatable {
+    /// A new mirror, or all settings of one.
+    case settings(mirror: String, [String: String])
+    case removal(mirror: String)
+    case topic(UUID, CopiedTopic)
+    case notes(UUID, partition: Int32, CopyNotes)
+    case rule(mirror: String, CopiedRule, isHeld: Bool)
+
+    /// What a person has changed, without secrets; nil for what brokers note by themselves.
+    public func summary(over base: ClusterImage) -> String? {
+        switch self {
+        case .settings(let mirror, let values):
+            let before = base.mirrors.settings[mirror]
+            let keys = Set(values.keys).union((before ?? [:]).keys).filter { values[$0] != before?[$0] }.sorted()
+            return "\(before == nil ? "create" : "change") mirror \(mirror) of \(values["bootstrap.servers"] ?? ""): "
+                + keys.joined(separator: ", ")
+        case .removal(let mirror): return "delete mirror \(mirror)"
+        case .topic(let id, let topic):
+            return topic.isPromoted
+                ? "promote topic \(base.topics[id]?.name ?? "\(id)") of mirror \(topic.mirror)" : nil
+        case .notes, .rule: return nil
+        }
+    }
+}
+
+extension MirrorRecord {
+    /// The first byte of the stored record.
+    private enum Kind: UInt8 {
+        case settings, removal, topic, notes, rule
+    }
+
+    func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .settings(let mirror, let values):
+            writer.write(Kind.settings.rawValue)
+            writer.writeField(mirror)
+            writer.writeUnsignedVarint(UInt32(values.count))
+            for (key, value) in values.sorted(by: { $0.key < $1.key }) {
+                writer.writeField(key)
+                writer.writeField(value)
+            }
+        case .removal(let mirror):
+            writer.write(Kind.removal.rawValue)
+            writer.writeField(mirror)
+        case .topic(let id, let topic):
+            writer.write(Kind.topic.rawValue)
+            writer.write(id)
+            writer.writeField(topic.mirror)
+            writer.writeField(topic.sourceName)
+            writer.write(topic.sourceID)
+            writer.write(topic.isPromoted)
+        case .notes(let id, let partition, let notes):
+            writer.write(Kind.notes.rawValue)
+            writer.write(id)
+            writer.write(partition)
+            notes.encode(into: &writer)
+        case .rule(let mirror, let rule, let isHeld):
+            writer.write(Kind.rule.rawValue)
+            writer.writeField(mirror)
+            rule.encode(into: &writer)
+            writer.write(isHeld)
+        }
+    }
+
+    init(from cursor: inout ByteCursor) throws(DecodeError) {
+        switch Kind(rawValue: try cursor.uint8()) {
+        case .settings:
+            let mirror = try cursor.field()
+            let pairs = try cursor.elements(minimumSize: 2) { cursor throws(DecodeError) in
+                try (cursor.field(), cursor.field())
+            }
+            self = .settings(mirror: mirror, Dictionary(pairs) { $1 })
+        case .removal: self = .removal(mirror: try cursor.field())
+        case .topic:
+            let id = try cursor.uuid()
+            var topic = try CopiedTopic(mirror: cursor.field(), sourceName: cursor.field(), sourceID: cursor.uuid())
+            topic.isPromoted = try cursor.bool()
+            self = .topic(id, topic)
+        case .notes: self = try .notes(cursor.uuid(), partition: cursor.int32(), CopyNotes(from: &cursor))
+        case .rule: self = try .rule(mirror: cursor.field(), CopiedRule(from: &cursor), isHeld: cursor.bool())
+        case nil: throw .unsupportedVersion
+        }
+    }
+}
+
+extension CopyNotes {
+    fileprivate func encode(into writer: inout ByteWriter) {
+        writer.writeOptionalField(halt)
+        writer.writeUnsignedVarint(UInt32(gaps.count))
+        for offset in gaps.flatMap({ [$0.lowerBound, $0.upperBound] }) { writer.write(offset) }
+        writer.write(end != nil)
+        guard let end else { return }
+        writer.write(end.offset)
+        writer.write(end.sourceEndOffset)
+        writer.writeUnsignedVarint(UInt32(end.openTransactions.count))
+        for transaction in end.openTransactions {
+            writer.write(transaction.producerID)
+            writer.write(transaction.producerEpoch)
+            writer.write(transaction.firstOffset)
+        }
+    }
+
+    fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
+        halt = try cursor.optionalField()
+        gaps = try cursor.elements(minimumSize: 16) { cursor throws(DecodeError) in
+            let (start, end) = try (cursor.int64(), cursor.int64())
+            guard start >= 0, start <= end else { throw .invalidNumber }
+            return start..<end
+        }
+        guard try cursor.bool() else { return }
+        let (offset, sourceEnd) = try (cursor.int64(), cursor.int64())
+        guard (0...Int64.max - Int64(UInt32.max)).contains(offset) else { throw .invalidNumber }
+        let transactions = try cursor.elements(minimumSize: 18) { cursor throws(DecodeError) in
+            try CopyEnd.Transaction(
+                producerID: cursor.int64(), producerEpoch: cursor.int16(), firstOffset: cursor.int64())
+        }
+        end = CopyEnd(offset: offset, sourceEndOffset: sourceEnd, openTransactions: transactions)
+    }
+}
+
+extension CopiedRule {
+    var encoded: [UInt8] {
+        var writer = ByteWriter()
+        encode(into: &writer)
+        return writer.bytes
+    }
+
+    fileprivate func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .acl(let rule):
+            writer.write(true)
+            AclRecord(rule).encode(into: &writer)
+        case .quota(let entity, let key):
+            writer.write(false)
+            ClientQuotaRecord(entity: entity, key: key, value: nil).encode(into: &writer)
+        }
+    }
+
+    fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
+        if try cursor.bool() {
+            self = .acl(try AclRecord(from: &cursor).rule)
+        } else {
+            let quota = try ClientQuotaRecord(from: &cursor)
+            self = .quota(quota.entity, key: quota.key)
+        }
+    }
+}

@@ -1,0 +1,152 @@
+import KafkaProtocol
+import Records
+
+/// Decides what the leader of a copied partition asks the source, and what the answers mean.
+///
+/// It trusts the source only while it reads from one leader epoch without an error. After anything else it asks where the source's
+/// log starts and ends, fetches the copy's last batch once more, and compares. So it needs nothing but the log to go on after a
+/// crash, and works with sources that know neither topic ids nor diverging epochs.
+///
+///     unchecked → reading → comparing → following      the source has the copy's last offset
+///     unchecked → skipping → following                 the source starts behind the copy's end
+///     unchecked → following                            nothing can be compared
+public struct PartitionCopy {
+    /// What the copy needs next.
+    public enum Need: Equatable {
+        /// The offsets at which the source's log starts and ends.
+        case bounds
+        /// The last batch of the copy.
+        case lastBatch
+        case records(from: Int64)
+    }
+
+    public enum Verdict: Equatable {
+        case goOn
+        /// Append the batches of the answer that lie behind the copy's end.
+        case append
+        /// Let the empty log begin at this offset.
+        case begin(at: Int64)
+        /// Note that the source has deleted these offsets, and let the log end behind them.
+        case skip(Range<Int64>)
+        case retry(String)
+        case halt(String)
+    }
+
+    /// The copy's log.
+    public struct Position {
+        let start: Int64
+        let end: Int64
+        /// Where the oldest open transaction begins.
+        let firstOpenOffset: Int64?
+
+        public init(start: Int64, end: Int64, firstOpenOffset: Int64?) {
+            (self.start, self.end, self.firstOpenOffset) = (start, end, firstOpenOffset)
+        }
+    }
+
+    private enum Phase {
+        case unchecked, reading
+        case comparing(BatchFingerprint)
+        case skipping(to: Int64)
+        case following
+    }
+
+    /// Before Kafka 2.2 a new leader may tell an old end for a moment (KIP-207).
+    private static let shortnessMs: Int64 = 3_000
+
+    private var phase = Phase.unchecked
+    private var shortSinceMs: Int64?
+
+    public init() {}
+
+    public var isFollowing: Bool { if case .following = phase { true } else { false } }
+
+    public func need(at log: Position) -> Need {
+        switch phase {
+        case .unchecked: .bounds
+        case .reading: .lastBatch
+        case .comparing: .records(from: log.end - 1)
+        case .skipping(let start): .records(from: start)
+        case .following: .records(from: log.end)
+        }
+    }
+
+    /// The source's log, or the copy's, may have changed unseen.
+    public mutating func distrust() { phase = .unchecked }
+
+    /// - Parameter now: milliseconds of a monotonic clock.
+    public mutating func take(sourceStart start: Int64, end: Int64, at log: Position, now: Int64) -> Verdict {
+        guard end >= log.end else {
+            let since = shortSinceMs ?? now
+            shortSinceMs = since
+            let finding = "the source ends at offset \(end), and the copy at \(log.end)"
+            return now - since < PartitionCopy.shortnessMs
+                ? .retry(finding) : .halt("\(finding): the source has lost records")
+        }
+        shortSinceMs = nil
+        if start > log.end {
+            phase = .skipping(to: start)
+        } else {
+            phase = max(start, log.start) < log.end ? .reading : .following
+        }
+        return .goOn
+    }
+
+    public mutating func take(lastBatch: BatchFingerprint) { phase = .comparing(lastBatch) }
+
+    /// Judges an answer without an error.
+    ///
+    /// - Parameter records: its batches, all of format 2.
+    public mutating func judge(
+        _ answer: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position, scratch: CodecScratch
+    ) -> Verdict {
+        var batches = RecordBatches(records)
+        let first: RecordBatchView?
+        do { first = try batches.next() } catch { return .retry("the source sends records that cannot be read") }
+        switch phase {
+        case .unchecked, .reading: return .goOn
+        case .skipping(let start): return skip(to: start, first?.header, answer, log)
+        case .following: return follow(first?.header, answer, log)
+        case .comparing(let own):
+            // A broker leaves a partition out when its answer is full.
+            guard let first else {
+                return answer.highWatermark < log.end ? .retry("the source has become shorter") : .goOn
+            }
+            if first.header.baseOffset < log.end {
+                guard let theirs = BatchFingerprint(first, scratch: scratch) else {
+                    return .retry("the source sends a damaged batch at offset \(first.header.baseOffset)")
+                }
+                guard own.agrees(with: theirs) else { return PartitionCopy.diverged(before: log.end) }
+            }
+            phase = .following
+            return .append
+        }
+    }
+
+    /// The source's log may start inside a batch, which is copied whole.
+    private mutating func skip(
+        to start: Int64, _ first: RecordBatchHeader?, _ answer: FetchResponsePartition, _ log: Position
+    ) -> Verdict {
+        guard first != nil || answer.highWatermark <= start else { return .goOn }
+        let resumption = min(start, first?.baseOffset ?? start)
+        if resumption > log.end { return log.end == 0 ? .begin(at: resumption) : .skip(log.end..<resumption) }
+        phase = .following
+        return follow(first, answer, log)
+    }
+
+    private func follow(_ first: RecordBatchHeader?, _ answer: FetchResponsePartition, _ log: Position) -> Verdict {
+        if let first { return first.baseOffset < log.end ? PartitionCopy.diverged(before: log.end) : .append }
+        // The source has ended a transaction, and everything was copied without a marker for it.
+        if let open = log.firstOpenOffset, answer.highWatermark == log.end,
+            answer.lastStableOffset > max(open, answer.logStartOffset)
+        {
+            return .halt("the source's compaction has removed the end of the transaction at offset \(open)")
+        }
+        return .goOn
+    }
+
+    private static func diverged(before end: Int64) -> Verdict {
+        .halt(
+            "the source has other records before offset \(end) than were copied: it has lost records, or was made anew")
+    }
+}

@@ -1,0 +1,116 @@
+"""What the tests of mirrors share: their commands, and logs compared batch by batch."""
+import json
+import struct
+
+from kafka.record.default_records import DefaultRecordBatchBuilder
+
+import clusters
+import raw
+import transactions
+from transactions import ask, wait_until
+
+SETTINGS = transactions.SETTINGS | {"auto.create.topics.enable": "false"}
+READ_ONLY = 19
+
+
+def create(source, target, *arguments, name="m"):
+    return clusters.ask(target, "mirror", "create", "--name", name, "--from", source.address, *arguments)
+
+
+def status(target, name="m"):
+    return json.loads(clusters.ask(target, "mirror", "status", name, "--json"))
+
+
+def wait_for(target, condition, name="m"):
+    """The first status of which all partitions meet the condition."""
+    found = []
+
+    def is_met():
+        found[:] = [status(target, name)]
+        return found[0]["partitions"] and all(map(condition, found[0]["partitions"]))
+
+    try:
+        wait_until(is_met)
+    except AssertionError:
+        raise AssertionError(f"the last status was {found}") from None
+    return found[0]
+
+
+def wait_for_end(sources, target, name="m"):
+    """Waits until the mirror has verified all that the brokers of the source have."""
+    def is_at_end(row):
+        return row["verifiedOffset"] == transactions.ends(sources, row["sourceTopic"], row["partition"] + 1)[-1]
+
+    return wait_for(target, is_at_end, name)
+
+
+def promote(target, *arguments, name="m"):
+    return clusters.ask(target, "mirror", "promote", name, "--quiet", "0", *arguments)
+
+
+def start(broker, topic, partition=0):
+    wanted = [{"name": topic, "partitions": [{"partitionIndex": partition, "timestamp": -2}]}]
+    return ask(broker, "ListOffsets", 5, replicaId=-1, topics=wanted)["topics"][0]["partitions"][0]["offset"]
+
+
+def batches(brokers, topic, partition=0):
+    """All batches at the leader among the brokers by their first offsets, without the leader epochs, which a copy has of its own."""
+    leader = next(each for each in brokers if transactions.ends([each], topic, partition + 1)[-1] >= 0)
+    connection, found, offset = raw.Raw(leader), {}, start(leader, topic, partition)
+    while True:
+        error, records = connection.fetch(topic, partition, offset)
+        assert error == 0
+        at = 0
+        for first, last, size in raw.batch_spans(records):
+            found[first] = records[at:at + 12] + records[at + 16:at + size]
+            at, offset = at + size, last + 1
+        if at == 0:
+            connection.close()
+            return found
+
+
+def is_copy_end(batch):
+    """Whether one of `batches` is a control batch without a producer."""
+    return struct.unpack_from(">h", batch, 17)[0] & 0x20 and struct.unpack_from(">q", batch, 39)[0] == -1
+
+
+def produce(broker, topic, *values, producer=(-1, -1, -1), partition=0):
+    """Sends one batch once; the answer's row. `producer` is its id, its epoch and the sequence."""
+    builder = DefaultRecordBatchBuilder(2, 0, False, *producer, 1 << 20)
+    for index, value in enumerate(values):
+        builder.append(index, None, b"key", value.encode(), [])
+    data = [{"name": topic, "partitionData": [{"index": partition, "records": bytes(builder.build())}]}]
+    answer = ask(broker, "Produce", 8, transactionalId=None, acks=-1, timeoutMs=30_000, topicData=data)
+    return answer["responses"][0]["partitionResponses"][0]
+
+
+def write(broker, topic, *values, **options):
+    """The same until the batch is stored; its offset."""
+    rows = []
+    wait_until(lambda: rows.append(produce(broker, topic, *values, **options)) or rows[-1]["errorCode"] not in (3, 5, 6, READ_ONLY))
+    assert rows[-1]["errorCode"] == 0, rows[-1]
+    return rows[-1]["baseOffset"]
+
+
+def delete_records(broker, topic, before):
+    """The error code."""
+    wanted = [{"name": topic, "partitions": [{"partitionIndex": 0, "offset": before}]}]
+    return ask(broker, "DeleteRecords", 1, topics=wanted, timeoutMs=30_000)["topics"][0]["partitions"][0]["errorCode"]
+
+
+def offsets(broker, group):
+    """Offset, leader epoch and metadata by topic and partition."""
+    return {
+        (topic["name"], row["partitionIndex"]): (row["committedOffset"], row["committedLeaderEpoch"], row["metadata"])
+        for topic in ask(broker, "OffsetFetch", 5, groupId=group, topics=None)["topics"] for row in topic["partitions"]}
+
+
+def commit(broker, group, topic, offset, epoch=-1, metadata=""):
+    row = {"partitionIndex": 0, "committedOffset": offset, "committedLeaderEpoch": epoch, "committedMetadata": metadata}
+
+    def is_stored():
+        ask(broker, "FindCoordinator", 1, key=group)
+        answer = ask(broker, "OffsetCommit", 6, groupId=group, generationIdOrMemberEpoch=-1, topics=[{"name": topic, "partitions": [row]}])
+        return answer["topics"][0]["partitions"][0]["errorCode"] == 0
+
+    wait_until(is_stored)

@@ -1,0 +1,317 @@
+"""A mirror between two brokers: what it copies, the switch, and a source that changes its past."""
+import shutil
+import signal
+
+import pytest
+from confluent_kafka import Producer
+
+import brokers
+import clients
+import clusters
+import mirrors
+import transactions
+from clusters import ask, run
+from mirrors import batches, write
+from programs import Program
+from transactional_clients import Confluent, begin_with
+from transactions import wait_until
+
+pytestmark = pytest.mark.martlet
+
+
+@pytest.fixture
+def source(make_broker):
+    broker = make_broker("source", settings=mirrors.SETTINGS).start()
+    clients.create_topic(broker, "t")
+    return broker
+
+
+@pytest.fixture
+def target(make_broker):
+    return make_broker("target", settings=mirrors.SETTINGS | {"martlet.shards": 2}).start()
+
+
+def copy(source, target, *arguments):
+    mirrors.create(source, target, "t*", *arguments)
+    return mirrors.wait_for_end([source], target)
+
+
+def state_is(state):
+    return lambda row: row["state"] == state
+
+
+def test_topics_partitions_settings_and_batches_follow_the_source(source, target):
+    clients.create_topic(source, "t.wide", 3, **{"retention.ms": "123456789", "flush.messages": "77"})
+    clients.create_topic(source, "other")
+    clients.create_topic(target, "taken")
+    clients.create_topic(source, "taken")
+    for partition, codec in enumerate(["gzip", "zstd", "none"]):
+        clients.Confluent().produce(source, "t.wide", partition, codec, range(3000), clients.Progress())
+    found = copy(source, target, "--set", "segment.ms=999999")
+    assert found["remarks"] == ["topic taken is not copied: this cluster has a topic taken already"]
+    settings = ask(target, "config", "get", "--topic", "t.wide")
+    assert "123456789" in settings and "999999" in settings and "77" not in settings.split()
+
+    ask(source, "topic", "alter", "t.wide", "--partitions", "4")
+    ask(source, "config", "unset", "--topic", "t.wide", "retention.ms")
+    clients.create_topic(source, "two")
+    write(source, "two", "late")
+    write(source, "t.wide", "fourth", partition=3)
+    wait_until(lambda: len(mirrors.status(target)["partitions"]) == 6)
+    for row in mirrors.wait_for_end([source], target)["partitions"]:
+        assert batches([target], row["topic"], row["partition"]) == batches([source], row["topic"], row["partition"])
+    assert "123456789" not in ask(target, "config", "get", "--topic", "t.wide")
+    assert "other" not in ask(target, "topic", "list")
+
+
+def test_a_copy_is_read_only_and_early_producers_lose_nothing(source, target):
+    write(source, "t", "old")
+    copy(source, target)
+    assert mirrors.delete_records(target, "t", 1) == 44
+    assert "mirror promote m t" in run(target, "topic", "delete", "t").stderr
+    assert "mirror promote m t" in run(target, "topic", "alter", "t", "--partitions", "2").stderr
+    assert "still a copy" in run(target, "mirror", "delete", "m").stderr
+
+    values, errors = [f"new {number}" for number in range(2000)], []
+    producer = Producer(transactions.QUICK_RETRIES | {
+        "bootstrap.servers": target.address, "enable.idempotence": True, "batch.num.messages": 10, "client.id": "early"})
+    for value in values:
+        producer.produce("t", value, on_delivery=lambda error, _: error and errors.append(error))
+    wait_until(lambda: "a producer waits for a topic that is still a copy" in target.log_text())
+    mirrors.promote(target)
+    assert (producer.flush(60), errors) == (0, [])
+    assert transactions.read(target, "t") == [["old", *values]]
+    assert target.log_text().count("client=early") == 1
+    assert ask(target, "mirror", "delete", "m") == "deleted m\n"
+    assert mirrors.delete_records(target, "t", 1) == 0
+
+
+def test_a_refused_batch_is_not_overtaken_at_the_switch(source, target):
+    copy(source, target)
+    assert mirrors.produce(target, "t", "first", producer=(7, 0, 0))["errorCode"] == mirrors.READ_ONLY
+    mirrors.promote(target, "--now")
+    assert mirrors.produce(target, "t", "second", producer=(7, 0, 1))["errorCode"] == mirrors.READ_ONLY
+    write(target, "t", "first", producer=(7, 0, 0))
+    write(target, "t", "second", producer=(7, 0, 1))
+    assert transactions.read(target, "t") == [["first", "second"]]
+
+
+@pytest.mark.parametrize("restart", [None, "kill", "stop", "kill and lose the snapshots"])
+def test_the_producers_of_the_source_count_for_nothing(source, target, restart):
+    write(source, "t", "copied", producer=(7, 0, 0))
+    write(source, "t", "copied too", producer=(8, 5, 0))
+    copy(source, target)
+    target.stop()
+    mirrors.promote(target.start())
+    if restart:
+        target.stop() if restart == "stop" else target.kill()
+        for snapshot in target.data.glob("t-0/*.snapshot") if "lose" in restart else []:
+            snapshot.unlink()
+        target.start()
+    assert write(target, "t", "the same sequence", producer=(7, 0, 0)) == 3
+    assert write(target, "t", "a lower epoch", producer=(8, 0, 0)) == 4
+    assert write(target.restart_after_kill(), "t", "the same sequence", producer=(7, 0, 0)) == 3, "its own are recognised"
+    assert transactions.read(target, "t") == [["copied", "copied too", "the same sequence", "a lower epoch"]]
+
+
+def test_promote_waits_for_an_open_transaction(source, target):
+    writer = Confluent(source, "writer")
+    begin_with(writer, "t", "aborted")
+    writer.abort()
+    begin_with(writer, "t", "committed")
+    copy(source, target)
+    assert transactions.read(target, "t") == [[]]
+    with Program(brokers.BINARY, "mirror", "promote", "m", "--quiet", "0", "-b", target.address) as promotion:
+        promotion.wait_for("waiting: t: a transaction is open at the source")
+        writer.commit()
+        promotion.wait_for(r"t-0 +4 +0")
+    own = Confluent(target, "writer")
+    begin_with(own, "t", "own")
+    own.commit()
+    assert transactions.read_settled(target, "t") == ["committed", "own"]
+
+
+def test_without_the_source_open_transactions_are_aborted_and_what_is_missing_is_told(source, target):
+    clients.create_topic(source, "two")
+    writer = Confluent(source, "writer")
+    begin_with(writer, "t", "half")
+    writer.send("two", "other half")
+    copy(source, target)
+    # A marker in only one partition is what a copy has if the source is lost in the middle of a commit.
+    state = transactions.described(source, "writer")
+    transactions.ask(source, "WriteTxnMarkers", 1, markers=[{
+        "producerId": state["producerId"], "producerEpoch": state["producerEpoch"], "transactionResult": True,
+        "topics": [{"name": "two", "partitionIndexes": [0]}]}])
+    mirrors.wait_for_end([source], target)
+    source.kill()
+    mirrors.wait_for(target, lambda row: row["state"] == "waiting" and row["behindMs"] > 2500)
+    told = mirrors.promote(target, "--now")
+    assert "has only a part of a transaction of producer 0: it has ended in two-0, and not in t-0" in told
+    assert "was aborted in t-0 from offset 0" in told and "the source last answered" in told
+    write(target, "t", "own")
+    assert transactions.read(target, "t") == transactions.read(target.restart_after_kill(), "t") == [["own"]]
+
+
+def test_offsets_of_groups(source, target):
+    write(source, "t", *"abcdef")
+    mirrors.commit(source, "g", "t", 4, epoch=50, metadata="mine")
+    mirrors.commit(source, "ahead", "t", 100)
+    copy(source, target)
+
+    def has(group, offset):
+        return mirrors.offsets(target, group).get(("t", 0), [None])[0] == offset
+
+    def move(offset):
+        """Moves the group at the source, and waits for a round that has seen it."""
+        mirrors.commit(source, "g", "t", offset)
+        mirrors.commit(source, "witness", "t", offset)
+        wait_until(lambda: has("witness", offset))
+
+    wait_until(lambda: has("g", 4) and has("ahead", 6))
+    assert mirrors.offsets(target, "g") == {("t", 0): (4, -1, "mine")}
+    move(2)
+    wait_until(lambda: has("g", 2))
+
+    member = transactions.consumer(target, "g")
+    member.subscribe(["t"])
+    assert member.poll(60).offset() == 2
+    move(3)
+    wait_until(lambda: "the offsets of group g are not copied: it has members here" in mirrors.status(target)["remarks"])
+    assert has("g", 2)
+    member.close()
+    mirrors.commit(target, "g", "t", 5)
+    move(1)
+    mirrors.commit(source, "witness", "t", 6)
+    mirrors.promote(target)
+    assert has("witness", 6), "the promotion copies offsets once more"
+    assert has("g", 5), "what was committed here is not moved back"
+
+
+def test_a_copy_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(source, target):
+    write(source, "t", *"abc")
+    write(source, "t", *"def")
+    mirrors.delete_records(source, "t", 4)
+    writer = Confluent(source, "writer")
+    begin_with(writer, "t", "its marker is lost")
+    copy(source, target)
+    wait_until(lambda: mirrors.start(target, "t") == 4)
+    ask(target, "mirror", "pause", "m")
+    writer.commit()
+    transactions.settled_ends([source], "t")
+    write(source, "t", "lost", "too")
+    mirrors.delete_records(source, "t", 10)
+    ask(target, "mirror", "resume", "m")
+    mirrors.wait_for_end([source], target)
+    assert "t-0: the source deleted offsets 7 to 9 before they were copied" in ask(target, "mirror", "status")
+    assert write(source, "t", "behind") == 10
+    mirrors.wait_for_end([source], target.restart_after_kill())
+    assert ask(target, "consume", "t", "--from", "beginning", "--until-end", "--isolation", "read_committed") == "e\nf\nbehind\n"
+    ask(target, "mirror", "alter", "m", "--follow-deletions")
+    wait_until(lambda: mirrors.start(target, "t") == 10)
+
+
+def test_a_topic_that_is_made_anew_halts_until_it_is_copied_anew(source, target):
+    write(source, "t", "first life")
+    copy(source, target)
+    ask(source, "topic", "delete", "t")
+    clients.create_topic(source, "t")
+    write(source, "t", "second", "life")
+    mirrors.wait_for(target, state_is("halted"))
+    told = ask(target.restart_after_kill(), "mirror", "status")
+    assert "t-0: the source's topic was deleted and made anew" in told and "martlet mirror recopy m t" in told
+    assert "made anew" in run(target, "mirror", "promote", "m").stderr
+    assert transactions.read(target, "t") == [["first life"]]
+    ask(target, "mirror", "recopy", "m", "t")
+    mirrors.wait_for_end([source], target)
+    assert batches([target], "t") == batches([source], "t")
+
+
+@pytest.mark.parametrize("instead, reason", [([], "the source ends at offset 1"), (["x", "y"], "other records before offset 2")])
+def test_records_that_the_source_takes_back_halt_the_partition(source, target, instead, reason):
+    clients.create_topic(source, "two")
+    write(source, "t", "kept")
+    source.stop()
+    shutil.copytree(source.data, source.directory / "backup")
+    write(source.start(), "t", "taken back")
+    copy(source, target)
+    target.kill()
+    source.kill()
+    shutil.rmtree(source.data)
+    (source.directory / "backup").rename(source.data)
+    source.start()
+    for value in instead:
+        write(source, "t", value)
+    write(source, "two", "goes on")
+    halted, other = mirrors.wait_for(target.start(), lambda row: row["state"] == "halted" or row["verifiedOffset"] == 1)["partitions"]
+    assert reason in halted["problem"] and other["state"] == "copying"
+    mirrors.promote(target, "t", "--now")
+    write(target, "t", "own")
+    assert transactions.read(target, "t") == [["kept", "taken back", "own"]]
+    assert mirrors.produce(target, "two", "early")["errorCode"] == mirrors.READ_ONLY
+
+
+def test_mirrors_both_ways_make_no_loop(source, target):
+    clients.create_topic(target, "t")
+    mirrors.create(source, target, "*", "--prefix", "east-")
+    mirrors.create(target, source, "*", "--prefix", "west-")
+    for broker, came in [(source, "east-t"), (target, "west-t")]:
+        wait_until(lambda: mirrors.status(broker)["remarks"] == [f"topic {came} is not copied: it has come from this cluster"])
+    assert [row["topic"] for broker in (source, target) for row in mirrors.status(broker)["partitions"]] == ["west-t", "east-t"]
+    assert "is this cluster itself" in run(target, "mirror", "create", "--from", target.address, "--prefix", "x", "t").stderr
+
+
+def test_a_full_disk_only_delays_the_copy(source, make_broker, small_disk):
+    disk = small_disk(48)
+    target = make_broker("target", settings=mirrors.SETTINGS | {"log.dirs": disk / "data"}).start()
+    copy(source, target)
+    with open(disk / "ballast", "wb") as ballast:
+        ballast.write(bytes(shutil.disk_usage(disk).free - (3 << 20)))
+    for number in range(40):
+        write(source, "t", str(number) * 200_000)
+    mirrors.wait_for(target, state_is("waiting"))
+    (disk / "ballast").unlink()
+    mirrors.wait_for_end([source], target)
+    assert batches([target], "t") == batches([source], "t")
+
+
+def test_a_throttled_mirror_falls_behind_until_the_limit_is_lifted(source, target):
+    for _ in range(10):
+        write(source, "t", "x" * 500_000)
+    mirrors.create(source, target, "t", "--throttle", "1K")
+    assert mirrors.wait_for(target, lambda row: row["verifiedOffset"] and row["behindMs"] > 3000)["lag"] == 9
+    ask(target, "mirror", "alter", "m", "--unset", "bytes.per.second")
+    mirrors.wait_for_end([source], target)
+
+
+@pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL])
+def test_a_mirror_in_the_foreground_ends_with_its_command(source, target, ending):
+    command = ["mirror", "run", "--name", "m", "--from", source.address, "t"]
+    write(source, "t", "first")
+    with Program(brokers.BINARY, *command, "-b", target.address) as running:
+        running.wait_for("mirror m copies 1 topic")
+        mirrors.wait_for_end([source], target)
+        running.process.send_signal(ending)
+        mirrors.wait_for(target, state_is("paused"))
+    write(source, "t", "second")
+    assert "paused" in ask(target, *command, "--until-end")
+    assert transactions.read(target, "t") == [["first", "second"]]
+
+
+def test_what_is_refused(source, target):
+    def error(*arguments):
+        done = run(target, "mirror", *arguments)
+        assert done.returncode != 0
+        return done.stderr
+
+    assert "no mirror was created" in error("create", "--from", f"127.0.0.1:{brokers.free_ports(1)[0]}", "t")
+    assert "is no pattern" in error("create", "--from", source.address, "a*b")
+    assert "no setting retention" in error("create", "--from", source.address, "t", "--set", "retention=1")
+    assert "no mirror named m" in error("status", "m")
+    assert clusters.ask(target, "mirror", "list") == ""
+    copy(source, target)
+    assert "exists already" in error("create", "--name", "m", "--from", source.address, "t")
+    assert "no copy named u" in error("promote", "m", "u", "--now")
+    assert "prefix" in error("alter", "m", "--prefix", "x")
+    for key, value in [("ssl.keystore.location", "/nowhere"), ("sasl.oauthbearer.token.endpoint.url", "file:/nowhere")]:
+        command = {"action": 2, "name": "m", "settings": [{"name": key, "value": value}]}
+        assert transactions.ask(target, "Envelope", 0, mirror=command)["errorCode"] == 40

@@ -1,0 +1,115 @@
+import Bytes
+import KafkaProtocol
+import Mirroring
+import Records
+import Testing
+
+/// A batch with a record for each value, from `offset` on.
+private func batch(at offset: Int64, _ values: [String]) -> [UInt8] {
+    var bytes = BatchBuilder.batch(of: values.map { ([1], Array($0.utf8)) }, timestamp: 5)?.all.bytes ?? []
+    bytes.withUnsafeMutableBytes { $0.storeBytes(of: offset.bigEndian, as: Int64.self) }
+    return bytes
+}
+
+/// A copy and its log.
+private struct Copy {
+    var machine = PartitionCopy()
+    var log: PartitionCopy.Position
+
+    init(_ offsets: Range<Int64>, firstOpenOffset: Int64? = nil) {
+        log = .init(start: offsets.lowerBound, end: offsets.upperBound, firstOpenOffset: firstOpenOffset)
+    }
+
+    var need: PartitionCopy.Need { machine.need(at: log) }
+
+    @discardableResult
+    mutating func bounds(_ source: Range<Int64>, now: Int64 = 0) -> PartitionCopy.Verdict {
+        machine.take(sourceStart: source.lowerBound, end: source.upperBound, at: log, now: now)
+    }
+
+    mutating func read(last bytes: [UInt8]) throws {
+        let found = try bytes.withUnsafeBytes { BatchFingerprint(try RecordBatchView($0), scratch: CodecScratch()) }
+        machine.take(lastBatch: try #require(found))
+    }
+
+    mutating func answer(_ bytes: [UInt8], of source: Range<Int64>, stable: Int64? = nil) -> PartitionCopy.Verdict {
+        var header = FetchResponsePartition(index: 0)
+        (header.logStartOffset, header.highWatermark) = (source.lowerBound, source.upperBound)
+        header.lastStableOffset = stable ?? source.upperBound
+        return bytes.withUnsafeBytes { machine.judge(header, $0, at: log, scratch: CodecScratch()) }
+    }
+}
+
+extension PartitionCopy.Verdict {
+    fileprivate var isHalt: Bool { if case .halt = self { true } else { false } }
+}
+
+struct PartitionCopyTests {
+    @Test func goesOnOnlyAfterTheLastBatchWasCompared() throws {
+        var copy = Copy(0..<10)
+        #expect(copy.need == .bounds)
+        copy.bounds(0..<12)
+        #expect(copy.need == .lastBatch)
+        try copy.read(last: batch(at: 8, ["a", "b"]))
+        #expect(copy.need == .records(from: 9))
+        #expect(copy.answer([], of: 0..<12) == .goOn)
+        #expect(copy.need == .records(from: 9), "a full answer without the partition proves nothing")
+        #expect(copy.answer(batch(at: 8, ["a", "b"]) + batch(at: 10, ["c"]), of: 0..<12) == .append)
+        #expect(copy.need == .records(from: 10))
+        copy.machine.distrust()
+        #expect(copy.need == .bounds)
+    }
+
+    @Test(arguments: [batch(at: 8, ["a", "other"]), batch(at: 8, ["a", "b", "longer"])])
+    func otherRecordsHalt(theirs: [UInt8]) throws {
+        var copy = Copy(0..<10)
+        copy.bounds(0..<20)
+        try copy.read(last: batch(at: 8, ["a", "b"]))
+        #expect(copy.answer(theirs, of: 0..<20).isHalt)
+    }
+
+    @Test(arguments: [batch(at: 9, ["b"]), batch(at: 15, ["later"])])
+    func whatCompactionLeavesAgrees(theirs: [UInt8]) throws {
+        var copy = Copy(0..<10)
+        copy.bounds(0..<20)
+        try copy.read(last: batch(at: 8, ["a", "b"]))
+        #expect(copy.answer(theirs, of: 0..<20) == .append)
+    }
+
+    @Test func aShorterSourceHaltsOnlyIfItStaysShorter() {
+        var copy = Copy(0..<10)
+        #expect(!copy.bounds(0..<9, now: 0).isHalt)
+        #expect(copy.bounds(0..<10, now: 1_000) == .goOn)
+        #expect(!copy.bounds(0..<9, now: 5_000).isHalt)
+        #expect(copy.bounds(0..<9, now: 9_000).isHalt)
+    }
+
+    @Test func beginsWithTheBatchInWhichTheSourceStarts() {
+        var copy = Copy(0..<0)
+        copy.bounds(101..<200)
+        #expect(copy.need == .records(from: 101))
+        #expect(copy.answer([], of: 101..<200) == .goOn)
+        #expect(copy.answer(batch(at: 100, ["a", "b"]), of: 101..<200) == .begin(at: 100))
+        copy.log = .init(start: 100, end: 100, firstOpenOffset: nil)
+        #expect(copy.need == .records(from: 101))
+        #expect(copy.answer(batch(at: 100, ["a", "b"]), of: 101..<200) == .append)
+    }
+
+    @Test func deletedRecordsAreAGapUnlessTheirBatchIsLeft() {
+        var (behind, emptied, within) = (Copy(0..<10), Copy(0..<10), Copy(0..<10))
+        behind.bounds(50..<60)
+        #expect(behind.answer(batch(at: 55, ["a"]), of: 50..<60) == .skip(10..<50))
+        emptied.bounds(50..<50)
+        #expect(emptied.answer([], of: 50..<50) == .skip(10..<50))
+        within.bounds(11..<12)
+        #expect(within.answer(batch(at: 10, ["a", "b"]), of: 11..<12) == .append)
+    }
+
+    @Test func aTransactionWhoseMarkerIsGoneHalts() {
+        var copy = Copy(4..<10, firstOpenOffset: 4)
+        copy.bounds(10..<10)
+        #expect(copy.answer([], of: 0..<10, stable: 4) == .goOn)
+        #expect(copy.answer([], of: 6..<10, stable: 6) == .goOn, "retention has moved the last stable offset")
+        #expect(copy.answer([], of: 0..<10, stable: 10).isHalt)
+    }
+}
