@@ -37,7 +37,10 @@ final class MirrorKeeper {
     private var last: Round?
     /// Set between rounds.
     private var timer: DeadlineToken?
+    /// Whether somebody waits for a round that has not begun yet.
     private var isHurried = false
+    /// Whether `last` began after everybody who waits had asked.
+    private var isCurrent = false
     private var attendedAt: MonotonicTime
     private var hasEnded = false
 
@@ -58,14 +61,17 @@ final class MirrorKeeper {
     /// What the last round has found.
     var status: MirrorStatus {
         var status = last?.status ?? MirrorStatus()
-        status.roundAgeMs = last.map { (loop.now - $0.began).milliseconds } ?? -1
+        if let last, isCurrent { status.roundAgeMs = (loop.now - last.began).milliseconds }
         return status
     }
 
     func attended() { attendedAt = loop.now }
 
-    /// Has a round begin as soon as possible.
-    func hurry() { if timer == nil { isHurried = true } else { schedule(after: .zero) } }
+    /// Has a round begin as soon as possible. Until that has ended, the status has no round's age.
+    func hurry() {
+        isCurrent = false
+        if timer == nil { isHurried = true } else { schedule(after: .zero) }
+    }
 
     func end() {
         hasEnded = true
@@ -234,7 +240,7 @@ final class MirrorKeeper {
                 "a mirror cannot follow its source, trying again",
                 metadata: ["mirror": "\(name)", "reason": "\(problem)"])
         }
-        last = round
+        (last, isCurrent) = (round, !isHurried)
         // A large source is asked for a fifth of the time at most.
         let rest = round.status.problem == nil ? Interval.nanoseconds(4 * (loop.now - round.began).nanoseconds) : .zero
         schedule(after: isHurried ? .zero : retriesSoon ? .milliseconds(500) : max(MirrorKeeper.interval, rest))

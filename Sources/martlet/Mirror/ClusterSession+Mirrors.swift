@@ -40,10 +40,8 @@ extension ClusterSession {
     /// Has the mirror compare topics, rules, schemas and groups, and goes on with what it has found.
     func synchronize(mirror name: String, then: @escaping (MirrorStatus) -> Void) {
         send(MirrorCommand(.synchronize, name)) { [self] _ in
-            let asked = shard.now
-            watch(mirror: name) { [self] status in
-                let isNew = status.roundAgeMs >= 0 && status.roundAgeMs <= (shard.now - asked).milliseconds + 100
-                guard isNew || status.mirrorState != .running else { return false }
+            watch(mirror: name) { status in
+                guard status.roundAgeMs >= 0 || status.mirrorState != .running else { return false }
                 then(status)
                 return true
             }
