@@ -261,7 +261,9 @@ let package = Package(
             "KafkaProtocolMore",
             ["Bytes", "KafkaProtocol", "MessageCodecs", "MessageGenerator", "CAllocations"],
             resources: [.copy("Resources/vectors.txt")]),
-        tests("Controller", ["Bytes", "Configuration", "KafkaProtocol", "KafkaProtocolMore", "Metadata", "Simulator"]),
+        tests(
+            "Controller",
+            ["Bytes", "Configuration", "KafkaProtocol", "KafkaProtocolMore", "Metadata", "Mirroring", "Simulator"]),
     ],
     swiftLanguageModes: [.v6]
 )

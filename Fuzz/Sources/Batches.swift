@@ -30,6 +30,7 @@ enum Batches {
 
     /// All that can be read without believing anything.
     private static func walk(_ field: UnsafeRawBufferPointer) {
+        _ = try? LegacyMessages.upgrade(field, scratch: CodecScratch(), limit: 1 << 20)
         var batches = RecordBatches(field)
         while let batch = try? batches.next() {
             _ = (batch.isChecksumValid, batch.header.nextOffset, batch.header.lastSequence, batch.header.deleteHorizon)

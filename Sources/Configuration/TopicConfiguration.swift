@@ -114,7 +114,7 @@ public struct TopicConfiguration: Sendable, Equatable {
         case .localRetentionBytes: localRetentionBytes = value.integer
         case .remoteLogCopyDisable: remoteLogCopyDisabled = value.boolean
         case .remoteLogDeleteOnDisable: remoteLogDeleteOnDisable = value.boolean
-        case .mirrorOrigins: break
+        case .mirrorOrigins: break  // Only other clusters read it.
         case .keySchemaValidation, .confluentKeySchemaValidation:
             schemaValidation.key.level = .init(spelling: value.text)
         case .valueSchemaValidation, .confluentValueSchemaValidation:

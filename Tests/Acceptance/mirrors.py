@@ -1,6 +1,5 @@
 """What the tests of mirrors share: their commands, and logs compared batch by batch."""
 import json
-import struct
 
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
@@ -67,11 +66,6 @@ def batches(brokers, topic, partition=0):
         if at == 0:
             connection.close()
             return found
-
-
-def is_copy_end(batch):
-    """Whether one of `batches` is a control batch without a producer."""
-    return struct.unpack_from(">h", batch, 17)[0] & 0x20 and struct.unpack_from(">q", batch, 39)[0] == -1
 
 
 def produce(broker, topic, *values, producer=(-1, -1, -1), partition=0):

@@ -68,6 +68,10 @@ STORIES = {
     "transactions of three minutes follow one another": ("TransactionHoldsPartition", {HELD: "0+60x3 0+60x3 0+60x3"}, 11, None),
     "a transaction hangs": (
         "TransactionHangs", {"kafka_server_replicamanager_partitionswithlatetransactionscount": "0x5 1x5"}, 8, {}),
+    "a copy halts": (
+        "MirrorHalted", {'martlet_mirror_partitions{mirror="m",state="halted"}': "0x5 1x5"}, 7, {"mirror": "m", "state": "halted"}),
+    "a copy waits for a moment": ("MirrorHalted", {'martlet_mirror_partitions{mirror="m",state="waiting"}': "0x5 1x5"}, 7, None),
+    "the source of a mirror is lost": ("MirrorBehind", {'martlet_mirror_behind_seconds{mirror="m"}': "0+60x20"}, 12, {"mirror": "m"}),
     "etcd is full": ("EtcdFull", {'martlet_etcd_problem{problem="full"}': "0x5 1x5"}, 7, {}),
     "there was nothing new to commit": ("GroupNeverCommits", {UNCOMMITTED: "50x120", END: "50x120"}, 60, None),
 }

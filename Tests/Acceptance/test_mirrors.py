@@ -1,13 +1,13 @@
 """A mirror between two brokers: what it copies, the switch, and a source that changes its past."""
 import shutil
 import signal
+import urllib.request
 
 import pytest
 from confluent_kafka import Producer
 
 import brokers
 import clients
-import clusters
 import mirrors
 import transactions
 from clusters import ask, run
@@ -28,7 +28,8 @@ def source(make_broker):
 
 @pytest.fixture
 def target(make_broker):
-    return make_broker("target", settings=mirrors.SETTINGS | {"martlet.shards": 2}).start()
+    settings = {"martlet.shards": 2, "martlet.http.listeners": f"127.0.0.1:{brokers.free_ports(1)[0]}"}
+    return make_broker("target", settings=mirrors.SETTINGS | settings).start()
 
 
 def copy(source, target, *arguments):
@@ -219,6 +220,8 @@ def test_a_topic_that_is_made_anew_halts_until_it_is_copied_anew(source, target)
     mirrors.wait_for(target, state_is("halted"))
     told = ask(target.restart_after_kill(), "mirror", "status")
     assert "t-0: the source's topic was deleted and made anew" in told and "martlet mirror recopy m t" in told
+    metrics = urllib.request.urlopen(f"http://{target.settings['martlet.http.listeners']}/metrics").read().decode()
+    assert 'martlet_mirror_partitions{mirror="m",state="halted"} 1' in metrics
     assert "made anew" in run(target, "mirror", "promote", "m").stderr
     assert transactions.read(target, "t") == [["first life"]]
     ask(target, "mirror", "recopy", "m", "t")
@@ -307,7 +310,7 @@ def test_what_is_refused(source, target):
     assert "is no pattern" in error("create", "--from", source.address, "a*b")
     assert "no setting retention" in error("create", "--from", source.address, "t", "--set", "retention=1")
     assert "no mirror named m" in error("status", "m")
-    assert clusters.ask(target, "mirror", "list") == ""
+    assert ask(target, "mirror", "list") == ""
     copy(source, target)
     assert "exists already" in error("create", "--name", "m", "--from", source.address, "t")
     assert "no copy named u" in error("promote", "m", "u", "--now")

@@ -41,7 +41,7 @@ import Testing
             "confluent.key.subject.name.strategy": "TopicRecordNameStrategy",
             "confluent.value.subject.name.strategy": "RecordNameStrategy",
         ]
-        #expect(Set(overrides.keys) == Set(TopicKey.allCases.map(\.name)))
+        #expect(Set(overrides.keys) == Set(TopicKey.allCases.filter { $0 != .mirrorOrigins }.map(\.name)))
         for (name, text) in overrides {
             #expect(TopicConfiguration.standard.overridden(by: [name: text]) != .standard, "\(name)")
         }

@@ -58,6 +58,15 @@ import Testing
                     id: "t", owner: .user("a"), requester: .user("b"), renewers: [.user("c")], hmac: [3], issuedMs: 4,
                     lifetimeMs: .max))),
         .account(.tokenRemoval(id: "t")),
+        .mirror(.settings(mirror: "m", ["topics": "a*", "prefix": ""])),
+        .mirror(.removal(mirror: "m")),
+        .mirror(.topic(UUID(high: 5, low: 6), CopiedTopic(mirror: "m", sourceName: "a", sourceID: .zero))),
+        .mirror(.notes(UUID(high: 5, low: 6), partition: 1, CopyNotes())),
+        .mirror(.notes(UUID(high: 5, low: 6), partition: 1, fullNotes)),
+        .mirror(
+            .rule(mirror: "m", .acl(AclBinding(.deny, .user("ü"), .all, ResourcePattern(.group, "g"))), isHeld: true)),
+        .mirror(
+            .rule(mirror: "m", .quota(ClientQuotaEntity([.init(kind: .user, name: nil)]), key: "k"), isHeld: false)),
         .clientQuota(
             ClientQuotaRecord(
                 entity: ClientQuotaEntity([.init(kind: .clientId, name: nil), .init(kind: .user, name: "ü")]),
@@ -67,6 +76,15 @@ import Testing
                 entity: ClientQuotaEntity([.init(kind: .address, name: "::1")]), key: "connection_creation_rate",
                 value: nil)),
     ]
+
+    private static var fullNotes: CopyNotes {
+        var notes = CopyNotes()
+        (notes.halt, notes.gaps) = ("why", [1..<5, 9..<10])
+        notes.end = CopyEnd(
+            offset: 12, sourceEndOffset: -1, openTransactions: [.init(producerID: 3, producerEpoch: 4, firstOffset: 11)]
+        )
+        return notes
+    }
 
     private static var stoppingBroker: MetadataRecord {
         var record = BrokerRegistrationRecord(

@@ -87,6 +87,21 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations: {summary: 'a broker cannot read _schemas: new schemas can be neither registered nor used there'}
+      - alert: MirrorHalted
+        expr: 'martlet_mirror_partitions{state="halted"} > 0'
+        for: 0s
+        labels: {severity: page}
+        annotations: {summary: 'the source of a mirror has other records than were copied: see martlet mirror status'}
+      - alert: MirrorBehind
+        expr: 'martlet_mirror_behind_seconds > 300'
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: 'a copy lacks more than five minutes of its source'}
+      - alert: MirrorFailing
+        expr: 'martlet_mirror_failing > 0'
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: 'new topics, rules, schemas or offsets of groups are not copied: see martlet mirror status'}
       - alert: LogsUncleanable
         expr: 'kafka_log_logcleanermanager_uncleanable_partitions_count > 0'
         for: 0s

@@ -24,6 +24,7 @@ enum DescribeClusterHandler {
             return context.answer(response)
         }
         response.clusterId = context.view.clusterID
+        response.hasMirrors = body.asksForMirrors
         let view = ClientsView(context)
         response.controllerId = view.controller.rawValue
         response.brokers = view.brokers.map(DescribeClusterResponse.DescribeClusterBroker.init)

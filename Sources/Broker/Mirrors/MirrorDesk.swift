@@ -83,6 +83,15 @@ final class MirrorDesk {
         regroup()
     }
 
+    func report() -> MirrorsReport {
+        var report = MirrorsReport(isFailing: service?.keepers.mapValues { $0.status.problem != nil } ?? [:])
+        for (key, partition) in partitions {
+            report.partitions[partition.topic.mirror, default: []].append(
+                PartitionCopyStatus(key, reported: partition.status(on: loop), partition.topic, in: view.image))
+        }
+        return report
+    }
+
     /// The broker stops.
     func end() {
         hasEnded = true

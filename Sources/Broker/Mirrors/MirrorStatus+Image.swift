@@ -2,6 +2,7 @@ import Bytes
 import KafkaProtocolMore
 import Metadata
 import Mirroring
+import Partitions
 import Runtime
 
 extension MirrorStatus {
@@ -25,14 +26,13 @@ extension MirrorStatus {
                 }
             }
         }
-        let isPaused = self[.state] == MirrorSettings.State.paused.rawValue
         topics = image.copies(of: name).map { topic, copy in
             var status = CopyStatus()
             (status.name, status.sourceName) = (topic.name, copy.sourceName)
             status.partitions = (0..<Int32(topic.partitions.count)).map { index in
                 PartitionCopyStatus(
-                    index, reported[TopicPartition(topic: topic.name, partition: index)], copy,
-                    image.mirrors.notes(of: topic.id, index), isPaused: isPaused)
+                    PartitionKey(topicID: topic.id, partition: index),
+                    reported: reported[TopicPartition(topic: topic.name, partition: index)], copy, in: image)
             }
             return status
         }
@@ -40,11 +40,11 @@ extension MirrorStatus {
 }
 
 extension PartitionCopyStatus {
-    fileprivate init(
-        _ index: Int32, _ reported: PartitionCopyStatus?, _ copy: CopiedTopic, _ notes: CopyNotes, isPaused: Bool
-    ) {
+    /// What the leader has reported, with what the metadata says.
+    init(_ key: PartitionKey, reported: PartitionCopyStatus?, _ copy: CopiedTopic, in image: ClusterImage) {
+        let notes = image.mirrors.notes(of: key.topicID, key.partition)
         self = reported ?? PartitionCopyStatus()
-        self.index = index
+        index = key.partition
         if reported == nil { problem = "its leader here is missing, or does not answer" }
         gaps = notes.gaps.map { offsets in
             var gap = EnvelopeResponse.CopyGap()
@@ -60,7 +60,9 @@ extension PartitionCopyStatus {
             copyState = .promoting
         } else if let halt = notes.halt {
             (copyState, problem) = (.halted, halt)
-        } else if isPaused {
+        } else if image.mirrors.settings[copy.mirror]?[MirrorSettings.Key.state.rawValue]
+            == MirrorSettings.State.paused.rawValue
+        {
             (copyState, problem) = (.paused, nil)
         }
     }

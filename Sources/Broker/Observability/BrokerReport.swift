@@ -39,6 +39,7 @@ struct BrokerReport: Sendable {
         writeGroups(to: &writer)
         writeTransactions(to: &writer)
         writeRegistry(to: &writer)
+        writeMirrors(to: &writer)
         writeAccess(to: &writer)
         writeOwn(to: &writer)
         write(process, to: &writer)

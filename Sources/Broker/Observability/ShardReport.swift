@@ -22,6 +22,7 @@ struct ShardReport: Sendable {
     var audit = AuditCounts()
     var transactions = TransactionsReport()
     var registry = RegistryReport()
+    var mirrors = MirrorsReport()
 
     var disk: DiskStatistics
     var loop: ShardStatistics

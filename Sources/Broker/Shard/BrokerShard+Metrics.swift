@@ -31,6 +31,7 @@ extension BrokerShard {
         report.audit = services.access.audit.counts
         report.groups = coordinators.report()
         report.transactions = transactions.report()
+        report.mirrors = mirrors.report()
         for listener in view.context.configuration.listeners { report.connections[listener.name] = 0 }
         for session in connections.sessions.all {
             report.connections[session.identity.listener.name, default: 0] += 1

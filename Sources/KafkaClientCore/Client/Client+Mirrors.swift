@@ -5,14 +5,13 @@ import Runtime
 extension Client {
     /// Whether the brokers are Martlet's. Others close the connection when they are sent a command for mirrors.
     public func hasMirrors(completion: @escaping (Result<Bool, ClientError>) -> Void) {
-        describeCluster(topics: []) { [weak self] result in
-            switch result.map(\.controllerId) {
-            case .failure(let error): completion(.failure(error))
-            case .success(let controller):
-                self?.describeSettings(of: [.broker(controller ?? -1)], names: ["martlet.shards"]) {
-                    completion($0[0].map { !$0.isEmpty })
-                }
+        var request = DescribeClusterRequest()
+        request.asksForMirrors = true
+        send(request) { result in
+            if case .failure(let error) = result, error.code == .unsupportedVersion {
+                return completion(.success(false))
             }
+            completion(result.map(\.hasMirrors))
         }
     }
 

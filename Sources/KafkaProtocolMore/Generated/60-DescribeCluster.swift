@@ -14,6 +14,7 @@ public struct DescribeClusterRequest: KafkaRequest {
     public var includeClusterAuthorizedOperations = false
     public var endpointType: Int8 = 1
     public var includeFencedBrokers = false
+    public var asksForMirrors = false
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -21,7 +22,13 @@ public struct DescribeClusterRequest: KafkaRequest {
         includeClusterAuthorizedOperations = try cursor.bool()
         if version >= 1 { endpointType = try cursor.int8() }
         if version >= 2 { includeFencedBrokers = try cursor.bool() }
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 10000: asksForMirrors = try field.bool()
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -29,7 +36,13 @@ public struct DescribeClusterRequest: KafkaRequest {
         writer.write(includeClusterAuthorizedOperations)
         if version >= 1 { writer.write(endpointType) } else if endpointType != 1 { throw .unsupportedField }
         if version >= 2 { writer.write(includeFencedBrokers) } else if includeFencedBrokers { throw .unsupportedField }
-        writer.writeUnsignedVarint(0)
+        let hasAsksForMirrors = asksForMirrors
+        writer.writeTagCount(hasAsksForMirrors)
+        if hasAsksForMirrors {
+            let start = writer.beginTaggedField(10000)
+            writer.write(asksForMirrors)
+            writer.insertSize(at: start)
+        }
     }
 }
 
@@ -46,6 +59,7 @@ public struct DescribeClusterResponse: ThrottledResponse {
     public var controllerId: Int32 = -1
     public var brokers: [DescribeClusterBroker] = []
     public var clusterAuthorizedOperations: Int32 = -2147483648
+    public var hasMirrors = false
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -58,7 +72,13 @@ public struct DescribeClusterResponse: ThrottledResponse {
         controllerId = try cursor.int32()
         brokers = try cursor.array(compact: true, version: version)
         clusterAuthorizedOperations = try cursor.int32()
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 10000: hasMirrors = try field.bool()
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -71,7 +91,13 @@ public struct DescribeClusterResponse: ThrottledResponse {
         writer.write(controllerId)
         try writer.writeArray(brokers, compact: true, version: version)
         writer.write(clusterAuthorizedOperations)
-        writer.writeUnsignedVarint(0)
+        let hasHasMirrors = hasMirrors
+        writer.writeTagCount(hasHasMirrors)
+        if hasHasMirrors {
+            let start = writer.beginTaggedField(10000)
+            writer.write(hasMirrors)
+            writer.insertSize(at: start)
+        }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {

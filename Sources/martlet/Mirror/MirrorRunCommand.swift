@@ -25,7 +25,7 @@ struct MirrorRunCommand: ParsableCommand {
     var topics: [String]
     @Option(valueName: "NAME", help: "The mirror's name; the default is the source's host.")
     var name: String?
-    @Flag(help: "End when the copy has reached the end of the source.")
+    @Flag(help: "End when all is copied that the source had at the start.")
     var untilEnd = false
     @OptionGroup(title: "Source options") var source: SourceOptions
     @OptionGroup(title: "What is copied") var options: MirrorOptions
@@ -48,6 +48,8 @@ private final class AttendedMirror {
     private let notice: WaitNotice
     private let progress: ProgressLine
     private var last: (bytes: Int64, at: MonotonicTime)?
+    /// The end of each partition's source when it was first known.
+    private var ends: [String: Int64] = [:]
     private var isEnding = false
 
     init(_ mirror: NewMirror, untilEnd: Bool, _ session: ClusterSession) {
@@ -113,9 +115,13 @@ private final class AttendedMirror {
         )
         guard untilEnd else { return }
         if status.rows.contains(where: { $0.partition.copyState == .halted }) { return end(.failure) }
-        guard !status.isTroubled,
-            status.rows.allSatisfy({ $0.partition.lag == 0 || $0.partition.copyState == .promoted })
-        else { return }
+        let open = status.rows.filter { $0.partition.copyState != .promoted }
+        for (name, _, partition) in open where partition.sourceEndOffset >= 0 && ends[name] == nil {
+            ends[name] = partition.sourceEndOffset
+        }
+        guard !status.isTroubled, open.allSatisfy({ $0.partition.verifiedOffset >= ends[$0.name] ?? .max }) else {
+            return
+        }
         isEnding = true
         session.synchronize(mirror: mirror.name) { [self] _ in end(.success) }
     }

@@ -1,0 +1,200 @@
+"""Mirrors of sources that are old, secured, or have had many leaders."""
+import socket
+import struct
+import threading
+
+import pytest
+from kafka.record.legacy_records import LegacyRecordBatchBuilder
+
+import brokers
+import clients
+import mirrors
+import secured
+import transactions
+from clusters import ask, run
+from conftest import need
+from mirrors import write
+from transactions import wait_until
+
+pytestmark = pytest.mark.martlet
+
+# The newest versions of Kafka 2.1, by the keys of the requests that a mirror sends.
+KAFKA_2_1 = {1: 10, 2: 4, 3: 7, 9: 5, 10: 2, 16: 2, 18: 2, 29: 1, 32: 2}
+
+
+@pytest.fixture
+def broker(make_broker):
+    return make_broker("target", settings=mirrors.SETTINGS).start()
+
+
+class OldFace:
+    """A proxy that makes a broker look like Kafka 2.1: it answers ApiVersions itself, and passes no newer request on."""
+
+    def __init__(self, port, broker_port):
+        self.listener, self.broker_port = socket.create_server(("127.0.0.1", port)), broker_port
+        self.address, self.too_new = f"127.0.0.1:{port}", []
+        self.start(self.accept)
+
+    def start(self, work, *arguments):
+        def run_until_closed():
+            try:
+                work(*arguments)
+            except (OSError, struct.error):
+                pass
+
+        threading.Thread(target=run_until_closed, daemon=True).start()
+
+    def accept(self):
+        while True:
+            client, broker = self.listener.accept()[0], socket.create_connection(("127.0.0.1", self.broker_port))
+            self.start(self.requests, client, broker)
+            self.start(self.answers, client, broker)
+
+    def requests(self, client, broker):
+        reader = client.makefile("rb")
+        while head := reader.read(4):
+            frame = reader.read(int.from_bytes(head, "big"))
+            key, version, correlation = struct.unpack_from(">hhi", frame)
+            if key == 18:
+                rows = b"".join(struct.pack(">hhh", each, 0, newest) for each, newest in KAFKA_2_1.items())
+                answer = struct.pack(">ihi", correlation, 35 * (version > 2), len(KAFKA_2_1)) + rows + bytes(4 * (version in (1, 2)))
+                client.sendall(struct.pack(">i", len(answer)) + answer)
+            elif version > KAFKA_2_1.get(key, -1):
+                self.too_new.append((key, version))
+            else:
+                broker.sendall(head + frame)
+
+    def answers(self, client, broker):
+        while data := broker.recv(1 << 16):
+            client.sendall(data)
+        client.shutdown(socket.SHUT_RDWR)
+
+
+def old_segment():
+    """Messages of formats 0 and 1 in every codec, with gaps as compaction leaves them; and their offsets."""
+    segment, offsets = b"", []
+    for place, (magic, codec) in enumerate((magic, codec) for magic in (0, 1) for codec in range(4)):
+        own = [place * 10 + step for step in (0, 1, 5, 9)]
+        builder = LegacyRecordBatchBuilder(magic, codec, 1 << 20)
+        for offset in own:
+            is_relative = magic == 1 and codec
+            builder.append(offset - own[0] * bool(is_relative), 2_000_000_000_000 + offset, b"key", None if offset % 10 == 5 else b"v%d" % offset)
+        entry = builder.build()
+        if codec:
+            struct.pack_into(">q", entry, 0, own[-1])
+        segment, offsets = segment + entry, offsets + own
+    return segment, offsets
+
+
+def records(broker, count):
+    consumer = transactions.consumer(broker, **{"check.crcs": True})
+    consumer.assign([transactions.TopicPartition("old", 0, 0)])
+    found = consumer.consume(count, transactions.PATIENCE_SECONDS)
+    consumer.close()
+    return [(each.offset(), each.key(), each.value(), max(each.timestamp()[1], 0)) for each in found]
+
+
+def test_kafka_2_1_with_messages_of_formats_0_and_1(broker, tmp_path):
+    need("KAFKA_HOME")
+    port, controller, behind, face = brokers.free_ports(4)
+    source = brokers.Kafka(tmp_path / "kafka", mirrors.SETTINGS | {
+        "listeners": f"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller},OLD://127.0.0.1:{behind}",
+        "advertised.listeners": f"PLAINTEXT://127.0.0.1:{port},OLD://127.0.0.1:{face}", "log.retention.ms": -1,
+        "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,OLD:PLAINTEXT"})
+    source.port, source.controller_port = port, controller
+    source.write_configuration()
+    segment, offsets = old_segment()
+    with source:
+        clients.create_topic(source, "old")
+        transactions.settled_ends([source], "old")
+        source.kill()
+        (source.data / "old-0" / f"{0:020}.log").write_bytes(segment)
+        source.start()
+        old = OldFace(face, behind)
+        mirrors.create(old, broker, "old")
+        mirrors.wait_for_end([source], broker)
+        assert write(source, "old", "new") == 80
+        mirrors.commit(source, "g", "old", 41)
+        mirrors.wait_for_end([source], broker.restart_after_kill())
+        wait_until(lambda: mirrors.offsets(broker, "g") == {("old", 0): (41, -1, "")})
+        copied = records(broker, len(offsets) + 1)
+        assert copied == records(source, len(offsets) + 1) and [each[0] for each in copied] == [*offsets, 80]
+        assert {batch[12] for batch in mirrors.batches([broker], "old").values()} == {2}, "all have format 2"
+
+        # Without the ids of topics, only the records tell that this is another topic.
+        ask(broker, "mirror", "pause", "m")
+        ask(source, "topic", "delete", "old")
+        wait_until(lambda: run(source, "topic", "create", "old").returncode == 0)
+        write(source, "old", *map(str, range(100)))
+        ask(broker, "mirror", "resume", "m")
+        assert "other records" in mirrors.wait_for(broker, lambda row: row["state"] == "halted")["partitions"][0]["problem"]
+    old.listener.close()
+    assert old.too_new == []
+
+
+def test_javas_consumer_goes_on_after_50_leader_epochs_of_the_source(broker, make_broker, kafka_tools):
+    source = make_broker("source", settings=mirrors.SETTINGS).start()
+    clients.create_topic(source, "t")
+    for epoch in range(52):
+        write(source.restart_after_kill(), "t", f"epoch {epoch}")
+
+    def consume(cluster, count, reset):
+        return kafka_tools.run(
+            "kafka-console-consumer", "--bootstrap-server", cluster.address, "--topic", "t", "--group", "g", "--max-messages", count,
+            "--command-property", f"auto.offset.reset={reset}", "--command-property", "max.poll.records=1")
+
+    consume(source, 51, "earliest")
+    assert mirrors.offsets(source, "g")["t", 0][1] >= 50
+    mirrors.create(source, broker, "t")
+    mirrors.promote(broker)
+    write(broker, "t", "own")
+    assert [line for line in consume(broker, 2, "none").splitlines() if line.startswith(("epoch", "own"))] == ["epoch 51", "own"]
+    assert [client.consume(broker, "t", 0)[-1].value for client in (clients.KafkaPython(), clients.AIOKafka(), clients.Kcat())] == [b"own"] * 3
+
+
+def test_a_secured_source_into_a_secured_target(tmp_path):
+    settings = mirrors.SETTINGS | secured.AUTHORIZER | {
+        "super.users": "User:admin;User:ANONYMOUS", "sasl.enabled.mechanisms": "SCRAM-SHA-512", "ssl.client.auth": "required"}
+    audit = tmp_path / "audit"
+    with secured.Secured(tmp_path / "source", settings) as source, secured.Secured(tmp_path / "target", settings | {"martlet.audit.file": audit}) as target:
+        source.add_users("admin", "copier")
+        target.add_users("admin", "alice")
+        source.ask("topic", "create", "orders")
+        source.ask("produce", "orders", stdin="first\n")
+        for user in ("copier", "CN=copier"):
+            source.ask("acl", "grant", user, "reader", "*", "--group", "*")
+        source.ask("acl", "grant", "alice", "reader", "ord*")
+        login = source.client(user="copier")
+
+        def create(settings, **options):
+            return target.run("mirror", "create", "--name", "m", "--prefix", "x.", "--from-config", source.file(settings), "*", **options)
+
+        def status():
+            return target.ask("mirror", "status", "--json")
+
+        assert "needs the right" in create(login, client=target.client(user="alice")).stderr
+        assert "no mirror was created" in create(login | {"sasl.password": "wrong"}).stderr
+        assert "ACLs are not copied" in create(login).stderr
+        wait_until(lambda: '"verifiedOffset":1' in status())
+
+        identity = source.authority.issue("CN=copier").file
+        certificate = source.client("SSL") | {"ssl.key.location": identity, "ssl.certificate.location": identity}
+        transactions.ask(PlainListener(source), "CreateAcls", 1, creations=[{
+            "resourceType": 4, "resourceName": "kafka-cluster", "resourcePatternType": 3, "principal": "User:CN=copier", "host": "*",
+            "operation": 8, "permissionType": 3}])
+        target.ask("mirror", "alter", "m", "--from-config", source.file(certificate))
+        identity.unlink()
+        source.ask("produce", "orders", stdin="second\n")
+        target.restart_after_kill()
+        wait_until(lambda: '"verifiedOffset":2' in status() and "alice" in target.ask("acl", "list"))
+        assert target.ask("consume", "x.orders", "--from", "beginning", "--until-end", client=target.client(user="alice")) == "first\nsecond\n"
+        assert "ord*" not in target.ask("acl", "list")
+        source.ask("acl", "revoke", "alice", "reader", "ord*")
+        wait_until(lambda: "alice" not in target.ask("acl", "list"))
+        told = status() + target.log_text() + audit.read_text()
+        assert "create mirror m" in told and "s3cret" not in told and "PRIVATE" not in told
+
+
+class PlainListener:
+    def __init__(self, broker):
+        self.host, self.port = broker.host, broker.ports["PLAINTEXT"]

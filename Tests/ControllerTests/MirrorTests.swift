@@ -1,0 +1,134 @@
+import Bytes
+import Collections
+import KafkaProtocol
+import KafkaProtocolMore
+import Metadata
+import Mirroring
+import Testing
+
+@testable import Controller
+
+extension TestCluster {
+    @discardableResult
+    fileprivate mutating func run(_ command: MirrorCommand) throws -> ErrorCode {
+        let result = controller.changeMirror(command)
+        try take(result.records)
+        return result.reply?.code ?? .none
+    }
+
+    fileprivate mutating func align(
+        _ topics: [SourceTopic], acls: [AclBinding]? = nil, quotas: [ClientQuotaEntity: [String: Double]]? = nil
+    ) throws {
+        var survey = SourceSurvey(sourceCluster: "there", targetCluster: "here")
+        (survey.topics, survey.groups, survey.acls, survey.quotas) = (topics, ["g", "*"], acls, quotas)
+        try take(controller.align(mirror: "m", with: survey, using: &random).records)
+        #expect(
+            controller.align(mirror: "m", with: survey, using: &random).records.isEmpty,
+            "the next round has nothing to do")
+        var restored = ClusterDelta(base: .empty)
+        for record in controller.image.snapshotRecords() { try restored.replay(record, at: controller.image.position) }
+        #expect(restored.image == controller.image)
+    }
+
+    fileprivate init(mirror settings: [String: String?], brokers: Int32 = 1) throws {
+        try self.init(brokers: brokers)
+        try run(
+            MirrorCommand(.create, "m", settings: settings.merging(["bootstrap.servers": "a:1", "topics": "*"]) { $1 }))
+    }
+}
+
+private func source(_ name: String, replicas: Int16 = 1, settings: [String: String] = [:], own: Set<String> = [])
+    -> SourceTopic
+{
+    var topic = SourceTopic(name: name, id: UUID(high: 1, low: 2), partitionCount: 1, replicationFactor: replicas)
+    (topic.settings, topic.ownKeys) = (settings, own)
+    return topic
+}
+
+private func rule(
+    _ permission: AclPermission, _ type: ResourceType, _ name: Name, _ kind: ResourcePattern.Kind = .literal
+) -> AclBinding {
+    AclBinding(permission, .user("ann"), .write, ResourcePattern(type, name, kind))
+}
+
+struct MirrorTests {
+    @Test func rulesAreNarrowedToWhatIsCopied() throws {
+        var cluster = try TestCluster(mirror: ["prefix": "x."])
+        let acls = [
+            rule(.allow, .topic, "*"), rule(.deny, .topic, "or", .prefixed), rule(.allow, .group, "*"),
+            rule(.allow, .cluster, "kafka-cluster"),
+        ]
+        try cluster.align([source("orders"), source("mail")], acls: acls)
+        #expect(
+            Set(cluster.controller.image.acls.all) == [
+                rule(.allow, .topic, "x.orders"), rule(.deny, .topic, "x.orders"), rule(.allow, .topic, "x.mail"),
+                rule(.allow, .group, "g"),
+            ])
+    }
+
+    @Test func onlyTheMirrorsOwnRulesAreRemovedAndNotThoseOfPromotedTopics() throws {
+        var cluster = try TestCluster(mirror: ["rules": "all"])
+        let (own, copied, kept) = (
+            rule(.allow, .topic, "own"), rule(.deny, .topic, "*"), rule(.allow, .topic, "orders")
+        )
+        let (ann, bob) = (
+            ClientQuotaEntity([.init(kind: .user, name: "ann")]), ClientQuotaEntity([.init(kind: .user, name: "bob")])
+        )
+        try cluster.take([
+            .acl(AclRecord(own)), .clientQuota(ClientQuotaRecord(entity: ann, key: "producer_byte_rate", value: 1)),
+        ])
+        try cluster.align(
+            [source("orders")], acls: [own, copied, kept],
+            quotas: [ann: ["producer_byte_rate": 2], bob: ["producer_byte_rate": 3]])
+        try cluster.align([source("orders")])
+        #expect(cluster.controller.image.acls.count == 3, "a source that does not tell takes nothing away")
+        #expect(
+            cluster.controller.image.allClientQuotas.map(\.values["producer_byte_rate"]).compactMap { $0 }.sorted() == [
+                1, 3,
+            ])
+        try cluster.run(MirrorCommand(.promote, "m", topics: ["orders"]))
+        try cluster.align([], acls: [], quotas: [:])
+        #expect(Set(cluster.controller.image.acls.all) == [own, kept])
+        #expect(cluster.controller.image.allClientQuotas.map(\.entity) == [ann])
+    }
+
+    @Test(arguments: [(Int32(1), nil), (3, "2")] as [(Int32, String?)])
+    func aCopyBehavesAsItsSourceWhereItCan(brokers: Int32, minimum: String?) throws {
+        var cluster = try TestCluster(mirror: [:], brokers: brokers)
+        let settings = [
+            "retention.ms": "-1", "segment.ms": "5", "flush.messages": "9", "min.insync.replicas": "2",
+            "segment.bytes": "1", "unknown": "",
+        ]
+        try cluster.align([
+            source("t", replicas: 3, settings: settings, own: ["flush.messages", "segment.bytes", "unknown"])
+        ])
+        var expected = ["retention.ms": "-1", "martlet.mirror.origins": "there"]
+        expected["min.insync.replicas"] = minimum
+        #expect(cluster.controller.image.configuration(of: .topic("t")) == expected)
+    }
+
+    @Test func aReplacedLeaderNotesNothingAndAnEndIsFinal() throws {
+        var cluster = try TestCluster(mirror: [:])
+        try cluster.align([source("t")])
+        let topic = try #require(cluster.controller.image.topics["t"])
+        func note(_ offset: Int64, in epoch: LeaderEpoch) throws -> Int64? {
+            var notes = CopyNotes()
+            notes.end = CopyEnd(offset: offset, sourceEndOffset: -1, openTransactions: [])
+            try cluster.take(
+                cluster.controller.note([CopyFinding(notes, topicID: topic.id, partition: 0, leaderEpoch: epoch)])
+                    .records)
+            return cluster.controller.image.mirrors.firstOwnOffset(of: topic.id, 0)
+        }
+        let epoch = topic.partitions[0].leaderEpoch
+        #expect(try note(5, in: epoch.next) == .max)
+        #expect(try note(6, in: epoch) == 7)
+        #expect(try note(9, in: epoch) == 7)
+    }
+
+    @Test func aPromotedMirrorKeepsNoSecretAndStaysPromoted() throws {
+        var cluster = try TestCluster(mirror: ["sasl.password": "secret"])
+        try cluster.run(MirrorCommand(.promote, "m"))
+        #expect(cluster.controller.image.mirrors.settings["m"]?["sasl.password"] == nil)
+        #expect(try cluster.run(MirrorCommand("m", becomes: .running)) == .policyViolation)
+    }
+}

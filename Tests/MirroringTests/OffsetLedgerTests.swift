@@ -1,0 +1,24 @@
+import Bytes
+import Mirroring
+import Testing
+
+struct OffsetLedgerTests {
+    private let partition = TopicPartition(topic: "t", partition: 0)
+
+    @Test func anUnchangedOffsetIsRenewedBeforeItExpires() {
+        var ledger = OffsetLedger()
+        ledger.committed(5, in: partition, now: 1_000)
+        #expect(!ledger.isDue(5, in: partition, present: 5, renewalMs: 100, now: 1_099))
+        #expect(ledger.isDue(5, in: partition, present: 5, renewalMs: 100, now: 1_100))
+        #expect(ledger.isDue(5, in: partition, present: nil, renewalMs: 100, now: 1_001))
+    }
+
+    @Test func whatWasCommittedHereMovesOnlyForwardAndOnlyWithTheSource() {
+        var ledger = OffsetLedger()
+        #expect(!ledger.isDue(5, in: partition, present: 6, renewalMs: 100, now: 0))
+        ledger.committed(5, in: partition, now: 0)
+        #expect(!ledger.isDue(5, in: partition, present: 2, renewalMs: 100, now: 999))
+        #expect(!ledger.isDue(6, in: partition, present: 9, renewalMs: 100, now: 999))
+        #expect(ledger.isDue(6, in: partition, present: 2, renewalMs: 100, now: 0))
+    }
+}
