@@ -163,6 +163,7 @@ def test_a_secured_source_into_a_secured_target(tmp_path):
         source.ask("produce", "orders", stdin="first\n")
         for user in ("copier", "CN=copier"):
             source.ask("acl", "grant", user, "reader", "*", "--group", "*")
+            source.ask("acl", "grant", user, "describe-configs", "*")
         source.ask("acl", "grant", "alice", "reader", "ord*")
         login = source.client(user="copier")
 
@@ -179,9 +180,7 @@ def test_a_secured_source_into_a_secured_target(tmp_path):
 
         identity = source.authority.issue("CN=copier").file
         certificate = source.client("SSL") | {"ssl.key.location": identity, "ssl.certificate.location": identity}
-        transactions.ask(PlainListener(source), "CreateAcls", 1, creations=[{
-            "resourceType": 4, "resourceName": "kafka-cluster", "resourcePatternType": 3, "principal": "User:CN=copier", "host": "*",
-            "operation": 8, "permissionType": 3}])
+        source.ask("acl", "grant", "CN=copier", "describe", "--cluster")
         target.ask("mirror", "alter", "m", "--from-config", source.file(certificate))
         identity.unlink()
         source.ask("produce", "orders", stdin="second\n")
@@ -193,8 +192,3 @@ def test_a_secured_source_into_a_secured_target(tmp_path):
         wait_until(lambda: "alice" not in target.ask("acl", "list"))
         told = status() + target.log_text() + audit.read_text()
         assert "create mirror m" in told and "s3cret" not in told and "PRIVATE" not in told
-
-
-class PlainListener:
-    def __init__(self, broker):
-        self.host, self.port = broker.host, broker.ports["PLAINTEXT"]

@@ -97,3 +97,12 @@ def test_the_commands_of_the_page_about_transactions(broker, tmp_path):
     done = subprocess.run(
         ["bash", "-euo", "pipefail", "-c", script], cwd=checkout(tmp_path, broker), text=True, capture_output=True, timeout=200)
     assert done.stdout == "1\n2\n3\n", done.stderr
+
+
+def test_the_commands_of_the_page_about_mirrors(broker, tmp_path):
+    (_, script), (_, printed) = re.findall(r"^```(\w+)\n(.*?)^```$", (brokers.ROOT / "docs/MIRRORS.md").read_text(), re.MULTILINE | re.DOTALL)
+    script = script.replace("localhost:9192", f"localhost:{brokers.free_ports(1)[0]}").replace(".build/release/martlet", str(brokers.BINARY))
+    done = subprocess.run(
+        ["bash", "-euo", "pipefail", "-c", script], text=True, capture_output=True, timeout=200,
+        env=brokers.broker_environment() | {"MARTLET_BOOTSTRAP": broker.address, "TMPDIR": str(tmp_path)})
+    assert done.stdout == printed, done.stderr

@@ -76,6 +76,7 @@ public struct PartitionCopy {
 
     /// - Parameter now: milliseconds of a monotonic clock.
     public mutating func take(sourceStart start: Int64, end: Int64, at log: Position, now: Int64) -> Verdict {
+        guard start >= 0, max(start, end) < 1 << 62 else { return .retry("the source tells impossible offsets") }
         guard end >= log.end else {
             let since = shortSinceMs ?? now
             shortSinceMs = since

@@ -66,7 +66,8 @@ extension ClusterSession {
                         refuse(
                             "no mirror was created: \(problem)",
                             advice:
-                                "The brokers of this cluster must reach those of the source; --from-config FILE has TLS and the login."
+                                "The brokers of this cluster must reach those of the source; --from-config FILE has TLS and the login.\n"
+                                + "There the user needs READ and DESCRIBE_CONFIGS on the topics, and DESCRIBE on the groups."
                         )
                     }
                 }
