@@ -173,7 +173,8 @@ let package = Package(
             [
                 "BrokerLinks", "Bytes", "Configuration", "Files", "KafkaProtocol", "KafkaProtocolMore",
                 "MartletTesting",
-                "Metadata", "Partitions", "Records", "Replication", "Runtime", "SchemaRegistry", "ScriptedLinks",
+                "Metadata", "Mirroring", "Partitions", "Records", "Replication", "Runtime", "SchemaRegistry",
+                "ScriptedLinks",
                 "Simulator",
             ]),
         tests("CommandLine", []),

@@ -4,6 +4,7 @@ import Configuration
 import Foundation
 import KafkaProtocol
 import KafkaProtocolMore
+import Mirroring
 import Records
 import Runtime
 import Testing
@@ -312,9 +313,18 @@ import Testing
         (pending.transactionalId, pending.groupId, pending.topics) = ("open", "g", [.init()])
         (pending.topics[0].name, pending.topics[0].partitions) = ("t", [.init()])
         _ = try broker.client.ask(pending, version: 3)
-        // Shares of time need an earlier sample, and a transaction has a series once it is a second old.
+        let source = try Served()
+        defer { withExtendedLifetime(source) {} }
+        try source.client.createTopic("copied", partitions: 1)
+        let address = "127.0.0.1:\(try #require(source.server.endpoints.first).port)"
+        var envelope = EnvelopeRequest()
+        envelope.mirror = MirrorCommand(.create, "m", settings: ["bootstrap.servers": address, "topics": "copied"])
+        #expect(try broker.client.ask(envelope, version: 0).errorCode == 0)
+        // Shares of time need an earlier sample, a transaction has a series once it is a second old, and a mirror with its first topic.
         for _ in 0..<300 {
-            if try broker.samples().keys.contains(where: { $0.hasPrefix("martlet_last_stable_offset") }) { break }
+            let series = try broker.samples().keys
+            let awaited = ["martlet_last_stable_offset", "martlet_mirror_partitions"]
+            if awaited.allSatisfy({ name in series.contains { $0.hasPrefix(name) } }) { break }
             Thread.sleep(forTimeInterval: 0.1)
         }
         let names = try HTTPAnswer(port: broker.http, "/metrics").names

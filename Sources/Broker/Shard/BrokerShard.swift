@@ -12,7 +12,6 @@ import Runtime
 /// fixed order, and handles the messages of the broker's other threads. Created on the shard's thread, and used only
 /// there.
 final class BrokerShard {
-    let loop: Shard
     let mesh: ShardMesh<BrokerShard>
     let view: ClusterView
     let partitions: PartitionHost
@@ -26,8 +25,9 @@ final class BrokerShard {
     let mirrors: MirrorDesk
     let services: SessionServices
 
+    var loop: Shard { services.loop }
+
     init(index: ShardIndex, loop: Shard, context: BrokerContext, keepers: [DirectoryKeeper], dispatch: DispatchTable) {
-        self.loop = loop
         let configuration = context.configuration
         mesh = ShardMesh(index: index, loop: loop)
         view = ClusterView(context)

@@ -20,10 +20,8 @@ extension PartitionHost {
         let changed = delta.changedTopics.compactMap { image.topics[$0] }.sorted { $0.name < $1.name }
         var assigned: [NameClaim] = []
         for topic in changed { assigned += apply(topic, image, defaults, rest) }
-        if delta.mirrorsChanged {
-            for id in image.mirrors.topics.keys { markCopy(id, image) }
-        } else {
-            for topic in changed where image.mirrors.topics[topic.id] != nil { markCopy(topic.id, image) }
+        for id in delta.mirrorsChanged ? Array(image.mirrors.topics.keys) : changed.map(\.id) {
+            topics[id]?.takeFirstOwnOffsets(from: image.mirrors)
         }
         if haveRolesChanged { for hosted in Array(topics.hosted) { roles.assign(to: hosted) } }
         assign(assigned, rest)
@@ -61,13 +59,6 @@ extension PartitionHost {
             }
         }
         return assigned
-    }
-
-    private func markCopy(_ id: UUID, _ image: ClusterImage) {
-        guard let entry = topics[id] else { return }
-        for index in entry.partitions.indices {
-            entry.partitions[index].firstOwnOffset = image.mirrors.firstOwnOffset(of: id, Int32(index))
-        }
     }
 
     /// Opens partitions of this shard. One that was moved away a moment ago is opened when its old files are out of use.

@@ -27,8 +27,6 @@ public final class HostedPartition {
     /// What was let go of the log's beginning.
     var beginning: LogBeginning
     var interruptions = Interruptions()
-    /// Set if the topic is, or was, a copy from another cluster.
-    var copyGate: CopyGate?
 
     init(
         _ replica: Partition, directory: DirectoryIndex, rules: PartitionRules, metrics: TopicMetrics,

@@ -4,6 +4,8 @@ struct Interruptions {
     var repair = RepairPhase.none
     /// Whether this leader hears neither from etcd nor from any other in-sync replica. Another broker may lead by now.
     var isIsolated = false
+    /// Set if the topic is, or was, a copy from another cluster.
+    var copyGate: CopyGate?
     /// How many truncations of the log have begun.
     var truncations = 0
     /// Questions to the log that wait for the end of its truncation.

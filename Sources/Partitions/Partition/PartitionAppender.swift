@@ -44,7 +44,9 @@ public struct PartitionAppender {
         if hosted.interruptions.isIsolated || options.acks == -1 && !hosted.replica.hasEnoughInSyncReplicas {
             return ProducedPartition(index: index, error: .notEnoughReplicas)
         }
-        if hosted.copyGate != nil, let refusal = hosted.copier.refusal(of: UnsafeRawBufferPointer(records)) {
+        if hosted.interruptions.copyGate != nil,
+            let refusal = hosted.copier.refusal(of: UnsafeRawBufferPointer(records))
+        {
             return refusal
         }
         let now = resources.loop.wallClockMs

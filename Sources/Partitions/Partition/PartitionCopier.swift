@@ -11,12 +11,12 @@ extension HostedPartition {
     public var copier: PartitionCopier { PartitionCopier(hosted: self) }
 
     /// Whether this is a copy from another cluster that takes no records of this one yet.
-    public var isReadOnly: Bool { copyGate.map { log.logEndOffset < $0.firstOwnOffset } ?? false }
+    public var isReadOnly: Bool { interruptions.copyGate.map { log.logEndOffset < $0.firstOwnOffset } ?? false }
 
     func take(firstOwnOffset: Int64?) {
         guard let firstOwnOffset else { return }
-        if copyGate == nil { copyGate = CopyGate(firstOwnOffset: firstOwnOffset) }
-        copyGate?.firstOwnOffset = firstOwnOffset
+        if interruptions.copyGate == nil { interruptions.copyGate = CopyGate(firstOwnOffset: firstOwnOffset) }
+        interruptions.copyGate?.firstOwnOffset = firstOwnOffset
     }
 }
 
@@ -41,7 +41,7 @@ public struct PartitionCopier {
     /// What a producer is told whose batch may not be appended yet. Every client sends it again after this error.
     public func refusal(of records: UnsafeRawBufferPointer) -> ProducedPartition? {
         let header = try? RecordBatchHeader(records)
-        let isAdmitted = hosted.copyGate?.admits(
+        let isAdmitted = hosted.interruptions.copyGate?.admits(
             producer: header?.producerId ?? -1, epoch: header?.producerEpoch ?? -1,
             sequence: header?.baseSequence ?? -1,
             logEndOffset: log.logEndOffset, now: resources.nowMs)
@@ -97,7 +97,7 @@ public struct PartitionCopier {
     /// Aborts the open transactions and writes the `CopyEndMarker`, as far as the log does not have these yet. From then on the
     /// partition takes this cluster's records.
     public func finish() throws(FollowRefusal) {
-        guard hosted.isReadOnly, let first = hosted.copyGate?.firstOwnOffset, first < .max else { return }
+        guard hosted.isReadOnly, let first = hosted.interruptions.copyGate?.firstOwnOffset, first < .max else { return }
         try abortTransactions(before: first - 1) { bytes throws(FollowRefusal) in
             try stage(own(CopyEndMarker.batch(timestamp: resources.loop.wallClockMs), at: first - 1), &bytes)
         }

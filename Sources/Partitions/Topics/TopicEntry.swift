@@ -1,4 +1,5 @@
 public import Bytes
+import Collections
 public import Configuration
 public import KafkaProtocol
 public import Metadata
@@ -33,6 +34,13 @@ public final class TopicEntry {
         self.configuration = configuration
         validatesSchemas = configuration.schemaValidation.isOn
         for route in partitions { route.hosted?.reconfigure(configuration) }
+    }
+
+    func takeFirstOwnOffsets(from mirrors: MirrorsImage) {
+        guard mirrors.topics[id] != nil else { return }
+        for index in partitions.indices {
+            partitions[index].firstOwnOffset = mirrors.firstOwnOffset(of: id, Int32(index))
+        }
     }
 
     /// nil where the topic has no such partition.
