@@ -47,11 +47,14 @@ extension Controller {
         _ names: [String], using generator: inout some RandomNumberGenerator
     ) -> ControllerResult<[String: ErrorCode]> {
         var request = CreateTopicsRequest()
-        request.topics = Set(names).sorted().map { name in
+        let kept = Set(names.filter(isKeptForMirror))
+        request.topics = Set(names).subtracting(kept).sorted().map { name in
             newTopic(name)
         }
         let result = createTopics(request, using: &generator)
-        let codes = result.reply.topics.map { ($0.name, ErrorCode(rawValue: $0.errorCode)) }
+        let codes =
+            result.reply.topics.map { ($0.name, ErrorCode(rawValue: $0.errorCode)) }
+            + kept.map { ($0, .policyViolation) }
         return ControllerResult(records: result.records, reply: Dictionary(codes) { first, _ in first })
     }
 

@@ -62,6 +62,7 @@ private struct TopicAlignment {
     private mutating func create(
         _ name: String, _ source: SourceTopic, using generator: inout some RandomNumberGenerator
     ) throws(ControllerError) {
+        guard settings.topics.selects(source.name) else { return }
         if settings.topics.closesLoop(source.name, settings: source.settings, targetCluster: survey.targetCluster) {
             throw ControllerError(.policyViolation, "it has come from this cluster")
         }

@@ -81,7 +81,7 @@ extension Controller {
         var records: [MetadataRecord] = []
         for (topic, copy) in try copies(of: command.name, named: command.topics) where !copy.isPromoted {
             var promoted = copy
-            promoted.isPromoted = true
+            promoted.promotedPartitions = Int32(clamping: topic.partitions.count)
             // The topic is this cluster's own now, and may be copied back to where it came from.
             let origins = ConfigurationRecord(
                 resource: .topic(topic.name), key: TopicKey.mirrorOrigins.name, value: nil)
@@ -103,6 +103,16 @@ extension Controller {
             throw ControllerError(.invalidRequest, "The mirror \(mirror) has no copy named \(missing).")
         }
         return all.filter { wanted.isEmpty || wanted.contains($0.topic.name) }
+    }
+
+    /// Whether a mirror would give a copy this name. Such a topic is not created on demand: a client that comes early would take the name.
+    func isKeptForMirror(_ name: String) -> Bool {
+        name != configuration.settings.auditTopic
+            && image.mirrors.settings.values.contains { texts in
+                guard let settings = try? MirrorSettings(texts), settings.state != .promoted else { return false }
+                return name.hasPrefix(settings.topics.prefix)
+                    && settings.topics.selects(String(name.dropFirst(settings.topics.prefix.count)))
+            }
     }
 
     /// Stores what the leaders of copied partitions have found. The notes of a leader that was replaced meanwhile are dropped.
@@ -135,9 +145,18 @@ extension MirrorCommand {
     /// The settings after this command's changes.
     public func applied(to texts: [String: String]) throws(ControllerError) -> MirrorSettings {
         var changed = texts
-        // New settings for TLS and the login replace the old ones, which nobody can see and so unset.
-        if settings.contains(where: { $0.name == "security.protocol" }) {
+        // A stored login is never used with another address, or with other settings, than those that it came with.
+        let moved = settings.filter { $0.value != texts[$0.name] }.map(\.name)
+        if settings.contains(where: { MirrorSettings.isOfSecurity($0.name) }) {
             changed = changed.filter { !MirrorSettings.isOfSecurity($0.key) }
+        } else if moved.contains(MirrorSettings.Key.source.rawValue),
+            texts.keys.contains(where: MirrorSettings.isOfSecurity)
+        {
+            throw ControllerError(
+                .invalidConfig, "With another address the settings for TLS and the login have to be given again.")
+        }
+        if moved.contains(MirrorSettings.Key.schemas.rawValue) {
+            changed[MirrorSettings.Key.schemasLogin.rawValue] = nil
         }
         for change in settings { changed[change.name] = change.value }
         guard changed.count <= 200, changed.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= 512 << 10

@@ -51,7 +51,7 @@ extension MirrorRecord {
             writer.writeField(topic.mirror)
             writer.writeField(topic.sourceName)
             writer.write(topic.sourceID)
-            writer.write(topic.isPromoted)
+            writer.write(topic.promotedPartitions ?? -1)
         case .notes(let id, let partition, let notes):
             writer.write(Kind.notes.rawValue)
             writer.write(id)
@@ -77,7 +77,8 @@ extension MirrorRecord {
         case .topic:
             let id = try cursor.uuid()
             var topic = try CopiedTopic(mirror: cursor.field(), sourceName: cursor.field(), sourceID: cursor.uuid())
-            topic.isPromoted = try cursor.bool()
+            let count = try cursor.int32()
+            topic.promotedPartitions = count < 0 ? nil : count
             self = .topic(id, topic)
         case .notes: self = try .notes(cursor.uuid(), partition: cursor.int32(), CopyNotes(from: &cursor))
         case .rule: self = try .rule(mirror: cursor.field(), CopiedRule(from: &cursor), isHeld: cursor.bool())
@@ -112,7 +113,7 @@ extension CopyNotes {
         }
         guard try cursor.bool() else { return }
         let (offset, sourceEnd) = try (cursor.int64(), cursor.int64())
-        guard (0...Int64.max - Int64(UInt32.max)).contains(offset) else { throw .invalidNumber }
+        guard (0...CopyEnd.offsetLimit).contains(offset) else { throw .invalidNumber }
         let transactions = try cursor.elements(minimumSize: 18) { cursor throws(DecodeError) in
             try CopyEnd.Transaction(
                 producerID: cursor.int64(), producerEpoch: cursor.int16(), firstOffset: cursor.int64())

@@ -8,8 +8,11 @@ public struct CopiedTopic: Sendable, Equatable {
     public var sourceName: String
     /// Zero if the source has no ids of topics.
     public var sourceID: UUID
+    /// How many partitions the topic had when it was promoted; nil until then. Later ones are no copies.
+    public var promotedPartitions: Int32?
+
     /// Whether the copying has ended for good. Each partition takes records once its `CopyNotes.end` is set.
-    public var isPromoted = false
+    public var isPromoted: Bool { promotedPartitions != nil }
 
     public init(mirror: String, sourceName: String, sourceID: UUID) {
         (self.mirror, self.sourceName, self.sourceID) = (mirror, sourceName, sourceID)
@@ -38,6 +41,9 @@ public struct CopyEnd: Sendable, Equatable {
             (self.producerID, self.producerEpoch, self.firstOffset) = (producerID, producerEpoch, firstOffset)
         }
     }
+
+    /// No offset from here on is copied, so that the partition has room for records of its own.
+    public static let offsetLimit: Int64 = 1 << 62
 
     /// The offset behind the last copied record.
     public let offset: Int64
@@ -74,7 +80,8 @@ public struct MirrorsImage: Sendable, Equatable {
 
     /// The offset from which on the partition takes this cluster's records: `max` while it is being copied, nil if it never was.
     public func firstOwnOffset(of topic: UUID, _ partition: Int32) -> Int64? {
-        topics[topic].map { _ in notes[topic]?[partition]?.end?.firstOwnOffset ?? .max }
+        guard let copy = topics[topic], partition < copy.promotedPartitions ?? .max else { return nil }
+        return notes[topic]?[partition]?.end?.firstOwnOffset ?? .max
     }
 
     /// Records about topics and mirrors that do not exist change nothing.

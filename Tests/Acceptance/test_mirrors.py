@@ -53,6 +53,7 @@ def test_topics_partitions_settings_and_batches_follow_the_source(source, target
     settings = ask(target, "config", "get", "--topic", "t.wide")
     assert "123456789" in settings and "999999" in settings and "77" not in settings.split()
 
+    ask(target, "mirror", "alter", "m", "--exclude", "t.wide")
     ask(source, "topic", "alter", "t.wide", "--partitions", "4")
     ask(source, "config", "unset", "--topic", "t.wide", "retention.ms")
     clients.create_topic(source, "two")
@@ -85,6 +86,8 @@ def test_a_copy_is_read_only_and_early_producers_lose_nothing(source, target):
     assert target.log_text().count("client=early") == 1
     assert ask(target, "mirror", "delete", "m") == "deleted m\n"
     assert mirrors.delete_records(target, "t", 1) == 0
+    ask(target, "topic", "alter", "t", "--partitions", "2")
+    assert write(target, "t", "no copy", partition=1) == 0
 
 
 def test_a_refused_batch_is_not_overtaken_at_the_switch(source, target):
@@ -251,6 +254,29 @@ def test_records_that_the_source_takes_back_halt_the_partition(source, target, i
     write(target, "t", "own")
     assert transactions.read(target, "t") == [["kept", "taken back", "own"]]
     assert mirrors.produce(target, "two", "early")["errorCode"] == mirrors.READ_ONLY
+
+
+def test_a_transaction_whose_end_the_source_has_compacted_away_halts(make_broker, target):
+    source = make_broker("source", settings=mirrors.SETTINGS | {"log.cleaner.backoff.ms": 20}).start()
+    compacted = {"cleanup.policy": "compact", "segment.ms": "1", "delete.retention.ms": "0", "min.cleanable.dirty.ratio": "0"}
+    clients.create_topic(source, "t", **compacted)
+    writer = Confluent(source, "writer")
+
+    def begin(value):
+        writer.begin()
+        writer.producer.produce("t", value, b"key")
+        writer.producer.flush()
+
+    begin("aborted")
+    copy(source, target)
+    ask(target, "mirror", "pause", "m")
+    writer.abort()
+    while min(batches([source], "t")) <= 1:
+        begin("committed")
+        writer.commit()
+    ask(target, "mirror", "resume", "m")
+    assert "end of the transaction at offset 0" in mirrors.wait_for(target, state_is("halted"))["partitions"][0]["problem"]
+    assert transactions.read(target, "t") == [[]]
 
 
 def test_mirrors_both_ways_make_no_loop(source, target):

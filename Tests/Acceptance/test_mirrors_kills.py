@@ -78,7 +78,7 @@ def test_kills_with_three_brokers_and_during_the_promotion(make_broker, tmp_path
             cluster.kill([chance.choice(cluster.brokers)])
             cluster.heal()
 
-        mirrors.create(source, cluster, "tail", name="tail")
+        mirrors.create(source, cluster.brokers[2], "tail", name="tail")
         sent = check(source, cluster, cluster.brokers, int(os.environ.get("MIRROR_KILLS", 12)), strike)
         mirrors.promote(cluster, name="tail")
         with subprocess.Popen([brokers.BINARY, "mirror", "promote", "m", "--now", "-b", cluster.address]) as promotion:

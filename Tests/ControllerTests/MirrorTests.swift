@@ -53,7 +53,7 @@ private func rule(
 
 struct MirrorTests {
     @Test func rulesAreNarrowedToWhatIsCopied() throws {
-        var cluster = try TestCluster(mirror: ["prefix": "x."])
+        var cluster = try TestCluster(mirror: ["prefix": "x.", "groups": "g*"])
         let acls = [
             rule(.allow, .topic, "*"), rule(.deny, .topic, "or", .prefixed), rule(.allow, .group, "*"),
             rule(.allow, .cluster, "kafka-cluster"),
@@ -64,6 +64,26 @@ struct MirrorTests {
                 rule(.allow, .topic, "x.orders"), rule(.deny, .topic, "x.orders"), rule(.allow, .topic, "x.mail"),
                 rule(.allow, .group, "g"),
             ])
+    }
+
+    @Test func aRightToAllGroupsOpensNoneUnlessTheMirrorNamesThem() throws {
+        var cluster = try TestCluster(mirror: [:])
+        try cluster.align([], acls: [rule(.allow, .group, "*"), rule(.deny, .group, "*")])
+        #expect(cluster.controller.image.acls.all == [rule(.deny, .group, "g")])
+    }
+
+    @Test func aLoginIsNotTakenToAnotherAddress() throws {
+        var cluster = try TestCluster(mirror: ["sasl.password": "secret"])
+        #expect(try cluster.run(MirrorCommand(.alter, "m", settings: ["bootstrap.servers": "b:1"])) == .invalidConfig)
+        try cluster.run(
+            MirrorCommand(.alter, "m", settings: ["bootstrap.servers": "b:1", "security.protocol": "SASL_PLAINTEXT"]))
+        #expect(cluster.controller.image.mirrors.settings["m"]?["sasl.password"] == nil)
+    }
+
+    @Test func theNamesOfCopiesAreNotCreatedOnDemand() throws {
+        var cluster = try TestCluster(mirror: ["prefix": "x."])
+        let result = cluster.controller.autoCreateTopics(["x.a", "a"], using: &cluster.random)
+        #expect(result.reply == ["x.a": .policyViolation, "a": .none])
     }
 
     @Test func onlyTheMirrorsOwnRulesAreRemovedAndNotThoseOfPromotedTopics() throws {

@@ -16,8 +16,8 @@ private struct Copy {
     var machine = PartitionCopy()
     var log: PartitionCopy.Position
 
-    init(_ offsets: Range<Int64>, firstOpenOffset: Int64? = nil) {
-        log = .init(start: offsets.lowerBound, end: offsets.upperBound, firstOpenOffset: firstOpenOffset)
+    init(_ offsets: Range<Int64>, open: [Int64] = []) {
+        log = .init(start: offsets.lowerBound, end: offsets.upperBound, open: open)
     }
 
     var need: PartitionCopy.Need { machine.need(at: log) }
@@ -90,7 +90,7 @@ struct PartitionCopyTests {
         #expect(copy.need == .records(from: 101))
         #expect(copy.answer([], of: 101..<200) == .goOn)
         #expect(copy.answer(batch(at: 100, ["a", "b"]), of: 101..<200) == .begin(at: 100))
-        copy.log = .init(start: 100, end: 100, firstOpenOffset: nil)
+        copy.log = .init(start: 100, end: 100)
         #expect(copy.need == .records(from: 101))
         #expect(copy.answer(batch(at: 100, ["a", "b"]), of: 101..<200) == .append)
     }
@@ -105,8 +105,29 @@ struct PartitionCopyTests {
         #expect(within.answer(batch(at: 10, ["a", "b"]), of: 11..<12) == .append)
     }
 
+    @Test func anOldTransactionMustStillHaveABatchAtTheSource() {
+        var copy = Copy(0..<10, open: [2, 4])
+        _ = copy.machine.take(sourceStart: 0, end: 20, at: copy.log, old: [2, 4], now: 0)
+        #expect(copy.need == .records(from: 2))
+        #expect(copy.answer(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
+        #expect(copy.need == .records(from: 4))
+        #expect(copy.answer(batch(at: 15, ["later"]), of: 0..<20).isHalt)
+    }
+
+    @Test func aGapWithoutRoomForTheAbortsHalts() {
+        var copy = Copy(0..<10, open: [2, 4])
+        copy.bounds(11..<11)
+        #expect(copy.answer([], of: 11..<11).isHalt)
+    }
+
+    @Test func impossibleOffsetsAreNotFollowed() {
+        var copy = Copy(0..<0)
+        copy.bounds(Int64.max..<Int64.max)
+        #expect(copy.need == .bounds)
+    }
+
     @Test func aTransactionWhoseMarkerIsGoneHalts() {
-        var copy = Copy(4..<10, firstOpenOffset: 4)
+        var copy = Copy(4..<10, open: [4])
         copy.bounds(10..<10)
         #expect(copy.answer([], of: 0..<10, stable: 4) == .goOn)
         #expect(copy.answer([], of: 6..<10, stable: 6) == .goOn, "retention has moved the last stable offset")

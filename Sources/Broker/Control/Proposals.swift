@@ -13,7 +13,7 @@ final class Proposals {
 
     private let loop: Shard
     let autoCreatesTopics: Bool
-    private let log = Logger(label: "broker")
+    private var log = LimitedLogger(Logger(label: "broker"), limit: 1)
     /// Set before the first connection.
     var control: Mailbox<ControlMessage>?
     /// The blocks of producer IDs that this shard can still hand out. None of them is empty.
@@ -103,7 +103,7 @@ final class Proposals {
         guard !failed.isEmpty else { return }
         let first = failed.sorted { $0.key < $1.key }.prefix(3).map { "\($0.key) (\($0.value))" }
         log.warning(
-            "topics could not be created on demand",
+            "topics could not be created on demand", at: loop.nowMs,
             metadata: ["count": .init(failed.count), "first": "\(first.joined(separator: ", "))"])
     }
 

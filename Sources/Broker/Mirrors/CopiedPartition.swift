@@ -48,7 +48,15 @@ final class CopiedPartition {
         let log = hosted.log
         return .init(
             start: log.logStartOffset, end: log.logEndOffset,
-            firstOpenOffset: log.oldestOpenTransaction?.transactionStart)
+            open: log.openTransactions.compactMap(\.transactionStart))
+    }
+
+    /// Where the open transactions begin whose marker the source's compaction may have removed by now.
+    ///
+    /// - Parameter now: milliseconds since 1970.
+    func oldTransactions(now: Int64) -> [Int64] {
+        let limit = now - hosted.log.configuration.deleteRetentionMs
+        return hosted.log.openTransactions.filter { $0.lastTimestamp <= limit }.compactMap(\.transactionStart)
     }
 
     var openTransactions: [CopyEnd.Transaction] {

@@ -150,7 +150,9 @@ final class MirrorFetcher {
             partition.progress.sourceAnswered(end: end, now: loop.nowMs)
             guard need(of: partition) != nil else { return }
             carryOut(
-                partition.copy.take(sourceStart: start, end: end, at: partition.position, now: loop.nowMs), partition)
+                partition.copy.take(
+                    sourceStart: start, end: end, at: partition.position,
+                    old: partition.oldTransactions(now: loop.wallClockMs), now: loop.nowMs), partition)
         }
     }
 
@@ -198,7 +200,7 @@ final class MirrorFetcher {
             [self] result in
             guard !isShut else { return }
             busyBrokers.remove(broker)
-            var served: Set<ObjectIdentifier> = []
+            var served: Set<TopicPartition> = []
             for ((partition, _), end) in zip(asked, ends) {
                 partition.isAsking = false
                 // After a failed write the log ends earlier than when it was asked for.
@@ -208,12 +210,19 @@ final class MirrorFetcher {
                 case .success(nil): notebook.failed(partition, "the source's answer leaves the partition out")
                 case .failure(let error): notebook.failed(partition, "\(error)")
                 }
-                if partition.hosted.log.logEndOffset > end { served.insert(ObjectIdentifier(partition)) }
+                if partition.hosted.log.logEndOffset > end { served.insert(partition.source) }
             }
-            partitions =
-                partitions.filter { !served.contains(ObjectIdentifier($0)) }
-                + partitions.filter { served.contains(ObjectIdentifier($0)) }
+            moveToBack(served)
         }
+    }
+
+    /// A request has the partitions of a topic together, so the whole topic moves.
+    private func moveToBack(_ served: Set<TopicPartition>) {
+        let topics = Set(served.map(\.topic))
+        let ranks = Dictionary(grouping: partitions) {
+            served.contains($0.source) ? 2 : topics.contains($0.source.topic) ? 1 : 0
+        }
+        partitions = (0...2).flatMap { ranks[$0] ?? [] }
     }
 
     // MARK: Answers
@@ -242,8 +251,10 @@ final class MirrorFetcher {
         partition.progress.sourceAnswered(end: header.highWatermark, now: loop.nowMs)
         let verdict = partition.copy.judge(
             header, UnsafeRawBufferPointer(records), at: partition.position, scratch: environment.scratch)
-        if case .begin = verdict { partition.wantedStart = header.logStartOffset }
-        if settings.followsDeletions, partition.copy.isFollowing { partition.wantedStart = header.logStartOffset }
+        let isEmpty = partition.hosted.log.logStartOffset == partition.hosted.log.logEndOffset
+        if isEmpty || settings.followsDeletions && partition.copy.isFollowing {
+            partition.wantedStart = header.logStartOffset
+        }
         if verdict == .goOn { partition.succeed() }
         carryOut(verdict, partition, records)
     }

@@ -29,7 +29,7 @@ extension MirrorStatus {
         topics = image.copies(of: name).map { topic, copy in
             var status = CopyStatus()
             (status.name, status.sourceName) = (topic.name, copy.sourceName)
-            status.partitions = (0..<Int32(topic.partitions.count)).map { index in
+            status.partitions = (0..<min(Int32(topic.partitions.count), copy.promotedPartitions ?? .max)).map { index in
                 PartitionCopyStatus(
                     PartitionKey(topicID: topic.id, partition: index),
                     reported: reported[TopicPartition(topic: topic.name, partition: index)], copy, in: image)

@@ -13,6 +13,10 @@ import Runtime
 final class OffsetCommitter {
     typealias Offset = EnvelopeRequest.SourceOffset
 
+    private static let reasons: [ErrorCode: String] = [
+        .unknownMemberId: "it has members here", .offsetOutOfRange: "it is further here than at the source",
+    ]
+
     private let coordinators: CoordinatorHost
     private let view: ClusterView
     /// By mirror and group.
@@ -38,7 +42,7 @@ final class OffsetCommitter {
             var status = MirrorStatus()
             status.remarks = failed.filter { !$1.isRetriable }.map { group, error in
                 "the offsets of group \(group) are not copied: "
-                    + (error == .unknownMemberId ? "it has members here" : "\(error)")
+                    + (OffsetCommitter.reasons[error] ?? "\(error)")
             }
             response.mirrors = [status]
             then(response)
@@ -69,7 +73,10 @@ final class OffsetCommitter {
                         offset.offset, in: offset.place, present: present[offset.place],
                         renewalMs: Int64(minutes) * 60_000 / 4, now: now)
             }
-            if due.isEmpty { then(.none) } else { write(due, for: group, of: mirror, then: then) }
+            let moved = Set(due.map(\.place))
+            let isAhead = offsets.contains { !moved.contains($0.place) && present[$0.place] ?? .min > $0.offset }
+            let finish = { (error: ErrorCode) in then(error == .none && isAhead ? .offsetOutOfRange : error) }
+            if due.isEmpty { finish(.none) } else { write(due, for: group, of: mirror, then: finish) }
         }
     }
 

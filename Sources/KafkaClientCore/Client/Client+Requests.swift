@@ -27,7 +27,8 @@ extension Client {
                 client.attempt(request, to: destination, timeout: left, adapt: adapt, completion: answered)
             },
             willRetry: { client, result in
-                let isElsewhere = (try? result.get()).map { refusal($0).invalidatesMetadata } ?? true
+                let isElsewhere =
+                    (try? result.get()).map(refusal).map { $0.invalidatesMetadata || $0 == .notController } ?? true
                 if isElsewhere, destination != .any { client.refreshMetadata() }
                 willRetry(result)
             }, completion: completion)

@@ -50,6 +50,12 @@ public struct RuleAlignment {
         // A rule for a group that is named `*` would be one for all groups.
         for (type, name, copy) in resources where copy != "*" {
             for rule in index.patterns(covering: type, Name(name)).flatMap({ byPattern[$0] ?? [] }) {
+                // Whoever may use any group at the source could else choose a group of this cluster, by committing under its name.
+                if type == .group, rule.pattern.isWildcard, rule.permission == .allow,
+                    settings.groups.description == "*"
+                {
+                    continue
+                }
                 rules.insert(
                     AclBinding(
                         rule.permission, rule.principal, rule.operation, ResourcePattern(type, Name(copy)),

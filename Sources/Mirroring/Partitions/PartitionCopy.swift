@@ -1,4 +1,5 @@
 import KafkaProtocol
+import Metadata
 import Records
 
 /// Decides what the leader of a copied partition asks the source, and what the answers mean.
@@ -10,6 +11,9 @@ import Records
 ///     unchecked → reading → comparing → following      the source has the copy's last offset
 ///     unchecked → skipping → following                 the source starts behind the copy's end
 ///     unchecked → following                            nothing can be compared
+///
+/// *Probing* comes first if the copy has old transactions open. Compaction keeps a marker only while its transaction has a batch, and
+/// then for `delete.retention.ms`. Without that marker the producer's next one would decide the transaction in the copy.
 public struct PartitionCopy {
     /// What the copy needs next.
     public enum Need: Equatable {
@@ -36,16 +40,18 @@ public struct PartitionCopy {
     public struct Position {
         let start: Int64
         let end: Int64
-        /// Where the oldest open transaction begins.
-        let firstOpenOffset: Int64?
+        /// Where the open transactions begin, the oldest first.
+        let open: [Int64]
 
-        public init(start: Int64, end: Int64, firstOpenOffset: Int64?) {
-            (self.start, self.end, self.firstOpenOffset) = (start, end, firstOpenOffset)
+        public init(start: Int64, end: Int64, open: [Int64] = []) {
+            (self.start, self.end, self.open) = (start, end, open)
         }
     }
 
     private enum Phase {
         case unchecked, reading
+        /// The source must still have a batch at the offset, and then at the rest.
+        case probing(Int64, rest: ArraySlice<Int64>)
         case comparing(BatchFingerprint)
         case skipping(to: Int64)
         case following
@@ -65,6 +71,7 @@ public struct PartitionCopy {
         switch phase {
         case .unchecked: .bounds
         case .reading: .lastBatch
+        case .probing(let offset, _): .records(from: offset)
         case .comparing: .records(from: log.end - 1)
         case .skipping(let start): .records(from: start)
         case .following: .records(from: log.end)
@@ -74,9 +81,15 @@ public struct PartitionCopy {
     /// The source's log, or the copy's, may have changed unseen.
     public mutating func distrust() { phase = .unchecked }
 
-    /// - Parameter now: milliseconds of a monotonic clock.
-    public mutating func take(sourceStart start: Int64, end: Int64, at log: Position, now: Int64) -> Verdict {
-        guard start >= 0, max(start, end) < 1 << 62 else { return .retry("the source tells impossible offsets") }
+    /// - Parameters:
+    ///   - old: where the open transactions begin whose last record is older than `delete.retention.ms`.
+    ///   - now: milliseconds of a monotonic clock.
+    public mutating func take(sourceStart start: Int64, end: Int64, at log: Position, old: [Int64] = [], now: Int64)
+        -> Verdict
+    {
+        guard start >= 0, max(start, end) < CopyEnd.offsetLimit else {
+            return .retry("the source tells impossible offsets")
+        }
         guard end >= log.end else {
             let since = shortSinceMs ?? now
             shortSinceMs = since
@@ -87,10 +100,16 @@ public struct PartitionCopy {
         shortSinceMs = nil
         if start > log.end {
             phase = .skipping(to: start)
+        } else if max(start, log.start) < log.end {
+            probe(old.filter { $0 >= start }[...])
         } else {
-            phase = max(start, log.start) < log.end ? .reading : .following
+            phase = .following
         }
         return .goOn
+    }
+
+    private mutating func probe(_ offsets: ArraySlice<Int64>) {
+        phase = offsets.first.map { .probing($0, rest: offsets.dropFirst()) } ?? .reading
     }
 
     public mutating func take(lastBatch: BatchFingerprint) { phase = .comparing(lastBatch) }
@@ -107,6 +126,13 @@ public struct PartitionCopy {
         switch phase {
         case .unchecked, .reading: return .goOn
         case .skipping(let start): return skip(to: start, first?.header, answer, log)
+        case .probing(let offset, let rest):
+            guard let first else {
+                return answer.highWatermark < log.end ? .retry("the source has become shorter") : .goOn
+            }
+            guard first.header.baseOffset <= offset else { return PartitionCopy.lostEnd(ofTransactionAt: offset) }
+            probe(rest)
+            return .goOn
         case .following: return follow(first?.header, answer, log)
         case .comparing(let own):
             // A broker leaves a partition out when its answer is full.
@@ -130,6 +156,10 @@ public struct PartitionCopy {
     ) -> Verdict {
         guard first != nil || answer.highWatermark <= start else { return .goOn }
         let resumption = min(start, first?.baseOffset ?? start)
+        // Each open transaction is aborted at an offset of the gap.
+        if resumption > log.end, resumption - log.end < log.open.count {
+            return PartitionCopy.lostEnd(ofTransactionAt: log.open[0])
+        }
         if resumption > log.end { return log.end == 0 ? .begin(at: resumption) : .skip(log.end..<resumption) }
         phase = .following
         return follow(first, answer, log)
@@ -138,12 +168,16 @@ public struct PartitionCopy {
     private func follow(_ first: RecordBatchHeader?, _ answer: FetchResponsePartition, _ log: Position) -> Verdict {
         if let first { return first.baseOffset < log.end ? PartitionCopy.diverged(before: log.end) : .append }
         // The source has ended a transaction, and everything was copied without a marker for it.
-        if let open = log.firstOpenOffset, answer.highWatermark == log.end,
+        if let open = log.open.first, answer.highWatermark == log.end,
             answer.lastStableOffset > max(open, answer.logStartOffset)
         {
-            return .halt("the source's compaction has removed the end of the transaction at offset \(open)")
+            return PartitionCopy.lostEnd(ofTransactionAt: open)
         }
         return .goOn
+    }
+
+    private static func lostEnd(ofTransactionAt offset: Int64) -> Verdict {
+        .halt("the source may have removed the end of the transaction at offset \(offset) before it was copied")
     }
 
     private static func diverged(before end: Int64) -> Verdict {

@@ -3,6 +3,7 @@ import DiskScheduler
 import Files
 import KafkaProtocol
 import LogStorage
+import Metadata
 import Records
 public import Replication
 import Runtime
@@ -80,6 +81,7 @@ public struct PartitionCopier {
         }
         while let batch = try PartitionFollower.next(&batches) {
             guard batch.header.lastOffset >= log.logEndOffset else { continue }
+            guard batch.header.lastOffset < CopyEnd.offsetLimit else { throw .corrupt }
             try stage(batch, &bytes)
             timestamp = batch.header.maxTimestamp
             hosted.metrics.appended(messages: Int64(max(batch.header.recordCount, 0)), bytes: batch.bytes.count)

@@ -85,7 +85,7 @@ struct MirrorAlterCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "alter", abstract: "Change what a mirror copies, how fast, or how it reaches its source",
             discussion:
-                "What is not given stays as it is. Records of a topic that no longer matches are copied until it is promoted.",
+                "What is not given stays as it is. A topic that no longer matches is still copied, until it is promoted.",
             examples: [
                 Example("slow it down", "martlet mirror alter kafka.example --throttle 10M"),
                 Example("give it a new password", "martlet mirror alter kafka.example --from-config source.properties"),

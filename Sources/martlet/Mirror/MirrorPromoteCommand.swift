@@ -68,7 +68,8 @@ private final class Promotion {
             let status = chosen(all)
             if refuse(status) { return true }
             let reasons = status.obstacles(quietMs: quietMs)
-            notice.tell(reasons, clearing: progress)
+            let advice = "'\(session.hint("martlet mirror promote \(name) TOPIC --now"))' gives up waiting for a topic"
+            notice.tell(status.isTroubled ? reasons + [advice] : reasons, clearing: progress)
             progress.show("\(counted(status.lag, "offset")) behind")
             guard reasons.isEmpty else { return false }
             session.synchronize(mirror: name) { [self] all in
