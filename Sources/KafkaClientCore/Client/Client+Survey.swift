@@ -5,17 +5,24 @@ import Mirroring
 
 /// What a mirror asks its source, and the commands that copy or compare topics.
 extension Client {
-    /// The id of the cluster, and the topics that are selected or among `others`, by name, with their settings.
+    /// The id of the cluster, and the topics that are selected, by name, with their settings.
     public func survey(
-        _ selection: TopicSelection, and others: Set<String> = [],
+        _ selection: TopicSelection,
+        completion: @escaping (Result<(cluster: ClusterMetadata, topics: [SourceTopic]), ClientError>) -> Void
+    ) {
+        survey(where: selection.selects, completion: completion)
+    }
+
+    /// The same for the topics whose names meet a condition.
+    public func survey(
+        where isSelected: @escaping (String) -> Bool,
         completion: @escaping (Result<(cluster: ClusterMetadata, topics: [SourceTopic]), ClientError>) -> Void
     ) {
         describeCluster { [weak self] result in
             switch result {
             case .failure(let error): completion(.failure(error))
             case .success(let cluster):
-                let topics = cluster.topics.values.filter { selection.selects($0.name) || others.contains($0.name) }
-                    .sorted { $0.name < $1.name }
+                let topics = cluster.topics.values.filter { isSelected($0.name) }.sorted { $0.name < $1.name }
                     .map {
                         SourceTopic(
                             name: $0.name, id: $0.id, partitionCount: Int32(clamping: $0.partitions.count),

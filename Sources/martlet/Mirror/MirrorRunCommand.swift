@@ -12,12 +12,19 @@ struct MirrorRunCommand: ParsableCommand {
             discussion: """
                 Into Martlet this is a mirror like any other, which is paused when the command ends. The same command goes on \
                 from there.
+
+                Into Apache Kafka (-b) offsets cannot stay the same. There the command itself copies the committed records, \
+                each exactly once, and translates the offsets of groups. It keeps its position and the table of offsets in the \
+                target's topic __martlet-mirror-NAME, and uses that name as its transactional id. It appends to no topic that \
+                has other records, and copies no ACLs, quotas or schemas.
                 """,
             examples: [
                 Example("copy until Ctrl-C", "martlet mirror run --from kafka.example:9092 'orders*'"),
                 Example(
                     "copy what there is, and end", "martlet mirror run --from kafka.example:9092 orders --until-end"),
-            ], seeAlso: ["martlet mirror create", "martlet mirror promote"])
+                Example(
+                    "go back to Apache Kafka", "martlet mirror run --from localhost:9092 '*' -b kafka.example:9092"),
+            ], seeAlso: ["martlet mirror create", "martlet mirror promote", "martlet mirror verify"])
     }
 
     @Argument(
@@ -34,8 +41,13 @@ struct MirrorRunCommand: ParsableCommand {
     func run() throws {
         let mirror = try NewMirror(
             name, topics: topics, source, options, defaults: [.isAttended: "true", .state: "running"])
-        try ClusterSession.runOnMirrors(connection) { session in
-            AttendedMirror(mirror, untilEnd: untilEnd, session).start()
+        try ClusterSession.run(connection) { session in
+            session.client.hasMirrors(
+                completion: session.orFail { hasMirrors in
+                    if hasMirrors { return AttendedMirror(mirror, untilEnd: untilEnd, session).start() }
+                    let client = session.connect(to: source.addresses ?? [], source, of: mirror.name)
+                    MirrorExport(mirror, from: client, untilEnd: untilEnd, session).start()
+                })
         }
     }
 }

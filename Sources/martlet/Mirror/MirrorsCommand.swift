@@ -20,7 +20,7 @@ struct MirrorsCommand: ParsableCommand {
             subcommands: [
                 MirrorCreateCommand.self, MirrorRunCommand.self, MirrorListCommand.self, MirrorStatusCommand.self,
                 MirrorPauseCommand.self, MirrorResumeCommand.self, MirrorAlterCommand.self, MirrorPromoteCommand.self,
-                MirrorRecopyCommand.self, MirrorDeleteCommand.self,
+                MirrorVerifyCommand.self, MirrorRecopyCommand.self, MirrorDeleteCommand.self,
             ])
     }
 }

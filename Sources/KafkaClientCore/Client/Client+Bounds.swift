@@ -1,0 +1,29 @@
+import Bytes
+
+extension Client {
+    /// Asks where logs start, and where their high watermarks are. It fails if one of them is not told.
+    public func bounds(
+        of partitions: [TopicPartition],
+        completion: @escaping (Result<[TopicPartition: Range<Int64>], ClientError>) -> Void
+    ) {
+        func all(_ position: StartPosition) -> [TopicPartition: StartPosition] {
+            Dictionary(partitions.map { ($0, position) }) { first, _ in first }
+        }
+        listOffsets(all(.earliest)) { [weak self] starts in
+            for case .failure(let error) in starts.values { return completion(.failure(error)) }
+            self?.listOffsets(all(.latest)) { ends in
+                completion(
+                    Result { () throws(ClientError) in
+                        var bounds: [TopicPartition: Range<Int64>] = [:]
+                        for partition in partitions {
+                            guard let start = try starts[partition]?.get().offset,
+                                let end = try ends[partition]?.get().offset, start >= 0, end >= 0
+                            else { throw .leftOut("the offsets of \(partition)") }
+                            bounds[partition] = min(start, end)..<end
+                        }
+                        return bounds
+                    })
+            }
+        }
+    }
+}

@@ -1,0 +1,98 @@
+import Bytes
+
+/// Where the records of a source's partition are in a copy that has offsets of its own, and how far the source was read.
+public struct OffsetTable {
+    public static let rangesPerPage = 128
+    /// Beyond so many pages, of some hundred bytes each, the oldest are forgotten. A compacted source never moves its start.
+    public static let maximumPages = 4_096
+
+    public let sourceName: String
+    /// Zero if the cluster has no ids of topics; so is `targetId`.
+    public let sourceId: UUID
+    public let targetId: UUID
+    /// The source's offset at which copying goes on.
+    public internal(set) var position: Int64
+    /// The copy's offset behind the last copied record.
+    public internal(set) var targetEnd: Int64
+    /// The ranges below this offset of the source were forgotten.
+    public internal(set) var knownFrom: Int64 = 0
+    var pages: [RangePage] = []
+    /// The ranges behind the pages.
+    var newest: [OffsetRange] = []
+    /// The number of `pages[0]`. Numbers are never used twice, also not by a table that replaces this one.
+    var firstPage: Int64 = 0
+    /// The numbers of the pages that the journal has.
+    var storedPages: Range<Int64> = 0..<0
+
+    /// The table of a copy without records.
+    ///
+    /// - Parameter former: the table of an earlier copy with the same name, which is to leave the journal.
+    public init(
+        sourceName: String, sourceId: UUID, targetId: UUID, position: Int64, targetEnd: Int64,
+        replacing former: OffsetTable? = nil
+    ) {
+        (self.sourceName, self.sourceId, self.targetId) = (sourceName, sourceId, targetId)
+        (self.position, self.targetEnd) = (position, targetEnd)
+        if let former { (firstPage, storedPages) = (former.storedPages.upperBound, former.storedPages) }
+    }
+
+    /// Notes a copied record.
+    ///
+    /// - Returns: false, and nothing changes, if the offsets do not lie behind those of the record before.
+    public mutating func append(source: Int64, target: Int64) -> Bool {
+        guard source >= position, target >= targetEnd, max(source, target) < OffsetRange.largestOffset else {
+            return false
+        }
+        (position, targetEnd) = (source + 1, target + 1)
+        if let last = newest.last, last.sourceEnd == source, last.targetEnd == target {
+            newest[newest.count - 1].count += 1
+            return true
+        }
+        if let last = newest.last, newest.count >= OffsetTable.rangesPerPage {
+            pages.append(RangePage(newest, last: last))
+            newest = []
+            forget(pageCount: pages.count - OffsetTable.maximumPages)
+        }
+        newest.append(OffsetRange(source: source, target: target, count: 1))
+        return true
+    }
+
+    /// Notes that the source has nothing more to copy before this offset.
+    public mutating func advance(to offset: Int64) { position = max(position, min(offset, OffsetRange.largestOffset)) }
+
+    /// Forgets the pages of which the source has no record any more.
+    public mutating func forget(below sourceStart: Int64) {
+        forget(pageCount: firstPageIndex { $0.sourceEnd > sourceStart })
+    }
+
+    private mutating func forget(pageCount count: Int) {
+        guard count > 0 else { return }
+        knownFrom = pages[count - 1].last.sourceEnd
+        pages.removeFirst(count)
+        firstPage += Int64(count)
+    }
+
+    /// The copy's offset of the first record that a reader at this offset of the source gets; the copy's end if that record is not
+    /// copied yet. nil if it was forgotten.
+    public func translate(_ offset: Int64) -> Int64? {
+        guard offset >= knownFrom else { return nil }
+        return firstRange { $0.sourceEnd > offset }.map { $0.target + max(offset - $0.source, 0) } ?? targetEnd
+    }
+
+    /// The range that has this offset of the copy, or else the next one.
+    public func range(fromTarget offset: Int64) -> OffsetRange? { firstRange { $0.targetEnd > offset } }
+
+    private func firstRange(where isReached: (OffsetRange) -> Bool) -> OffsetRange? {
+        let index = firstPageIndex(where: isReached)
+        return (index < pages.count ? pages[index].ranges : newest).first(where: isReached)
+    }
+
+    private func firstPageIndex(where isReached: (OffsetRange) -> Bool) -> Int {
+        var (low, high) = (0, pages.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if isReached(pages[middle].last) { high = middle } else { low = middle + 1 }
+        }
+        return low
+    }
+}

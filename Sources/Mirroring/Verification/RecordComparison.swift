@@ -1,0 +1,148 @@
+import Records
+
+/// What is compared of a record. Its hashes have 64 bits, and are comparable within one process.
+public struct RecordDigest {
+    let timestamp: Int64
+    let key: Int
+    let value: Int
+    let headers: Int
+
+    public init(
+        timestamp: Int64, key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?, headers: RecordHeaders?
+    ) {
+        var hashers = (key: Hasher(), value: Hasher(), headers: Hasher())
+        hashers.key.combine(field: key)
+        hashers.value.combine(field: value)
+        var rest = headers?.makeIterator()
+        while let header = rest?.next() {
+            hashers.headers.combine(field: header.key)
+            hashers.headers.combine(field: header.value)
+        }
+        (self.timestamp, self.key) = (timestamp, hashers.key.finalize())
+        (self.value, self.headers) = (hashers.value.finalize(), hashers.headers.finalize())
+    }
+
+    /// The names of the fields that differ.
+    func differences(from other: RecordDigest) -> [String] {
+        var names: [String] = []
+        if key != other.key { names.append("key") }
+        if value != other.value { names.append("value") }
+        if headers != other.headers { names.append("headers") }
+        if timestamp != other.timestamp { names.append("timestamp") }
+        return names
+    }
+}
+
+extension Hasher {
+    fileprivate mutating func combine(field: UnsafeRawBufferPointer?) {
+        combine(field?.count ?? -1)
+        if let field { combine(bytes: field) }
+    }
+}
+
+/// Compares a partition with its copy, record by record, while both are read in their order. All offsets are the source's.
+///
+/// It keeps only the digests by which one side is ahead of the other; the caller bounds them by `backlog`.
+public struct RecordComparison {
+    /// So many differences are kept; all are counted.
+    public static let maximumExamples = 10
+
+    public enum Side: CaseIterable, Sendable {
+        case source, copy
+
+        var other: Side { self == .source ? .copy : .source }
+    }
+
+    /// What explains why a side lacks a record.
+    public struct Log {
+        var deleted: [Range<Int64>]
+        var start: Int64
+        let end: Int64
+        let isCompacted: Bool
+        /// All records before this offset were seen.
+        var position: Int64
+        var waiting: ArraySlice<(offset: Int64, digest: RecordDigest)> = []
+
+        /// - Parameter gaps: offsets that were deleted at the source before they were copied.
+        public init(start: Int64, end: Int64, isCompacted: Bool, gaps: [Range<Int64>] = []) {
+            (self.start, self.end, self.isCompacted, deleted, position) = (start, end, isCompacted, gaps, start)
+        }
+    }
+
+    public struct Outcome {
+        public var equal: Int64 = 0
+        /// Records that one side has, and that retention or DeleteRecords has taken on the other.
+        public var retention: Int64 = 0
+        /// Records that one side has, while the other one is compacted.
+        public var compaction: Int64 = 0
+        public var different: Int64 = 0
+        public var examples: [(offset: Int64, finding: String)] = []
+    }
+
+    public private(set) var outcome = Outcome()
+    private var source: Log
+    private var copy: Log
+
+    public init(source: Log, copy: Log) { (self.source, self.copy) = (source, copy) }
+
+    private subscript(side: Side) -> Log {
+        get { side == .source ? source : copy }
+        _modify { if side == .source { yield &source } else { yield &copy } }
+    }
+
+    /// How many records of this side wait for the other one.
+    public func backlog(of side: Side) -> Int { self[side].waiting.count }
+
+    public mutating func take(_ digest: RecordDigest, at offset: Int64, from side: Side) {
+        self[side].waiting.append((offset, digest))
+        advance(side, to: offset &+ 1)
+    }
+
+    /// Retention has moved the start of a side while it was read.
+    public mutating func restart(_ side: Side, at start: Int64) {
+        self[side].start = start
+        advance(side, to: start)
+    }
+
+    /// The side has no more records before this offset; `Int64.max` at its end.
+    public mutating func advance(_ side: Side, to position: Int64) {
+        self[side].position = max(self[side].position, position)
+        while settleNext(of: .source) || settleNext(of: .copy) {}
+    }
+
+    public mutating func noteDifference(at offset: Int64, _ finding: @autoclosure () -> String) {
+        outcome.different += 1
+        if outcome.examples.count < RecordComparison.maximumExamples { outcome.examples.append((offset, finding())) }
+    }
+
+    /// Returns false if the side's next record cannot be judged yet.
+    private mutating func settleNext(of side: Side) -> Bool {
+        guard let (offset, digest) = self[side].waiting.first else { return false }
+        let counterpart = self[side.other].waiting.first
+        if let counterpart, counterpart.offset == offset {
+            self[side.other].waiting.removeFirst()
+            let fields = digest.differences(from: counterpart.digest)
+            if fields.isEmpty {
+                outcome.equal += 1
+            } else {
+                noteDifference(at: offset, "differs in \(fields.joined(separator: ", "))")
+            }
+        } else {
+            guard offset < counterpart?.offset ?? self[side.other].position else { return false }
+            noteAbsence(of: offset, from: side.other)
+        }
+        self[side].waiting.removeFirst()
+        return true
+    }
+
+    private mutating func noteAbsence(of offset: Int64, from side: Side) {
+        let log = self[side]
+        if offset < log.start || log.deleted.contains(where: { $0.contains(offset) }) {
+            outcome.retention += 1
+        } else if log.isCompacted, offset < log.end {
+            outcome.compaction += 1
+        } else {
+            noteDifference(at: offset, side == .copy ? "is missing in the copy" : "is missing at the source")
+        }
+    }
+}

@@ -1,0 +1,90 @@
+import Bytes
+import KafkaClientCore
+import Mirroring
+
+/// Whether a partition can be copied, and from where.
+extension ExportRound {
+    /// Behind a table's last record a copy has only markers and aborted records, unless somebody else has written there.
+    func checkPartitions() throws {
+        var new: [(pair: Pair, table: OffsetTable)] = []
+        var tails: [TopicPartition: Range<Int64>] = [:]
+        for pair in pairs {
+            if let copy = copier.copies[pair.partition] {
+                try follow(pair, copy)
+            } else {
+                let table = try table(for: pair)
+                new.append((pair, table))
+                tails[export.copyName(of: pair.partition)] = pair.target.clamped(to: table.targetEnd..<Int64.max)
+            }
+        }
+        var foreign: ExportTrouble?
+        reader = RangeReader(tails, client: export.target) { record, partition in
+            foreign = .lost(
+                "\(partition) at the target has records that this mirror has not written, from offset \(record.offset) on",
+                copy: partition.topic)
+            return false
+        } completion: { [self, new] result in
+            step(ExportTrouble.target) { [self] in
+                if let foreign { throw foreign }
+                align(topics[...]) { [self] in
+                    for (pair, table) in new { begin(pair, table) }
+                    copyOffsets()
+                }
+            }(result)
+        }
+    }
+
+    private func table(for pair: Pair) throws(ExportTrouble) -> OffsetTable {
+        let name = export.copyName(of: pair.partition)
+        let former = stored?[name]
+        // Where topics have no ids, an empty log shows that the copy was deleted.
+        guard let table = former, table.targetId.mayBe(pair.copy.id), !pair.copy.id.isZero || pair.target.upperBound > 0
+        else {
+            guard pair.copy.partitionCount <= pair.topic.partitionCount else {
+                throw .lost("\(name.topic) has more partitions at the target than at the source", copy: name.topic)
+            }
+            return OffsetTable(
+                sourceName: pair.topic.name, sourceId: pair.topic.id, targetId: pair.copy.id,
+                position: pair.source.lowerBound, targetEnd: pair.target.lowerBound, replacing: former)
+        }
+        guard table.sourceName == pair.topic.name, table.sourceId.mayBe(pair.topic.id) else {
+            throw .madeAnew(pair.topic.name, copy: name.topic)
+        }
+        guard table.position <= pair.source.upperBound else { throw shortness(of: pair, at: table.position) }
+        guard table.targetEnd <= pair.target.upperBound else {
+            throw .lost(
+                "the target has lost records: \(name) ends at offset \(pair.target.upperBound), and was written up to \(table.targetEnd)",
+                copy: name.topic)
+        }
+        return table
+    }
+
+    private func begin(_ pair: Pair, _ table: OffsetTable) {
+        stored?[export.copyName(of: pair.partition)] = nil
+        copier.begin(pair.partition, table, sourceEnd: pair.source.upperBound, targetEnd: pair.target.upperBound)
+        read(pair, from: table.position)
+    }
+
+    private func follow(_ pair: Pair, _ copy: ExportCopier.Copy) throws(ExportTrouble) {
+        guard copy.table.sourceId.mayBe(pair.topic.id) else { throw .madeAnew(pair.topic.name, copy: pair.copy.name) }
+        copier.forget(pair.partition, below: pair.source.lowerBound)
+        guard outOfRange.contains(pair.partition) else { return }
+        guard copy.read.position < pair.source.lowerBound else { throw shortness(of: pair, at: copy.read.position) }
+        read(pair, from: copy.read.position)
+    }
+
+    private func read(_ pair: Pair, from position: Int64) {
+        let start = pair.source.lowerBound
+        if position < start {
+            export.note(
+                "\(pair.partition): the source deleted offsets \(position) to \(start - 1) before they were copied")
+        }
+        copier.read(pair.partition, from: max(position, start))
+    }
+
+    private func shortness(of pair: Pair, at position: Int64) -> ExportTrouble {
+        .lost(
+            "the source has lost records: \(pair.partition) was copied up to offset \(position), and has become shorter",
+            copy: pair.copy.name)
+    }
+}

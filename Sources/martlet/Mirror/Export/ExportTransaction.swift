@@ -1,0 +1,83 @@
+import Bytes
+import KafkaClientCore
+import KafkaProtocol
+import Mirroring
+import Runtime
+
+/// One transaction at the target: records, and the entries of the journal that say where they are.
+///
+/// The tables are made of the offsets that the records get if nobody else writes, and are committed only if the target's answers
+/// have confirmed each of them.
+final class ExportTransaction {
+    /// By the partitions of the source: what holds once the transaction is committed.
+    var tables: [TopicPartition: OffsetTable] = [:]
+    private let producer: Producer
+    private let journal: String
+    private let shard: Shard
+    private let begunAt: MonotonicTime
+    private var trouble: ExportTrouble?
+
+    init(_ producer: Producer, journal: String, on shard: Shard) {
+        (self.producer, self.journal, self.shard, begunAt) = (producer, journal, shard, shard.now)
+    }
+
+    /// - Parameter completion: is given nil after the commit.
+    func write(_ parts: [TopicPartition: ExportCopier.Copy], completion: @escaping (ExportTrouble?) -> Void) {
+        for (partition, copy) in parts {
+            var table = copy.table
+            for (index, (offset, record)) in copy.waiting.enumerated() {
+                let expected = copy.nextTarget &+ Int64(index)
+                guard table.append(source: offset, target: expected) else {
+                    return completion(.lost("\(partition) has offset \(offset) out of order", copy: copy.name.topic))
+                }
+                send(record, expecting: expected)
+            }
+            table.advance(to: copy.read.position)
+            for (key, value) in table.takeEntries(of: copy.name) {
+                send(ProducerRecord(topic: journal, partition: 0, key: Array(key.utf8), value: value), expecting: nil)
+            }
+            tables[partition] = table
+        }
+        producer.flush { [self] in
+            if let trouble { return completion(trouble) }
+            producer.commitTransaction { [self] result in
+                if case .failure(let error) = result { completion(judge(error)) } else { completion(nil) }
+            }
+        }
+    }
+
+    private func send(_ record: ProducerRecord, expecting expected: Int64?) {
+        producer.send(record) { [self] result in
+            switch result {
+            case .failure(let error):
+                if trouble == nil, error.code != .abandoned { trouble = judge(error) }
+            case .success(let written):
+                guard trouble == nil, let expected, written.offset != expected else { return }
+                trouble = .doubt("\(written.partition) has grown by something that this mirror has not written")
+            }
+        }
+    }
+
+    private func judge(_ error: ClientError) -> ExportTrouble {
+        let hasTimedOut = shard.now - begunAt >= producer.configuration.transactionTimeout
+        switch error.code {
+        case .broker(.producerFenced), .broker(.invalidProducerEpoch):
+            // To begin again would fence the other command in its turn.
+            return hasTimedOut
+                ? .doubt("a transaction has timed out")
+                : .refusal(
+                    "another command has taken this mirror over: \(error)",
+                    advice: "A mirror runs only once at a time. Give each mirror into this cluster its own --name.")
+        case .broker(.messageTooLarge), .broker(.recordListTooLarge):
+            return .refusal("\(error)", advice: "Let the copies take more by --set max.message.bytes=BYTES.")
+        case .broker(.invalidRecord), .broker(.invalidTimestamp):
+            return .refusal(
+                "\(error)",
+                advice: "--set changes what the copies take: records without a key need cleanup.policy=delete.")
+        case .broker(.transactionAbortable), .broker(.invalidTxnState), .broker(.invalidProducerIdMapping),
+            .broker(.outOfOrderSequenceNumber), .broker(.unknownProducerId), .broker(.unknownServerError):
+            return .doubt("\(error)")
+        default: return error.isRetriable ? .doubt("\(error)") : .target(error)
+        }
+    }
+}

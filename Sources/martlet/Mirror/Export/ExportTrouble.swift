@@ -1,0 +1,24 @@
+import KafkaClientCore
+
+/// What keeps an export from going on as it is.
+enum ExportTrouble: Error {
+    case source(ClientError)
+    case target(ClientError)
+    /// What is known in memory may be wrong: the export begins again from its journal.
+    case doubt(String)
+    /// Only a person can help.
+    case refusal(String, advice: String)
+
+    /// The copy cannot be continued.
+    static func lost(_ reason: String, copy: String) -> ExportTrouble {
+        .refusal(
+            reason,
+            advice:
+                "Delete the topic \(copy) at the target to have it copied anew, give the copies other names by --prefix, or leave it out by --exclude."
+        )
+    }
+
+    static func madeAnew(_ topic: String, copy: String) -> ExportTrouble {
+        lost("the source's topic \(topic) is not the one that was copied: it was deleted and made anew", copy: copy)
+    }
+}

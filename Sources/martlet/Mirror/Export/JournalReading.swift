@@ -1,0 +1,33 @@
+import Bytes
+import KafkaClientCore
+import Mirroring
+
+/// Reads the tables of an export from its journal. It reads only while somebody holds it.
+final class JournalReading {
+    private var reader: RangeReader?
+    private var journal = ExportJournal()
+
+    init(
+        _ topic: String, client: Client,
+        completion: @escaping (Result<[TopicPartition: OffsetTable], ClientError>) -> Void
+    ) {
+        client.bounds(of: [TopicPartition(topic: topic, partition: 0)]) { [weak self] result in
+            guard case .success(let bounds) = result else { return completion(result.map { _ in [:] }) }
+            self?.reader = RangeReader(bounds, client: client) { [weak self] record, _ in
+                let key = record.key.map { String(decoding: $0, as: UTF8.self) }
+                self?.journal.take((key ?? "", record.value.map(Array.init)))
+                return true
+            } completion: { [weak self] result in
+                guard let self else { return }
+                completion(result.flatMap { self.takeTables(of: topic) })
+            }
+        }
+    }
+
+    private func takeTables(of topic: String) -> Result<[TopicPartition: OffsetTable], ClientError> {
+        defer { journal = ExportJournal() }
+        do { return .success(try journal.tables()) } catch {
+            return .failure(ClientError(.malformedResponse, "reading \(topic): \(error.description.printable)"))
+        }
+    }
+}

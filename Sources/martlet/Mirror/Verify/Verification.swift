@@ -1,0 +1,149 @@
+import Bytes
+import KafkaClientCore
+import KafkaProtocol
+import Mirroring
+import Runtime
+
+/// Reads partitions and their copies side by side, a few at a time, and holds back the side that is ahead.
+final class Verification: ConsumerDelegate {
+    private typealias Side = RecordComparison.Side
+
+    private static let partitionsAtATime = 8
+    /// Records by which one side of a partition may be ahead, at 40 bytes each.
+    private static let maximumBacklog = 100_000
+    /// For so many seconds without progress the command waits. That is longer than an export's transaction may be open.
+    private static let patience = 90
+
+    private let session: ClusterSession
+    private let clients: [Side: Client]
+    private let consumers: [Side: Consumer]
+    private let rate: Int64?
+    private let progress: ProgressLine
+    private var upcoming: ArraySlice<PartitionCheck>
+    private var running: [Side: [TopicPartition: PartitionCheck]] = [:]
+    private var records = 0
+    /// The source's bytes that the rate has not been charged for.
+    private var unchargedBytes: Int64 = 0
+    private var allowedAt: MonotonicTime
+    private var isThrottled = false
+    private var idleSeconds = 0
+    private var completion: (() -> Void)?
+
+    init(_ checks: [PartitionCheck], source: Client, rate: Int64?, _ session: ClusterSession) {
+        (self.session, self.rate, upcoming, allowedAt) = (session, rate, checks[...], session.shard.now)
+        progress = ProgressLine(session: session, verb: "read from the source")
+        var configuration = ConsumerConfiguration()
+        configuration.isolationLevel = checks.contains { $0.copy.table != nil } ? .readCommitted : .readUncommitted
+        configuration.maximumBytes = Int32(min(8 << 20, (rate ?? .max) / 4 + 1))
+        clients = [.source: source, .copy: session.client]
+        consumers = clients.mapValues { Consumer(client: $0, configuration: configuration) }
+    }
+
+    func run(completion: @escaping () -> Void) {
+        self.completion = completion
+        for consumer in consumers.values { consumer.delegate = self }
+        watch()
+        beginNext()
+    }
+
+    private func watch() {
+        idleSeconds = isThrottled ? 0 : idleSeconds + 1
+        guard idleSeconds > Verification.patience else {
+            session.shard.schedule(after: .seconds(1), watch)
+            return
+        }
+        progress.clear()
+        let names = Set(running.values.flatMap(\.values).map(\.copy.name)).sorted().map(\.description)
+        session.refuse(
+            "nothing more could be read of \(named(names)) for \(Verification.patience) s",
+            advice: "The partitions need a leader both at the source and here.")
+    }
+
+    private func beginNext() {
+        var count: Int { running.values.map(\.count).reduce(0, +) }
+        while count < 2 * Verification.partitionsAtATime, let check = upcoming.popFirst() {
+            for (side, offsets) in check.rest {
+                running[side, default: [:]][check.partition(side)] = check
+                consumers[side]?.assign(check.partition(side), from: .offset(offsets.lowerBound))
+            }
+            regulate(check)
+        }
+        guard count == 0 else { return }
+        progress.clear()
+        completion.take()?()
+    }
+
+    private func side(of consumer: Consumer) -> Side { consumer === consumers[.source] ? .source : .copy }
+
+    func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition) {
+        let side = side(of: consumer)
+        guard let check = running[side]?[partition] else { return }
+        check.take(record, from: side)
+        if side == .source { (records, unchargedBytes) = (records + 1, unchargedBytes + Int64(record.size)) }
+        if check.comparison.backlog(of: side) >= Verification.maximumBacklog {
+            self.consumer(consumer, reached: record.offset &+ 1, end: .max, of: partition)
+        }
+    }
+
+    func consumer(_ consumer: Consumer, reached position: Int64, end: Int64, of partition: TopicPartition) {
+        let side = side(of: consumer)
+        guard let check = running[side]?[partition] else { return }
+        if position != check.rest[side]?.lowerBound { idleSeconds = 0 }
+        check.advance(side, to: position)
+        progress.count(records)
+        charge()
+        moved(check, side)
+    }
+
+    func consumer(_ consumer: Consumer, failed partition: TopicPartition, with error: ClientError) {
+        let side = side(of: consumer)
+        guard let check = running[side]?[partition] else { return }
+        guard error.code == .broker(.offsetOutOfRange) else { return fail(error, side) }
+        clients[side]?.bounds(of: [partition]) { [self] result in
+            guard let start = (try? result.get())?[partition]?.lowerBound, start > check.rest[side]?.lowerBound ?? .max
+            else { return fail(error, side) }
+            check.restart(side, at: start)
+            consumer.assign(partition, from: .offset(start))
+            moved(check, side)
+        }
+    }
+
+    private func fail(_ error: ClientError, _ side: Side) {
+        progress.clear()
+        for consumer in consumers.values { consumer.close() }
+        if side == .source { session.fail(atSource: error) } else { session.fail(error) }
+    }
+
+    private func moved(_ check: PartitionCheck, _ side: Side) {
+        regulate(check)
+        guard check.rest[side] == nil else { return }
+        running[side]?[check.partition(side)] = nil
+        consumers[side]?.unassign(check.partition(side))
+        beginNext()
+    }
+
+    private func regulate(_ check: PartitionCheck) {
+        for side in Side.allCases {
+            if check.comparison.backlog(of: side) >= Verification.maximumBacklog / 2 || side == .source && isThrottled {
+                consumers[side]?.pause(check.partition(side))
+            } else {
+                consumers[side]?.resume(check.partition(side))
+            }
+        }
+    }
+
+    private func charge() {
+        guard let rate, unchargedBytes > 0 else { return }
+        // Time that was not used is saved up for a quarter of a second.
+        let earliest = session.shard.now + .milliseconds(-250)
+        allowedAt = max(allowedAt, earliest) + .microseconds(unchargedBytes * 1_000_000 / rate)
+        unchargedBytes = 0
+        if !isThrottled { throttle() }
+    }
+
+    private func throttle() {
+        isThrottled = allowedAt > session.shard.now
+        for check in (running[.source] ?? [:]).values { regulate(check) }
+        if isThrottled { session.shard.schedule(at: allowedAt, throttle) }
+    }
+}

@@ -1,0 +1,147 @@
+import BrokerLinks
+import Bytes
+import CommandLine
+import Configuration
+import KafkaClientCore
+import KafkaProtocolMore
+import Mirroring
+
+/// Finds out which partitions `mirror verify` compares and how far, and has them compared.
+final class VerificationPlan {
+    /// A copy as its mirror knows it.
+    struct Copy {
+        let name: TopicPartition
+        let source: TopicPartition
+        /// The source's offset up to which it is compared; nil for all that the copy has.
+        let end: Int64?
+        var gaps: [Range<Int64>] = []
+        /// nil if the copy has the source's offsets.
+        var table: OffsetTable?
+    }
+
+    private let command: MirrorVerifyCommand
+    private let session: ClusterSession
+    private var reading: JournalReading?
+
+    init(_ command: MirrorVerifyCommand, _ session: ClusterSession) {
+        (self.command, self.session) = (command, session)
+    }
+
+    func start() {
+        session.client.hasMirrors(completion: session.orFail { [self] in if $0 { askMirror() } else { readJournal() } })
+    }
+
+    private func askMirror() {
+        session.send(MirrorCommand(.describe, command.name)) { [self] mirrors in
+            let copies = mirrors.flatMap(\.rows).map { _, topic, partition in
+                Copy(
+                    name: TopicPartition(topic: topic.name, partition: partition.index),
+                    source: TopicPartition(topic: topic.sourceName, partition: partition.index),
+                    end: partition.verifiedOffset < 0 ? nil : partition.verifiedOffset,
+                    gaps: partition.gaps.map { min($0.start, $0.end)..<$0.end })
+            }
+            survey(copies, at: command.source.addresses ?? mirrors.first?[.source].flatMap(BrokerAddress.list))
+        }
+    }
+
+    private func readJournal() {
+        let journal = ExportJournal.name(of: command.name)
+        session.client.describeCluster(
+            topics: [journal],
+            completion: session.orFail { [self] cluster in
+                guard cluster.topics[journal] != nil else {
+                    return session.refuse(
+                        "there is no mirror named \(command.name): this cluster has no topic \(journal)",
+                        advice: "Without --name, 'martlet mirror run' names a mirror after the source's host.")
+                }
+                reading = JournalReading(
+                    journal, client: session.client,
+                    completion: session.orFail { [self] tables in
+                        let copies = tables.sorted { $0.key < $1.key }.map { name, table in
+                            let source = TopicPartition(topic: table.sourceName, partition: name.partition)
+                            return Copy(name: name, source: source, end: table.position, table: table)
+                        }
+                        survey(copies, at: command.source.addresses)
+                    })
+            })
+    }
+
+    private func survey(_ all: [Copy], at addresses: [BrokerAddress]?) {
+        guard let addresses else {
+            return session.refuse("the source is not known", advice: "Name its brokers by --from HOST:PORT.")
+        }
+        let known = Set(all.map(\.name.topic))
+        if let unknown = command.topics.first(where: { !known.contains($0) }) {
+            return session.refuse(
+                "mirror \(command.name) has no copy named \(unknown)",
+                advice: known.isEmpty ? "It has copied nothing yet." : "It has \(named(known.sorted())).")
+        }
+        let copies = all.filter { command.topics.isEmpty || command.topics.contains($0.name.topic) }
+        let source = session.connect(to: addresses, command.source, of: command.name)
+        source.survey(
+            where: Set(copies.map(\.source.topic)).contains,
+            completion: orFailAtSource { [self] cluster, originals in
+                guard cluster.clusterId != session.client.metadata.clusterId else {
+                    return session.refuse("the source is this cluster itself", advice: "--from names the other one.")
+                }
+                session.client.survey(
+                    where: known.contains,
+                    completion: session.orFail { [self] _, topics in measure(copies, source, originals, topics) })
+            })
+    }
+
+    private func orFailAtSource<Value>(_ next: @escaping (Value) -> Void) -> (Result<Value, ClientError>) -> Void {
+        { [self] result in
+            switch result {
+            case .success(let value): next(value)
+            case .failure(let error): if error.code != .closed { session.fail(atSource: error) }
+            }
+        }
+    }
+
+    /// The copies' ends are taken first, so that a source that is shorter has lost records.
+    private func measure(_ copies: [Copy], _ source: Client, _ originals: [SourceTopic], _ topics: [SourceTopic]) {
+        let originals = Dictionary(originals.map { ($0.name, $0) }) { first, _ in first }
+        let topics = Dictionary(topics.map { ($0.name, $0) }) { first, _ in first }
+        var problems: [TopicPartition: String] = [:]
+        for copy in copies { problems[copy.name] = copy.problem(originals[copy.source.topic], topics[copy.name.topic]) }
+        let whole = copies.filter { problems[$0.name] == nil }
+        session.client.bounds(
+            of: whole.map(\.name),
+            completion: session.orFail { [self] targets in
+                source.bounds(
+                    of: whole.map(\.source),
+                    completion: orFailAtSource { [self] sources in
+                        let checks = whole.map { copy in
+                            PartitionCheck(
+                                copy,
+                                source: (
+                                    sources[copy.source] ?? 0..<0, originals[copy.source.topic]?.isCompacted == true
+                                ),
+                                target: (targets[copy.name] ?? 0..<0, topics[copy.name.topic]?.isCompacted == true))
+                        }
+                        Verification(checks, source: source, rate: command.rate?.bytesPerSecond, session).run {
+                            [self] in
+                            VerificationReport(checks: checks, problems: problems).show(json: command.json, session)
+                        }
+                    })
+            })
+    }
+}
+
+extension VerificationPlan.Copy {
+    /// Why it cannot be compared; nil if it can.
+    fileprivate func problem(_ original: SourceTopic?, _ topic: SourceTopic?) -> String? {
+        guard let original, source.partition < original.partitionCount else { return "the source has no \(source)" }
+        guard let topic, name.partition < topic.partitionCount, table?.targetId.mayBe(topic.id) ?? true else {
+            return "the copy was deleted"
+        }
+        return table?.sourceId.mayBe(original.id) ?? true ? nil : "the source's topic was deleted and made anew"
+    }
+}
+
+extension SourceTopic {
+    fileprivate var isCompacted: Bool {
+        settings[TopicKey.cleanupPolicy.name]?.split { $0 == "," || $0 == " " }.contains("compact") == true
+    }
+}
