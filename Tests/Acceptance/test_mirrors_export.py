@@ -191,6 +191,7 @@ def test_a_promoted_copy_goes_back(export, kafka):
     mirrors.create(kafka, source, origin)
     mirrors.wait_for_end([kafka], source)
     assert f"topic {origin} is not copied: it has come from the target" in export.finish()
+    assert export.prefix + origin not in ask(kafka, "topic", "list")
     mirrors.promote(source, "--now")
     write(source, origin, "new")
     back = ["mirror", "run", "--name", export.name, "--from", source.address, origin, "--until-end"]

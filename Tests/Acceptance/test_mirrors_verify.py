@@ -68,6 +68,7 @@ def test_all_records_are_compared_up_to_the_end_of_the_copy(source, target):
     write(source, "t", "only there")
     write(target, "a-t", "only", "here")
     assert verify(target, "a-t") == (0, [[2, 0, 0, 0]])
+    assert "is this cluster itself" in run(target, "mirror", "verify", "m", "--from", target.address).stderr
     assert "has no copy named t" in run(target, "mirror", "verify", "m", "t").stderr
     ask(source, "topic", "delete", "t")
     done = run(target, "mirror", "verify", "m", "a-t")

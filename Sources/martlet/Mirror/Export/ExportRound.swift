@@ -40,6 +40,11 @@ final class ExportRound {
     /// - Parameter completion: is told whether the round was complete. It is not called if the copier is closed before.
     func run(completion: @escaping (Result<Bool, ExportTrouble>) -> Void) {
         self.completion = completion
+        // The target's id and its brokers are needed from the first round on.
+        export.target.describeCluster(topics: [], completion: step(ExportTrouble.target) { [self] _ in surveySource() })
+    }
+
+    private func surveySource() {
         export.source.survey(
             export.settings.topics,
             completion: step(ExportTrouble.source) { [self] cluster, topics in

@@ -81,12 +81,14 @@ final class VerificationPlan {
         source.survey(
             where: Set(copies.map(\.source.topic)).contains,
             completion: orFailAtSource { [self] cluster, originals in
-                guard cluster.clusterId != session.client.metadata.clusterId else {
-                    return session.refuse("the source is this cluster itself", advice: "--from names the other one.")
-                }
                 session.client.survey(
                     where: known.contains,
-                    completion: session.orFail { [self] _, topics in measure(copies, source, originals, topics) })
+                    completion: session.orFail { [self] own, topics in
+                        guard cluster.clusterId == own.clusterId else {
+                            return measure(copies, source, originals, topics)
+                        }
+                        session.refuse("the source is this cluster itself", advice: "--from names the other one.")
+                    })
             })
     }
 
