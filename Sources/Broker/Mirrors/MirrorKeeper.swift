@@ -140,7 +140,7 @@ final class MirrorKeeper {
     private func surveyTopics(_ round: Round, _ client: Client) {
         let copied = desk.view.image.copies(of: name).filter { !$0.copy.isPromoted }.map(\.copy.sourceName)
         client.survey(
-            settings.topics, and: Set(copied),
+            where: { [settings, copied = Set(copied)] in settings.topics.selects($0) || copied.contains($0) },
             completion: orFinish(round) { [self] cluster, topics in
                 (round.survey.sourceCluster, round.survey.topics) = (cluster.clusterId ?? "", topics)
                 guard round.survey.sourceCluster != round.survey.targetCluster else {
