@@ -69,6 +69,17 @@ package struct LinkFailure: Error, CustomStringConvertible {
     static func passing(_ reason: String) -> LinkFailure { LinkFailure(description: reason, isRefusal: false) }
 }
 
+extension SaslCredentials {
+    /// The value of the header `Authorization` for the same login at a schema registry.
+    package var httpAuthorization: String {
+        switch self {
+        case .plain(let user, let password), .scram(_, let user, let password, _):
+            "Basic " + Base64.encode("\(user):\(password)".utf8)
+        case .bearer(let token): "Bearer " + token
+        }
+    }
+}
+
 /// Gets credentials without blocking its shard. An endpoint's token is used for 80 % of its life, as by Java's client.
 package final class CredentialSource {
     package typealias Outcome = Result<SaslCredentials, LinkFailure>

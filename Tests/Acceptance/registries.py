@@ -89,3 +89,9 @@ def json_schema(**keywords):
 
 def referring(body, name, subject, version=1):
     return body | {"references": [{"name": name, "subject": subject, "version": version}]}
+
+
+def stored(subject, number, body):
+    """The key and the value by which Confluent's registry stores a subject's first version with this id."""
+    place = {"subject": subject, "version": 1}
+    return json.dumps({"keytype": "SCHEMA", **place, "magic": 1}), json.dumps({**place, "id": number, **body, "deleted": False})

@@ -21,6 +21,11 @@ struct RegistryWorkers: Sendable {
         loop.run(patientlyOn: requests, job: { [parser] in operation.decide(over: image, parser) }, then: then)
     }
 
+    /// For other work on whole images.
+    func run<Value: Sendable>(on loop: Shard, _ job: @escaping @Sendable () -> Value, then: @escaping (Value) -> Void) {
+        loop.run(patientlyOn: requests, job: job, then: then)
+    }
+
     func parse(
         _ version: SchemaVersion, of image: RegistryImage, on loop: Shard,
         then: @escaping (Result<any ParsedSchema, SchemaError>) -> Void

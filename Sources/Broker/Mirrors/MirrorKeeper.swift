@@ -23,6 +23,7 @@ final class MirrorKeeper {
         var survey: SourceSurvey
         var offsets: [String: [TopicPartition: GroupOffset]] = [:]
         var status = MirrorStatus()
+        var isAwaited = false
 
         init(began: MonotonicTime, targetCluster: String) {
             (self.began, survey) = (began, SourceSurvey(sourceCluster: "", targetCluster: targetCluster))
@@ -34,6 +35,9 @@ final class MirrorKeeper {
     private unowned let service: MirrorService
     private let client: Result<Client, InvalidMirror>
     private let log = Logger(label: "mirror")
+    private var schemas: SchemaCopier?
+    /// Whether a command waits for the next round, which therefore must find every change.
+    private var isAwaited = false
     private var last: Round?
     /// Set between rounds.
     private var timer: DeadlineToken?
@@ -52,6 +56,8 @@ final class MirrorKeeper {
                 source: settings, of: name, node: desk.view.nodeID, patience: .seconds(8), on: desk.environment.links)
         }
         attendedAt = desk.loop.now
+        schemas = (try? client.get()).flatMap { SchemaCopier(name, settings, $0, desk) }
+        schemas?.changed = { [weak self] in self?.audit([$0], isConfirmed: $1) }
         schedule(after: .zero)
     }
 
@@ -69,13 +75,14 @@ final class MirrorKeeper {
 
     /// Has a round begin as soon as possible. Until that has ended, the status has no round's age.
     func hurry() {
-        isCurrent = false
+        (isCurrent, isAwaited) = (false, true)
         if timer == nil { isHurried = true } else { schedule(after: .zero) }
     }
 
     func end() {
         hasEnded = true
         if let timer { loop.cancel(timer) }
+        schemas?.end()
         try? client.get().close()
     }
 
@@ -92,6 +99,7 @@ final class MirrorKeeper {
 
     private func begin() {
         let round = Round(began: loop.now, targetCluster: desk.view.clusterID)
+        (round.isAwaited, isAwaited) = (isAwaited, false)
         if settings.isAttended, loop.now - attendedAt > MirrorKeeper.patience {
             log.warning("a mirror is paused, because the command that ran it is gone", metadata: ["mirror": "\(name)"])
             let pause = MirrorCommand(name, becomes: .paused)
@@ -171,17 +179,37 @@ final class MirrorKeeper {
     }
 
     private func surveyRules(_ round: Round, _ client: Client) {
-        guard settings.rules != .none else { return align(round) }
+        guard settings.rules != .none else { return copySchemas(round) }
         client.describeAcls(
             completion: ifTold(round, "ACLs") { [self] acls in
                 round.survey.acls = acls
-                guard settings.rules == .all else { return align(round) }
+                guard settings.rules == .all else { return copySchemas(round) }
                 client.allQuotas(
                     completion: ifTold(round, "quotas") { [self] quotas in
                         round.survey.quotas = quotas
-                        align(round)
+                        copySchemas(round)
                     })
             })
+    }
+
+    /// Comes after the survey of topics, so that a new topic finds the schemas that were registered before it.
+    private func copySchemas(_ round: Round) {
+        guard let schemas else { return align(round) }
+        let (image, selection) = (desk.view.image, settings.topics)
+        let copies = Set(image.copies(of: name).map(\.topic.name))
+        let topics = round.survey.topics.map { selection.targetName(of: $0.name) }
+            .filter { copies.contains($0) || image.topics[$0] == nil }
+        schemas.copy(for: topics, isThorough: round.isAwaited) { [self] outcome in
+            guard !hasEnded else { return }
+            round.status.schemas = Int32(clamping: outcome.count)
+            if let remark = outcome.remark { round.status.remarks.append(remark) }
+            guard let problem = outcome.problem else { return align(round) }
+            guard !copies.isEmpty else { return finish(round, problem: problem) }
+            // The copies that exist keep their rules and offsets current, but no further one is made.
+            round.status.problem = problem
+            round.survey.topics.removeAll { !copies.contains(selection.targetName(of: $0.name)) }
+            align(round)
+        }
     }
 
     private func align(_ round: Round) {
@@ -189,7 +217,7 @@ final class MirrorKeeper {
             controller.align(mirror: name, with: survey, using: &random)
         } then: { [self] remarks, change in
             guard !hasEnded else { return }
-            audit(change)
+            audit(change.auditTexts, isConfirmed: change.isConfirmed)
             guard let remarks else { return finish(round, problem: "the metadata of this cluster cannot be changed") }
             round.status.remarks += remarks
             guard !round.offsets.isEmpty else { return finish(round) }
@@ -197,10 +225,10 @@ final class MirrorKeeper {
         }
     }
 
-    private func audit(_ change: ProposedChange) {
+    private func audit(_ changes: @autoclosure () -> [String], isConfirmed: Bool) {
         guard desk.audit.isComplete else { return }
         desk.audit.write(
-            change.auditTexts.map { .changed($0, request: "mirror", [], isConfirmed: change.isConfirmed) },
+            changes().map { .changed($0, request: "mirror", [], isConfirmed: isConfirmed) },
             by: AuditedClient(
                 principal: Principal(type: "Mirror", name: Name(name)), host: settings.source, listener: ""))
     }

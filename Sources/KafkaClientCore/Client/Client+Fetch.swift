@@ -64,6 +64,29 @@ extension Client {
         }
     }
 
+    /// Fetches once from a partition's leader, who must be known, and does not wait for records. The last batch may be cut off.
+    package func batches(
+        of partition: TopicPartition, from offset: Int64, atMost bytes: Int32,
+        completion: @escaping (Result<(bytes: [UInt8], end: Int64), ClientError>) -> Void
+    ) {
+        let what = "reading \(partition.topic)"
+        guard let leader = metadata.leader(of: partition), let topic = metadata.topics[partition.topic] else {
+            return completion(.failure(ClientError(ErrorCode.leaderNotAvailable.rawValue, doing: what)))
+        }
+        let wanted = WantedRecords(partition, topicId: topic.id, offset: offset, leaderEpoch: -1)
+        fetch([wanted], from: leader.nodeId, FetchParameters(), partitionMaximumBytes: bytes) { result in
+            completion(
+                result.flatMap { fetched in
+                    // A broker that throttles answers without partitions.
+                    let code = fetched[partition]?.header.errorCode ?? .throttlingQuotaExceeded
+                    guard code == .none, let answer = fetched[partition] else {
+                        return .failure(ClientError(code.rawValue, doing: what))
+                    }
+                    return .success((answer.records.map(Array.init) ?? [], answer.header.highWatermark))
+                })
+        }
+    }
+
     private static func read(_ received: ReceivedResponse, of topics: [WantedRecords]) -> Result<Fetched, ClientError> {
         guard let response = try? FetchResponseView(received.body, version: received.version) else {
             return .failure(ClientError(.malformedResponse, "an answer to Fetch that cannot be read"))

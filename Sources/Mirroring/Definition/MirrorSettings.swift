@@ -1,4 +1,5 @@
 import Configuration
+import Metadata
 
 /// What a mirror copies, from where, and whether it runs. The metadata has these settings as texts.
 public struct MirrorSettings: Sendable, Equatable {
@@ -10,6 +11,7 @@ public struct MirrorSettings: Sendable, Equatable {
         case prefix, groups, rules, schemas, state
         case schemasLogin = "schemas.login"
         case schemasAuthorities = "schemas.certificates"
+        case schemaContext = "schema.context"
         case bytesPerSecond = "bytes.per.second"
         case followsDeletions = "follows.deletions"
         case isAttended = "attended"
@@ -47,6 +49,9 @@ public struct MirrorSettings: Sendable, Equatable {
     public let groups: NamePatterns
     public let rules: Rules
     public let schemas: SchemaSource
+    /// The context that stands for the source's default one: `.` if the schemas are copied as they are. Unless it is given, the
+    /// mirror sets it when it finds the first schema.
+    public let schemaContext: String?
     public let state: State
     /// The limit for all brokers together; nil if there is none.
     public let bytesPerSecond: Int64?
@@ -72,6 +77,15 @@ public struct MirrorSettings: Sendable, Equatable {
         schemas = try choice(.schemas, "topic") {
             $0.hasPrefix("http://") || $0.hasPrefix("https://")
                 ? .registry(url: $0) : ["none": .none, "topic": .topic][$0]
+        }
+        if case .registry(let url) = schemas, url.contains(where: "@?#".contains) {
+            throw InvalidMirror("a registry's URL is shown, so it has no login and no parameters")
+        }
+        schemaContext = texts[Key.schemaContext.rawValue]
+        if let name = schemaContext,
+            !name.hasPrefix(".") || name == ".__GLOBAL" || TopicName.problem(with: "x" + name) != nil
+        {
+            throw InvalidMirror("'\(name)' cannot be the name of a context")
         }
         state = try choice(.state, State.running.rawValue, State.init)
         let limit = try choice(.bytesPerSecond, "0") { Int64($0).flatMap { $0 >= 0 ? $0 : nil } }
@@ -110,6 +124,8 @@ public struct MirrorSettings: Sendable, Equatable {
     public static func isSecret(_ key: String) -> Bool {
         key.hasPrefix("ssl.") || key.hasPrefix("sasl.") || key.hasPrefix(Key.schemas.rawValue + ".")
     }
+
+    public subscript(key: Key) -> String? { texts[key.rawValue] }
 
     /// The properties for the connections to the source.
     public var security: [String: String] { texts.filter { MirrorSettings.isOfSecurity($0.key) } }

@@ -30,6 +30,11 @@ public struct TopicSelection: Sendable, Equatable {
 
     public func targetName(of name: String) -> String { prefix + name }
 
+    /// What a topic of the source is called in the subjects of its schemas here, also before that topic exists.
+    public func nameInSubjects(_ name: String) -> String {
+        selects(name) && !closesLoop(name, settings: [:], targetCluster: "") ? targetName(of: name) : name
+    }
+
     /// Whether a copy would bring a topic back to the cluster that it has come from.
     ///
     /// Martlet's mirrors note that in the settings of their copies. Other programs leave only the name: there a prefix that ends

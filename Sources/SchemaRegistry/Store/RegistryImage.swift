@@ -23,7 +23,7 @@ public struct RegistryImage: Sendable {
     /// The keys that older or other registries spelled differently, by this registry's spelling.
     private var otherSpellings = PersistentMap<[UInt8], Set<[UInt8]>>()
     /// Versions whose newest record was skipped, and would count after compaction. The next change writes them again.
-    private var disputed: Set<VersionKey> = []
+    private(set) var disputed: Set<VersionKey> = []
 
     public init() {}
 
@@ -81,7 +81,7 @@ public struct RegistryImage: Sendable {
         return object
     }
 
-    private mutating func apply(_ record: RegistryRecord) throws(RegistryError) {
+    mutating func apply(_ record: RegistryRecord) throws(RegistryError) {
         switch record {
         case .schema(let key, nil):
             remove(key)

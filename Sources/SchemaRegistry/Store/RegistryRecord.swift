@@ -70,7 +70,7 @@ enum RegistryRecord: Sendable {
         }
     }
 
-    private static func version(_ key: VersionKey, _ value: JSON) throws(RegistryError) -> SchemaVersion {
+    static func version(_ key: VersionKey, _ value: JSON) throws(RegistryError) -> SchemaVersion {
         let (id, content) = (try value.required("id", \.int32Value), try SchemaContent(value))
         guard id >= 0, key.version > 0, !content.text.isEmpty else {
             throw RegistryError(.badRequest, "\(key) needs a schema, a positive version and an id that is not negative")

@@ -65,9 +65,10 @@ extension ClusterSession {
                     send(MirrorCommand(.delete, mirror.name)) { [self] _ in
                         refuse(
                             "no mirror was created: \(problem)",
-                            advice:
-                                "The brokers of this cluster must reach those of the source; --from-config FILE has TLS and the login.\n"
-                                + "There the user needs READ and DESCRIBE_CONFIGS on the topics, and DESCRIBE on the groups."
+                            advice: problem.hasPrefix("schemas")
+                                ? "--no-schemas copies the rest without them."
+                                : "The brokers of this cluster must reach those of the source; --from-config FILE has TLS and the login.\n"
+                                    + "There the user needs READ and DESCRIBE_CONFIGS on the topics, and DESCRIBE on the groups."
                         )
                     }
                 }

@@ -36,7 +36,9 @@ struct MirrorCreateCommand: ParsableCommand {
                 session.write(
                     "created mirror \(mirror.name): "
                         + (copied.isEmpty ? "no topic is copied yet\n" : "copying \(named(copied))\n"))
-                for remark in status.remarks { session.terminal.writeError("note: \(remark.printable)\n") }
+                for remark in status.remarks + status.contextLines {
+                    session.terminal.writeError("note: \(remark.printable)\n")
+                }
                 session.terminal.writeError("'\(session.hint("martlet mirror status"))' shows how far it is.\n")
                 session.finish()
             }

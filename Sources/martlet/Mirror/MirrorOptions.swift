@@ -20,6 +20,13 @@ struct MirrorOptions: ParsableArguments {
         valueName: "WHICH",
         help: "covering, the default: ACLs of what is copied, narrowed to it; all: every ACL and quota as it is; none.")
     var acls: MirrorSettings.Rules?
+    @Flag(help: "Copy no schemas.")
+    var noSchemas = false
+    @Option(
+        valueName: "NAME",
+        help:
+            "The context for the schemas; the default is . (as they are) in an empty registry, else the mirror's name.")
+    var schemaContext: String?
     @Option(valueName: "RATE", help: "Copy at most so many bytes a second, such as 50M.")
     var throttle: ByteRateArgument?
     @Option(
@@ -35,6 +42,7 @@ struct MirrorOptions: ParsableArguments {
             .excludedTopics: exclude.isEmpty ? nil : exclude.joined(separator: ","), .prefix: prefix,
             .groups: noGroups ? "" : groups.isEmpty ? nil : groups.joined(separator: ","), .rules: acls?.rawValue,
             .bytesPerSecond: throttle?.argumentText, .followsDeletions: followDeletions ? "true" : nil,
+            .schemas: noSchemas ? "none" : nil, .schemaContext: schemaContext.map { $0.hasPrefix(".") ? $0 : "." + $0 },
         ]
         var texts: [String: String?] = [:]
         for case (let key, let text?) in given { texts[key.rawValue] = text }

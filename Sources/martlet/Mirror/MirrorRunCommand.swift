@@ -80,7 +80,8 @@ private final class AttendedMirror {
                     advice: "Choose another --name.")
             }
             var settings: [String: String?] = mirror.settings.texts
-            for setting in known.settings where settings[setting.name] == nil {
+            let chosenByMirror = MirrorSettings.Key.schemaContext.rawValue
+            for setting in known.settings where settings[setting.name] == nil && setting.name != chosenByMirror {
                 settings.updateValue(nil, forKey: setting.name)
             }
             session.send(MirrorCommand(.alter, mirror.name, settings: settings)) { [self] _ in

@@ -56,10 +56,20 @@ extension MirrorStatus {
                 [name, "\(partition.copyState)"] + numbers + [isTimed ? Waiting.text(partition.behindMs) : "-"])
         }
         let nothing = "  no topic of the source matches \(self[.topics] ?? "")".printable + "\n"
-        let notes = troubles + gapLines + abortedLines + remarks
+        let notes = troubles + gapLines + abortedLines + remarks + contextLines
         return head.joined(separator: "  ") + "\n"
             + (table.isEmpty && problem == nil ? nothing : table.isEmpty ? "" : table.text)
             + notes.map { "  \($0.printable)\n" }.joined() + haltAdvice(hint)
+    }
+
+    /// Where the schemas are, once that is chosen.
+    var contextLines: [String] {
+        guard let context = self[.schemaContext] else { return [] }
+        return [
+            context == "."
+                ? "schemas are copied as they are"
+                : "schemas are in the context \(context): clients of the copies add /contexts/\(context) to schema.registry.url"
+        ]
     }
 
     var gapLines: [String] {

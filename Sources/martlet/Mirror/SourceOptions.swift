@@ -8,6 +8,8 @@ struct SourceOptions: ParsableArguments {
     var from: BootstrapServers?
     @Option(valueName: "FILE", kind: .file, help: "Kafka's client settings for the source, for TLS and the login.")
     var fromConfig: String?
+    @Option(valueName: "URL", help: "The source's schema registry; the default is to read its topic _schemas.")
+    var fromRegistry: String?
 
     private(set) var settings = ClientSettings()
 
@@ -24,6 +26,19 @@ struct SourceOptions: ParsableArguments {
         var texts: [String: String?] = try settings.securityWithoutFiles()
         if let addresses {
             texts[MirrorSettings.Key.source.rawValue] = BootstrapServers(endpoints: addresses).argumentText
+        }
+        if let fromRegistry {
+            guard fromRegistry.hasPrefix("http://") || fromRegistry.hasPrefix("https://"), !fromRegistry.contains("@")
+            else {
+                throw ValidationError(
+                    "--from-registry must be http://HOST:PORT or https://HOST:PORT; its login is basic.auth.user.info in --from-config"
+                )
+            }
+            let access = try RegistryAccess(to: fromRegistry, settings)
+            let given: [MirrorSettings.Key: String?] = [
+                .schemas: fromRegistry, .schemasLogin: access.userInfo, .schemasAuthorities: access.authorities,
+            ]
+            for (key, text) in given { texts.updateValue(text, forKey: key.rawValue) }
         }
         return texts
     }

@@ -7,8 +7,9 @@ import TextFormats
 
 /// How a command trusts a registry and logs in there: as at the brokers, unless its settings say otherwise.
 struct RegistryAccess {
-    private let userInfo: String?
-    private var authorities: String?
+    /// USER:PASSWORD, if the registry has a login of its own.
+    let userInfo: String?
+    private(set) var authorities: String?
     private var inherited: (login: LoginMethod, pool: BlockingPool)?
 
     init(to url: String, _ settings: ClientSettings) throws {
@@ -38,12 +39,6 @@ struct RegistryAccess {
                 shard.stop()
             }
         }
-        return try outcome.map {
-            switch try $0.get() {
-            case .plain(let user, let password), .scram(_, let user, let password, _):
-                "Basic " + Base64.encode("\(user):\(password)".utf8)
-            case .bearer(let token): "Bearer " + token
-            }
-        }
+        return try outcome?.get().httpAuthorization
     }
 }

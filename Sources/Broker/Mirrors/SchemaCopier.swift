@@ -1,0 +1,128 @@
+import Controller
+import KafkaClientCore
+import KafkaProtocolMore
+import Mirroring
+import Runtime
+import SchemaRegistry
+import TextFormats
+
+/// The step of a keeper's round that brings the source's schemas into this cluster's registry.
+final class SchemaCopier {
+    struct Outcome {
+        var count = 0
+        var remark: String?
+        var problem: String?
+    }
+
+    /// All that the last comparison depended on.
+    private struct Compared: Equatable {
+        let sourceRevision: Int64
+        let targetOffset: Int64
+        let topics: [String]
+    }
+
+    /// Is told of each change of the registry.
+    var changed: RegistryService.Changed = { _, _ in }
+    private let name: String
+    private let settings: MirrorSettings
+    private let source: any SchemaSource
+    private unowned let desk: MirrorDesk
+    /// The last comparison that left nothing to write.
+    private var last: (compared: Compared, conflict: String?)?
+    private var hasEnded = false
+
+    /// nil if the mirror copies no schemas.
+    init?(_ name: String, _ settings: MirrorSettings, _ client: Client, _ desk: MirrorDesk) {
+        let context = desk.view.context
+        switch settings.schemas {
+        case .none: return nil
+        case .topic: source = SchemasTopicSource(client, on: desk.loop, context.registryWorkers)
+        case .registry(let url):
+            source = SchemasRESTSource(url, settings, on: desk.loop, context.registryWorkers, context.pool)
+        }
+        (self.name, self.settings, self.desk) = (name, settings, desk)
+    }
+
+    private var workers: RegistryWorkers { desk.view.context.registryWorkers }
+
+    func end() {
+        hasEnded = true
+        source.close()
+    }
+
+    /// - Parameter topics: the copies that exist or are about to be made, by their names here.
+    func copy(for topics: [String], isThorough: Bool, then: @escaping (Outcome) -> Void) {
+        source.read(isThorough: isThorough) { [self] found in
+            guard !hasEnded else { return }
+            switch found {
+            case .absent(let remark): then(Outcome(remark: remark))
+            case .failed(let reason): then(Outcome(problem: "schemas cannot be read: \(reason)"))
+            case .read(let image, _) where image.schemaCount == 0: then(Outcome())
+            case .read(let image, let revision):
+                let skipped = image.skippedRecords
+                let remark = skipped == 0 ? nil : "damaged records of the source's _schemas were skipped: \(skipped)"
+                compare(image, revision, topics) { problem in
+                    then(
+                        Outcome(
+                            count: image.schemaCount, remark: remark,
+                            problem: problem.map { "schemas cannot be copied: \($0)" }))
+                }
+            }
+        }
+    }
+
+    private func compare(
+        _ image: RegistryImage, _ revision: Int64, _ topics: [String], then: @escaping (String?) -> Void
+    ) {
+        let reader = desk.schemas.registry.reader
+        reader.catchUp(within: .seconds(8)) { [self] isCurrent in
+            guard !hasEnded else { return }
+            guard isCurrent, let target = reader.replay else {
+                return then("this cluster's _schemas cannot be read: \(reader.obstacle ?? "it is being loaded")")
+            }
+            guard let context = settings.schemaContext else { return chooseContext(image, target.image, then: then) }
+            let compared = Compared(sourceRevision: revision, targetOffset: target.nextOffset, topics: topics)
+            if let last, last.compared == compared { return then(last.conflict) }
+            workers.run(on: desk.loop) { [selection = settings.topics] in
+                Result { () throws(RegistryError) in
+                    try RegistryCopy(of: image, into: context, topicName: selection.nameInSubjects)
+                        .requests(for: target.image, topics: topics)
+                }
+            } then: { [self] result in
+                switch result {
+                case .success(let requests):
+                    last = requests.isEmpty ? (compared, nil) : nil
+                    write(requests[...], then: then)
+                case .failure(let conflict):
+                    last = (compared, conflict.message)
+                    then(conflict.message)
+                }
+            }
+        }
+    }
+
+    /// The choice is stored before the first schema. The changed settings end this keeper, and the next one goes on.
+    private func chooseContext(_ image: RegistryImage, _ target: RegistryImage, then: @escaping (String?) -> Void) {
+        workers.run(on: desk.loop) {
+            RegistryCopy.fitsAsItIs(image, into: target)
+        } then: { [self] fits in
+            guard !hasEnded else { return }
+            let choice = MirrorCommand(
+                .alter, name, settings: [MirrorSettings.Key.schemaContext.rawValue: fits ? "." : "." + name])
+            desk.proposals.decide { controller, _ in
+                controller.changeMirror(choice)
+            } then: { refusal, _ in
+                then("their context cannot be noted: \(refusal??.message ?? "the metadata cannot be changed")")
+            }
+        }
+    }
+
+    private func write(_ requests: ArraySlice<RegistryRequest>, then: @escaping (String?) -> Void) {
+        guard !hasEnded, let request = requests.first else { return then(nil) }
+        guard let operation = try? RegistryOperation(request) else { preconditionFailure("a route serves a copy") }
+        desk.schemas.registry.serve(operation, changed: changed) { [self] response in
+            if response.isSuccess { return write(requests.dropFirst(), then: then) }
+            then((try? JSON(response.body))?["message"]?.stringValue ?? "status \(response.status)")
+        }
+    }
+}
