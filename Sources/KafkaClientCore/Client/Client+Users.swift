@@ -6,7 +6,8 @@ extension Client {
     /// The users who have a password, with the mechanisms that it is kept for.
     public func describeUsers(completion: @escaping (Result<[String: [ScramMechanism]], ClientError>) -> Void) {
         var request = DescribeUserScramCredentialsRequest()
-        request.users = nil
+        // Empty means all.
+        request.users = []
         send(request) { result in
             completion(
                 result.flatMap { response -> Result<[String: [ScramMechanism]], ClientError> in
