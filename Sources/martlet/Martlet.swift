@@ -20,7 +20,7 @@ struct Martlet: ParsableCommand {
             subcommands: [
                 ServerCommand.self, TopicCommand.self, ConfigCommand.self, ProduceCommand.self, ConsumeCommand.self,
                 GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, MirrorsCommand.self,
-                QuotaCommand.self,
+                ImportCommand.self, QuotaCommand.self,
                 UserCommand.self, AclCommand.self, ProfileCommand.self,
                 LogCommand.self, SecureCommand.self, DoctorCommand.self, BenchCommand.self, CompletionCommand.self,
                 ManualCommand.self,
