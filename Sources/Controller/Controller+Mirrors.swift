@@ -147,11 +147,14 @@ extension MirrorCommand {
         var changed = texts
         // A stored login is never used with another address, or with other settings, than those that it came with.
         let moved = settings.filter { $0.value != texts[$0.name] }.map(\.name)
+        let hasNewAddress = settings.contains { change in
+            let isRegistry =
+                change.name == MirrorSettings.Key.schemas.rawValue && change.value?.hasPrefix("http") == true
+            return moved.contains(change.name) && (isRegistry || change.name == MirrorSettings.Key.source.rawValue)
+        }
         if settings.contains(where: { MirrorSettings.isOfSecurity($0.name) }) {
             changed = changed.filter { !MirrorSettings.isOfSecurity($0.key) }
-        } else if moved.contains(MirrorSettings.Key.source.rawValue),
-            texts.keys.contains(where: MirrorSettings.isOfSecurity)
-        {
+        } else if hasNewAddress, texts.keys.contains(where: MirrorSettings.isOfSecurity) {
             throw ControllerError(
                 .invalidConfig, "With another address the settings for TLS and the login have to be given again.")
         }
