@@ -48,19 +48,3 @@ public struct GroupDescription: Sendable, Equatable {
     /// In the order of their ids.
     public let members: [Member]
 }
-
-/// How far a group has come in a partition.
-public struct GroupOffset: Sendable, Equatable {
-    /// Of the next record to read.
-    public var offset: Int64
-    /// Of the record before it; -1 where nobody said it.
-    public var leaderEpoch: Int32
-    /// The client's own.
-    public var metadata: String
-
-    public init(offset: Int64, leaderEpoch: Int32 = -1, metadata: String = "") {
-        self.offset = offset
-        self.leaderEpoch = leaderEpoch
-        self.metadata = metadata
-    }
-}
