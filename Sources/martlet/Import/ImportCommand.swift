@@ -104,8 +104,9 @@ struct ImportCommand: ParsableCommand {
             Next:
               1. Do what the list above says.
               2. See how far the copy is:  \(session.hint("martlet mirror status"))
-              3. Stop the clients at the source, and switch:  \(session.hint("martlet mirror promote \(name)"))
-              4. Start the clients with this cluster's address.
+              3. Compare all records, if you like:  \(session.hint("martlet mirror verify \(name)"))
+              4. Stop the clients at the source, and switch:  \(session.hint("martlet mirror promote \(name)"))
+              5. Start the clients with this cluster's address.
 
             """)
         session.finish()

@@ -26,8 +26,10 @@ struct SettingsTransfer {
     private(set) var left: [String] = []
 
     init(_ facts: ImportFacts) {
-        let isSmaller = facts.target.metadata.brokers.count < facts.source.metadata.brokers.count
-        let leftOut = SettingsTransfer.ofMachines + (isSmaller ? SettingsTransfer.ofReplication : [])
+        // A single Kafka broker has to ask for one replica, which would do harm in a cluster that grows.
+        let sourceSize = facts.source.metadata.brokers.count
+        let takesReplication = sourceSize > 1 && sourceSize <= facts.target.metadata.brokers.count
+        let leftOut = SettingsTransfer.ofMachines + (takesReplication ? [] : SettingsTransfer.ofReplication)
         let hasOwnTopics = !facts.ownTopics.isEmpty
         for (name, setting) in facts.source.settings.sorted(by: { $0.key < $1.key })
         where [.broker, .brokerDefaults, .startOfBroker].contains(setting.source) {

@@ -16,8 +16,10 @@ extension ClusterSession {
                 completion: session.orFail { hasMirrors in
                     if hasMirrors { return body(session) }
                     session.refuse(
-                        "mirrors run in Martlet's brokers, and \(options.bootstrap.argumentText) is none",
-                        advice: "'martlet mirror run' copies into Apache Kafka.")
+                        "mirrors run in Martlet's brokers, and \(options.bootstrap.argumentText) is not one of them",
+                        advice:
+                            "--bootstrap names Martlet, and --from the source. 'martlet mirror run' copies into Apache Kafka."
+                    )
                 })
         }
     }

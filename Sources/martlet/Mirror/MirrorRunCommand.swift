@@ -146,7 +146,7 @@ private final class AttendedMirror {
             session.send(MirrorCommand(.describe, mirror.name)) { [self] mirrors in
                 session.write(mirrors.map { $0.text(session.terminal.outputStyle, hint: session.hint) }.joined())
                 session.terminal.writeError(
-                    "The same command goes on; '\(session.hint("martlet mirror promote \(mirror.name) --now"))' lets the copies take records.\n"
+                    "Run the same command again to copy more; '\(session.hint("martlet mirror promote \(mirror.name) --now"))' lets the copies take records.\n"
                 )
                 session.finish(code)
             }

@@ -19,9 +19,12 @@ extension ExportRound {
         }
         var foreign: ExportTrouble?
         reader = RangeReader(tails, client: export.target) { record, partition in
-            foreign = .lost(
+            foreign = .refusal(
                 "\(partition) at the target has records that this mirror has not written, from offset \(record.offset) on",
-                copy: partition.topic)
+                advice: """
+                    Give the copies other names by --prefix, or leave \(partition.topic) out by --exclude.
+                    Deleting it at the target has it copied anew, and loses those records: if clients have moved there, no other cluster has them.
+                    """)
             return false
         } completion: { [self, new] result in
             step(ExportTrouble.target) { [self] in

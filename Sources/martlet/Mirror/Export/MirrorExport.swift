@@ -173,7 +173,7 @@ final class MirrorExport {
     }
 
     private func summarize(_ code: ExitCode) {
-        var table = TextTable(["partition", "source offset", "offset here"], indentation: 2)
+        var table = TextTable(["partition", "source offset", "target offset"], indentation: 2)
         for copy in (copier?.copies ?? [:]).values.sorted(by: { $0.name < $1.name }) {
             table.append(["\(copy.name)", "\(copy.table.position)", "\(copy.table.targetEnd)"])
         }
@@ -182,7 +182,8 @@ final class MirrorExport {
             counted(ledgers.count, "group"),
         ]
         session.write(head.joined(separator: "  ") + "\n" + (table.isEmpty ? "" : table.text))
-        session.terminal.writeError("The same command goes on, as long as nothing else is written to the copies.\n")
+        session.terminal.writeError(
+            "Run the same command again to copy more, as long as nothing else is written to the copies.\n")
         session.finish(code)
     }
 }
