@@ -13,12 +13,6 @@ extension HostedPartition {
 
     /// Whether this is a copy from another cluster that takes no records of this one yet.
     public var isReadOnly: Bool { interruptions.copyGate.map { log.logEndOffset < $0.firstOwnOffset } ?? false }
-
-    func take(firstOwnOffset: Int64?) {
-        guard let firstOwnOffset else { return }
-        if interruptions.copyGate == nil { interruptions.copyGate = CopyGate(firstOwnOffset: firstOwnOffset) }
-        interruptions.copyGate?.firstOwnOffset = firstOwnOffset
-    }
 }
 
 /// Brings the batches of another cluster into a leader's log, at their offsets. Like every append, its calls have to come before the
@@ -38,6 +32,15 @@ public struct PartitionCopier {
 
     /// Why nothing can be appended now.
     public var obstacle: ErrorCode? { hosted.appender.refusal ?? (log.isTruncating ? .notLeaderOrFollower : nil) }
+
+    /// Takes over from the metadata where the copy ends; nil for a partition that was never a copy.
+    func take(firstOwnOffset: Int64?) {
+        guard let firstOwnOffset else { return }
+        if hosted.interruptions.copyGate == nil {
+            hosted.interruptions.copyGate = CopyGate(firstOwnOffset: firstOwnOffset)
+        }
+        hosted.interruptions.copyGate?.firstOwnOffset = firstOwnOffset
+    }
 
     /// What a producer is told whose batch may not be appended yet. Every client sends it again after this error.
     public func refusal(of records: UnsafeRawBufferPointer) -> ProducedPartition? {

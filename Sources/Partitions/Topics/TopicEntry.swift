@@ -58,13 +58,13 @@ public struct PartitionRoute {
     public internal(set) var hosted: HostedPartition? {
         didSet {
             if hosted != nil { isOffline = false }
-            hosted?.take(firstOwnOffset: firstOwnOffset)
+            hosted?.copier.take(firstOwnOffset: firstOwnOffset)
         }
     }
     /// Whether this shard has the partition and could not open its log; it tries again where that may help.
     var isOffline = false
     /// From which offset on a copy from another cluster takes this cluster's records; see `MirrorsImage.firstOwnOffset`.
-    public internal(set) var firstOwnOffset: Int64? { didSet { hosted?.take(firstOwnOffset: firstOwnOffset) } }
+    public internal(set) var firstOwnOffset: Int64? { didSet { hosted?.copier.take(firstOwnOffset: firstOwnOffset) } }
     /// What the metadata has of the partition.
     public internal(set) var state: PartitionState
     public var leader: NodeID { state.leader }
