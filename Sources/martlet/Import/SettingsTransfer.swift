@@ -10,7 +10,7 @@ struct SettingsTransfer {
         "node.id", "broker.", "process.roles", "controller.", "zookeeper.", "metadata.", ".dir", "threads", "socket.",
         "connection", "queued.", "replica.", ".throttled.", "log.flush.", "log.preallocate", "log.segment.delete.delay",
         "log.cleaner.io.", "log.cleaner.dedupe.", "unclean.", "martlet.", "remote.", "rsm.", "rlmm.",
-        "config.providers",
+        ".providers",
     ]
     /// The same for keys whose values need as many brokers as the source has.
     private static let ofReplication = ["replication.factor", "min.isr", "min.insync.replicas"]
