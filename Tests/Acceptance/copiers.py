@@ -90,6 +90,10 @@ class Confluent(Copier):
 
 
 class Java(Copier):
+    # In the consumer protocol, Java's background thread can take a partition away while `poll` collects its records. KAFKA-16227 has
+    # closed that race in one place; 4.3.1 still has it in another.
+    excuses = ("IllegalStateException: No current assignment for partition",)
+
     def launch(self):
         return self.tools.start_class(self.classes(), "Copier", self.servers.address, self.protocol)
 
