@@ -17,10 +17,6 @@ import instructions
 import run
 
 
-def cpu_nanoseconds(server):
-    return sum(int(path.read_text().split()[0]) for path in pathlib.Path(f"/proc/{server.process.pid}/task").glob("*/schedstat"))
-
-
 def measure(folder, options):
     """For each round the microseconds of a request at the three brokers."""
     cell = run.CELLS[options.cell]
@@ -32,9 +28,9 @@ def measure(folder, options):
         for order in itertools.islice(itertools.cycle(itertools.permutations(servers)), options.rounds):
             costs = {}
             for server in order:
-                before = cpu_nanoseconds(server)
+                before = run.precise_cpu_seconds(server.process.pid)
                 run.load(folder, server.port, cell, requests=requests)
-                costs[server] = (cpu_nanoseconds(server) - before) / requests / 1_000
+                costs[server] = (run.precise_cpu_seconds(server.process.pid) - before) / requests * 1e6
             yield [costs[server] for server in servers]
 
 

@@ -24,7 +24,7 @@ import time
 
 import wire
 from groups import PAGE_CACHE, brokers
-from run import HERE
+from run import HERE, precise_cpu_seconds
 from transactions import summary
 
 import raw  # of the acceptance tests, whose folder `groups` has made known
@@ -35,10 +35,6 @@ HEAP = ["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]
 
 def martlet(broker, *arguments):
     subprocess.run([brokers.BINARY, *arguments, "-b", broker.address, "--timeout", "60"], check=True, capture_output=True)
-
-
-def cpu_seconds(pid):
-    return time.clock_gettime(~pid << 3 | 2)
 
 
 def end_of(connection, topic, partitions):
@@ -86,14 +82,14 @@ class MirrorMaker:
 
 
 def catch_up(target, end, megabytes):
-    connection, before, began = raw.Raw(target.broker), list(map(cpu_seconds, target.pids)), time.monotonic()
+    connection, before, began = raw.Raw(target.broker), list(map(precise_cpu_seconds, target.pids)), time.monotonic()
     target.resume()
     while end_of(connection, "bulk", PARTITIONS) < end:
         time.sleep(0.02)
     rate = megabytes / (time.monotonic() - began)
     # What Martlet has still to read back, and Kafka to write, counts too.
     time.sleep(1)
-    costs = [(cpu_seconds(pid) - earlier) * 1000 / megabytes for pid, earlier in zip(target.pids, before)]
+    costs = [(precise_cpu_seconds(pid) - earlier) * 1000 / megabytes for pid, earlier in zip(target.pids, before)]
     return {"MB/s": rate, "CPU s/GB": costs[0], "CPU s/GB with the target": sum(costs)}
 
 

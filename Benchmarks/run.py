@@ -55,6 +55,11 @@ def cpu_seconds(pid):
     return sum(cpu_times(pid))
 
 
+def precise_cpu_seconds(pid):
+    """By the clock that clock_getcpuclockid names: the ticks of /proc are too coarse for short rounds."""
+    return time.clock_gettime(~pid << 3 | 2)
+
+
 class Limit:
     def __init__(self, folder, binary, records):
         self.port = free_port()

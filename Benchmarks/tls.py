@@ -23,7 +23,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import wire
 from groups import PAGE_CACHE, brokers, request
-from run import HERE
+from run import HERE, precise_cpu_seconds
 from transactions import summary
 
 from certificates import Identity  # of the acceptance tests, whose folder `groups` has made known
@@ -89,10 +89,9 @@ class Server:
             self.handshake(200)
 
     def measure(self, cell, count):
-        clock = ~self.broker.pid << 3 | 2  # as clock_getcpuclockid gives it
-        cpu, start = time.clock_gettime(clock), time.monotonic()
+        cpu, start = precise_cpu_seconds(self.broker.pid), time.monotonic()
         getattr(self, cell)(count)
-        return {"us of CPU each": (time.clock_gettime(clock) - cpu) / count * 1e6, "a second": count / (time.monotonic() - start)}
+        return {"us of CPU each": (precise_cpu_seconds(self.broker.pid) - cpu) / count * 1e6, "a second": count / (time.monotonic() - start)}
 
 
 def main():

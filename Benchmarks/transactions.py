@@ -26,7 +26,7 @@ import time
 
 import wire
 from groups import PAGE_CACHE, brokers, request
-from run import HERE
+from run import HERE, precise_cpu_seconds
 
 BROKERS = {
     "martlet": (brokers.Martlet, PAGE_CACHE),
@@ -72,8 +72,7 @@ class Server:
         self.committed = {"read": int(clients.java("fill", self.broker.port, "read", PARTITIONS, 1600)), "written": 0}
 
     def cpu_seconds(self):
-        """By the clock that clock_getcpuclockid names: the ticks of /proc are too coarse."""
-        return time.clock_gettime(~self.broker.pid << 3 | 2)
+        return precise_cpu_seconds(self.broker.pid)
 
     def write(self, client, producers, seconds, rate=0):
         before = self.cpu_seconds()
