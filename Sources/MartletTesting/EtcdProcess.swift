@@ -3,7 +3,9 @@ import Glibc
 /// An etcd of one member for a test: a process of its own, which ends with the test's process, however that ends.
 final class EtcdProcess {
     /// `127.0.0.1:PORT`.
-    let address: String
+    var address: String { client.address }
+    private let client: ReservedPort
+    private let peer: ReservedPort
     /// The pipe to the shell that watches etcd. The shell kills etcd when this end is closed.
     private let watcher: UnsafeMutablePointer<FILE>
 
@@ -12,31 +14,21 @@ final class EtcdProcess {
     /// - Parameters:
     ///   - program: a path, or a name to be found in PATH; nil for `etcd`.
     ///   - directory: for the data; it must exist.
-    static func start(_ program: String?, in directory: String) throws(TestBrokerError) -> EtcdProcess {
-        let path = try find(program ?? "etcd")
-        // Another process may take a port before etcd does.
-        for attempt in 1...5 {
-            if let started = try EtcdProcess(path, directory: "\(directory)/etcd-\(attempt)") { return started }
-        }
-        throw TestBrokerError(description: "\(path) ends at once: \(lastLine(of: "\(directory)/etcd-5.log"))")
-    }
-
-    /// - Returns: nil if etcd has ended at once.
-    private init?(_ program: String, directory: String) throws(TestBrokerError) {
-        let (client, peer) = (try EtcdProcess.freePort(), try EtcdProcess.freePort())
-        address = "127.0.0.1:\(client)"
+    init(_ program: String?, in directory: String) throws(TestBrokerError) {
+        let (path, data) = (try EtcdProcess.find(program ?? "etcd"), "\(directory)/etcd")
+        (client, peer) = (try ReservedPort(), try ReservedPort())
+        let (clientURL, peerURL) = ("http://\(client.address)", "http://\(peer.address)")
         let arguments = [
-            program, "--name", "test", "--data-dir", directory, "--listen-client-urls", "http://\(address)",
-            "--advertise-client-urls", "http://\(address)", "--listen-peer-urls", "http://127.0.0.1:\(peer)",
-            "--initial-advertise-peer-urls", "http://127.0.0.1:\(peer)", "--initial-cluster",
-            "test=http://127.0.0.1:\(peer)",
+            path, "--name", "test", "--data-dir", data, "--listen-client-urls", clientURL, "--advertise-client-urls",
+            clientURL, "--listen-peer-urls", peerURL, "--initial-advertise-peer-urls", peerURL, "--initial-cluster",
+            "test=\(peerURL)",
         ]
         let command = arguments.map(EtcdProcess.quoted).joined(separator: " ")
-        let ended = "\(directory).ended"
+        let (log, ended) = ("\(data).log", "\(data).ended")
         // A command in the background has no standard input, unless it is given another descriptor of it.
         let script = """
             exec 3<&0
-            \(command) >\(EtcdProcess.quoted("\(directory).log")) 2>&1 3<&- &
+            \(command) >\(EtcdProcess.quoted(log)) 2>&1 3<&- &
             etcd=$!
             { cat <&3; kill -9 $etcd; } >/dev/null 2>&1 &
             wait $etcd
@@ -46,10 +38,10 @@ final class EtcdProcess {
             throw TestBrokerError(description: "no shell can be started: \(String(cString: strerror(errno)))")
         }
         self.watcher = watcher
-        while !EtcdProcess.accepts(client) {
+        while !client.acceptsConnections {
             if access(ended, F_OK) == 0 {
                 pclose(watcher)
-                return nil
+                throw TestBrokerError(description: "\(path) ends at once: \(EtcdProcess.lastLine(of: log))")
             }
             usleep(10_000)
         }
@@ -91,41 +83,5 @@ final class EtcdProcess {
             line = String(decoding: buffer.prefix { $0 != 0 && $0 != 10 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
         }
         return line
-    }
-
-    // MARK: Ports
-
-    /// A port that nobody uses at the moment.
-    private static func freePort() throws(TestBrokerError) -> UInt16 {
-        let socket = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        defer { close(socket) }
-        var address = localAddress(port: 0)
-        var size = socklen_t(MemoryLayout<sockaddr_in>.size)
-        let isBound = withUnsafeMutablePointer(to: &address) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(socket, $0, size) == 0 && getsockname(socket, $0, &size) == 0
-            }
-        }
-        guard isBound else { throw TestBrokerError(description: "there is no free port") }
-        return UInt16(bigEndian: address.sin_port)
-    }
-
-    private static func accepts(_ port: UInt16) -> Bool {
-        let socket = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        defer { close(socket) }
-        var address = localAddress(port: port)
-        return withUnsafePointer(to: &address) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                connect(socket, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0
-            }
-        }
-    }
-
-    private static func localAddress(port: UInt16) -> sockaddr_in {
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_port = port.bigEndian
-        address.sin_addr.s_addr = in_addr_t(0x7F00_0001).bigEndian
-        return address
     }
 }

@@ -11,14 +11,16 @@ import Glibc
 ///     connect(to: broker.bootstrap)
 public final class TestBroker {
     /// `127.0.0.1:PORT`, for a client's `bootstrap.servers`. The port stays the same after a restart.
-    public var bootstrap: String { "127.0.0.1:\(port)" }
-    public private(set) var port: UInt16
+    public var bootstrap: String { reservedPort.address }
+    /// Reserved for the broker as long as this object lives, so nobody takes it during a restart.
+    public var port: UInt16 { reservedPort.number }
     /// For a serializer's `schema.registry.url`, while a broker with `martlet.registry.listeners` runs: `127.0.0.1:0` will do.
     public var registryURL: String? { server?.registryEndpoints.first.map { "http://\($0)" } }
     /// The directory with the broker's data. `stop` removes it unless it was given to `init`.
     public let directory: String
     private let settings: [String: String]
     private let ownsDirectory: Bool
+    private let reservedPort: ReservedPort
     private var server: BrokerServer?
 
     /// Starts a broker.
@@ -30,9 +32,9 @@ public final class TestBroker {
     ///   - directory: an existing data directory, which is kept; nil for a temporary one.
     public init(settings: [String: String] = [:], directory: String? = nil) throws {
         self.settings = settings
+        reservedPort = try ReservedPort()
         ownsDirectory = directory == nil
         self.directory = try directory ?? TestBroker.temporaryDirectory()
-        port = 0
         try start()
     }
 
@@ -40,13 +42,11 @@ public final class TestBroker {
     public func start() throws {
         precondition(server == nil, "the broker is running already")
         var all = ["group.initial.rebalance.delay.ms": "0"].merging(settings) { _, own in own }
-        all["listeners"] = "PLAINTEXT://127.0.0.1:\(port)"
+        all["listeners"] = "PLAINTEXT://\(bootstrap)"
         all["log.dirs"] = settings["log.dirs"] ?? directory
         var input = ConfigurationInput()
         input.arguments = all.map { .init(key: $0.key, value: $0.value) }
-        let server = try BrokerServer.start(BrokerConfiguration(input))
-        self.server = server
-        port = server.endpoints.first?.port ?? 0
+        server = try BrokerServer.start(BrokerConfiguration(input))
     }
 
     /// Stops the broker cleanly. Removes a temporary directory, unless its data is kept for another `start`.

@@ -32,7 +32,7 @@ public final class TestCluster {
         precondition(count > 0, "a cluster has brokers")
         directory = try TestBroker.temporaryDirectory()
         do {
-            let etcd = try EtcdProcess.start(program, in: directory)
+            let etcd = try EtcdProcess(program, in: directory)
             self.etcd = etcd
             for id in 1...count {
                 var all = settings.merging(own(id)) { _, own in own }
