@@ -16,7 +16,7 @@ func tests(
     _ subject: String, _ dependencies: [Target.Dependency], exclude: [String] = [], resources: [Resource] = []
 ) -> Target {
     .testTarget(
-        name: "\(subject)Tests", dependencies: [.byName(name: subject)] + dependencies, exclude: exclude,
+        name: "\(subject)Tests", dependencies: [.byName(name: subject), "TestSupport"] + dependencies, exclude: exclude,
         resources: resources, swiftSettings: strict)
 }
 
@@ -167,6 +167,7 @@ let package = Package(
             exclude: ["README.md"], swiftSettings: strict),
 
         // Tests
+        .target(name: "TestSupport", dependencies: ["Bytes"], path: "Tests/TestSupport", swiftSettings: strict),
         tests("Bytes", []),
         tests(
             "Broker",
@@ -210,13 +211,15 @@ let package = Package(
         .executableTarget(
             name: "Simulate", dependencies: ["Logging", "Runtime", "Simulator"], path: "Tests/Simulate",
             exclude: ["CAMPAIGNS.md", "campaign.py"], swiftSettings: strict),
-        .target(name: "ReferenceKafka", path: "Tests/ReferenceKafka", swiftSettings: strict),
+        .target(
+            name: "ReferenceKafka", dependencies: ["MartletTesting", "TestSupport"], path: "Tests/ReferenceKafka",
+            swiftSettings: strict),
         .testTarget(name: "TidyTests", swiftSettings: strict),
         tests("Files", []),
         tests("TLS", []),
         tests("EmbeddedStore", ["Bytes", "Files", "Metadata", "Simulator"]),
         tests("EtcdStore", ["Bytes", "Metadata", "Simulator"]),
-        tests("EtcdGateway", ["EtcdStore", "HTTPClient", "Metadata", "Runtime", "TextFormats"]),
+        tests("EtcdGateway", ["EtcdStore", "HTTPClient", "MartletTesting", "Metadata", "Runtime", "TextFormats"]),
         tests("HTTPClient", ["HTTPServer", "Runtime"]),
         tests("TextFormats", []),
         tests("SASL", ["TextFormats"]),
@@ -281,7 +284,7 @@ if Context.environment["MARTLET_FUZZ"] != nil {
 } else {
     package.targets.append(
         .testTarget(
-            name: "FuzzTests", dependencies: fuzzed, path: "Fuzz",
+            name: "FuzzTests", dependencies: fuzzed + ["TestSupport"], path: "Fuzz",
             exclude: ["README.md", "Sources/Entry.swift", "corpus", "found", "run", "seed.py"],
             sources: ["Sources", "Tests"], swiftSettings: strict))
 }

@@ -1,5 +1,6 @@
 import Bytes
 import Foundation
+import TestSupport
 import Testing
 
 /// Every input that the fuzzer has kept, and a changed one of each, in the build of the other tests: without sanitizers, but soon done.
@@ -8,10 +9,7 @@ import Testing
     private static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
 
     @Test(arguments: FuzzTarget.allCases) func noKeptInputHurts(target: FuzzTarget) throws {
-        let seed =
-            ProcessInfo.processInfo.environment["MARTLET_SEED"].flatMap(UInt64.init) ?? .random(in: 0..<1_000_000)
-        print("CorpusTests: \(target) with MARTLET_SEED=\(seed)")
-        var generator = SeededGenerator(seed: seed)
+        var generator = TestSettings.generator()
         let inputs = try keptInputs(of: target)
         #expect(!inputs.isEmpty)
         for input in inputs {

@@ -1,6 +1,7 @@
 import Foundation
 import KafkaProtocol
 import MartletTesting
+import TestSupport
 import Testing
 
 /// Compares the advertised versions with the answer of Apache Kafka 4.3.1 (`wire/golden` in WIRE_HOME).
@@ -29,10 +30,7 @@ import Testing
     }
 
     private func golden() throws -> Golden.Answer? {
-        guard let home = ProcessInfo.processInfo.environment["WIRE_HOME"] else {
-            print("SKIPPED: WIRE_HOME does not name the comparison tool")
-            return nil
-        }
+        let home = try ExternalPath.wire.path()
         let file = URL(fileURLWithPath: "\(home)/wire/golden/apiversions/api_versions_table_4.json")
         let decoder = JSONDecoder()
         decoder.keyDecodingStrategy = .custom { path in
@@ -50,8 +48,8 @@ import Testing
         return try WireClient(port: broker.port).ask(request, version: version)
     }
 
-    @Test func everyRangeIsTheReferences() throws {
-        guard let golden = try golden() else { return }
+    @Test(.needs(.wire)) func everyRangeIsTheReferences() throws {
+        let golden = try #require(try golden())
         let response = try advertised(version: 4)
         #expect(response.apiKeys.count == 59)
         for row in response.apiKeys {

@@ -1,4 +1,5 @@
 import Simulator
+import TestSupport
 import Testing
 
 /// Whole clusters with their clients, while brokers end, hang and lose their network. `make simulate MODEL=cluster` runs many more seeds.
@@ -8,7 +9,7 @@ import Testing
     @Test func whatWasPromisedHolds() throws {
         let first = TestSettings.seed
         var acknowledged = 0
-        for seed in first..<first + ClusterModelTests.runs {
+        for seed in TestSettings.cases(first..<first + ClusterModelTests.runs, quick: 1) {
             var run = try ClusterModelRun(seed: seed)
             do {
                 for _ in 0..<ClusterModelRun.lives { try run.live() }

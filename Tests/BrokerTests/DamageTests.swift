@@ -6,6 +6,7 @@ import Glibc
 import KafkaProtocol
 import Records
 import Simulator
+import TestSupport
 import Testing
 
 /// Flips bits anywhere in the data of a broker. The broker must start, or name the file that prevents it. Fetches must

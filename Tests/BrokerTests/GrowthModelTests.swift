@@ -1,5 +1,5 @@
-import Glibc
 import Simulator
+import TestSupport
 import Testing
 
 /// A broker becomes the first one of a cluster while its clients work, and is alone again later. It ends at any moment of that.
@@ -7,7 +7,7 @@ import Testing
     private static let runs: UInt64 = 4
 
     @Test func whatWasPromisedHoldsAfterTheMetadataHasMoved() throws {
-        let first = getenv("MARTLET_SEED").flatMap { UInt64(String(cString: $0)) } ?? UInt64.random(in: 0..<1_000_000)
+        let first = TestSettings.seed
         var shrunk = 0
         for seed in first..<first + GrowthModelTests.runs {
             var run = try GrowthModelRun(seed: seed)

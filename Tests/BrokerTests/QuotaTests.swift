@@ -4,6 +4,7 @@ import KafkaProtocol
 import KafkaProtocolMore
 import MartletTesting
 import Runtime
+import TestSupport
 import Testing
 
 /// Clients that exceed their quotas: the pause in the answer, and that the broker does not read from them meanwhile.
@@ -267,7 +268,7 @@ import Testing
 
     // MARK: Connections
 
-    @Test(arguments: [1, 3]) func anAddressConnectsSoOftenAndNoMore(shards: Int) throws {
+    @Test(.nightly, arguments: [1, 3]) func anAddressConnectsSoOftenAndNoMore(shards: Int) throws {
         let server = try broker([:], shards: shards)
         defer { server.stop() }
         let admin = try WireClient(port: server.port, clientID: "admin")

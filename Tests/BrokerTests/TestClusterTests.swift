@@ -1,19 +1,15 @@
 import Foundation
 import KafkaProtocol
 import MartletTesting
+import TestSupport
 import Testing
 
 /// Tests of `TestCluster`, which other packages use in their tests.
 @Suite struct TestClusterTests {
     /// The etcd in the folder SERVERS_HOME, or the one in PATH.
     private static let etcd: String? = {
-        let environment = ProcessInfo.processInfo.environment
-        let folders =
-            [environment["SERVERS_HOME"]].compactMap { $0 }
-            + (environment["PATH"] ?? "").split(separator: ":").map(String.init)
-        let found = folders.map { $0 + "/etcd" }.first { FileManager.default.isExecutableFile(atPath: $0) }
-        if found == nil { print("SKIPPED: there is no etcd, neither in SERVERS_HOME nor in PATH") }
-        return found
+        let folders = ["SERVERS_HOME", "PATH"].compactMap(TestSettings.text).flatMap { $0.split(separator: ":") }
+        return folders.map { $0 + "/etcd" }.first(where: FileManager.default.isExecutableFile)
     }()
 
     private func client(of cluster: TestCluster, _ id: Int) throws -> WireClient {
@@ -30,7 +26,7 @@ import Testing
         }
     }
 
-    @Test(.enabled(if: etcd != nil)) func othersTakeOverFromABrokerThatIsKilled() throws {
+    @Test(.enabled(if: etcd != nil, "there is no etcd")) func othersTakeOverFromABrokerThatIsKilled() throws {
         let cluster = try TestCluster(brokers: 3, settings: ["default.replication.factor": "3"], etcd: Self.etcd)
         defer { cluster.stop() }
         #expect(cluster.bootstrap.split(separator: ",").count == 3)

@@ -1,9 +1,10 @@
 import Simulator
+import TestSupport
 import Testing
 
 /// Transactions on whole brokers and clusters, through crashes. `make simulate` runs many more seeds.
 @Suite struct TransactionModelTests {
-    @Test(arguments: [("transactions", 2), ("crashPoints", 1)])
+    @Test(arguments: [("transactions", 2), ("clusterTransactions", 1), ("crashPoints", 1)])
     func transactionsAreAllOrNothing(name: String, runs: Int) throws {
         let (model, first) = (try #require(Model(rawValue: name)), TestSettings.seed)
         for seed in first..<first + UInt64(runs) {

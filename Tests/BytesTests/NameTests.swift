@@ -29,7 +29,7 @@ struct NameTests {
     @Test
     func namesAreOrderedByTheirBytes() {
         let ordered: [Name] = ["", "Z", "a", "ab", "b", "cafe\u{301}", "caf\u{e9}", "\u{212a}", "\u{10ffff}"]
-        #expect(ordered.shuffled().sorted() == ordered)
+        #expect(ordered.reversed().sorted() == ordered)
         #expect(!(Name("a") < Name("a")))
     }
 

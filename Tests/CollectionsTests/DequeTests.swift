@@ -1,9 +1,10 @@
 import Collections
+import TestSupport
 import Testing
 
 @Suite struct DequeTests {
     @Test func behavesAsAnArrayDoes() {
-        var generator = SystemRandomNumberGenerator()
+        var generator = TestSettings.generator()
         var deque = Deque<Int>()
         var model: [Int] = []
         for step in 0..<20_000 {
@@ -19,7 +20,7 @@ import Testing
             case 7:
                 #expect(deque.popLast() == model.popLast())
             default:
-                guard let index = model.indices.randomElement() else { continue }
+                guard let index = model.indices.randomElement(using: &generator) else { continue }
                 deque[index] = -step
                 model[index] = -step
             }

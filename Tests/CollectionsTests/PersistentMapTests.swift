@@ -1,4 +1,5 @@
 import Collections
+import TestSupport
 import Testing
 
 @Suite struct PersistentMapTests {
@@ -12,7 +13,7 @@ import Testing
 
     @Test(arguments: [1, 7, 1_000_000])
     func behavesAsADictionary(_ distinctHashes: Int) {
-        var random = SystemRandomNumberGenerator()
+        var random = TestSettings.generator()
         var map = PersistentMap<Key, Int>()
         var model: [Key: Int] = [:]
         for step in 0..<4_000 {

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Configuration
@@ -49,7 +50,7 @@ import Testing
     }
 
     @Test func anyTextIsRead() throws {
-        var random = SystemRandomNumberGenerator()
+        var random = TestSettings.generator()
         let alphabet = Array("ab=: \\\n\r\t#!u0é")
         for _ in 0..<2_000 {
             let text = String((0..<20).map { _ in alphabet.randomElement(using: &random) ?? "a" })

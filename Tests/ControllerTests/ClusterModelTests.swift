@@ -3,6 +3,7 @@ import KafkaProtocol
 import KafkaProtocolMore
 import Metadata
 import Simulator
+import TestSupport
 import Testing
 
 @testable import Controller

@@ -2,23 +2,17 @@ import Bytes
 import Foundation
 import KafkaProtocol
 import KafkaProtocolMore
+import TestSupport
 import Testing
 
 @testable import Controller
 
 /// Replays requests for which Apache Kafka's answers were recorded, and compares the answers.
-@Suite struct GoldenTests {
+@Suite(.needs(.wire)) struct GoldenTests {
     private typealias Object = [String: Any]
 
-    private static let folder: URL? = ProcessInfo.processInfo.environment["WIRE_HOME"].map {
-        URL(fileURLWithPath: $0).appendingPathComponent("wire/golden/topics")
-    }
-
     private func scenarios(_ prefix: String) throws -> [(name: String, steps: [Object])] {
-        guard let folder = GoldenTests.folder else {
-            print("SKIPPED: WIRE_HOME is not set")
-            return []
-        }
+        let folder = URL(filePath: try ExternalPath.wire.path() + "/wire/golden/topics")
         let files = try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
         return try files.filter { $0.lastPathComponent.hasPrefix(prefix) }.map { file in
             let content = try JSONSerialization.jsonObject(with: Data(contentsOf: file)) as? Object
@@ -53,7 +47,7 @@ import Testing
                 }
             }
         }
-        #expect(compared > 100 || GoldenTests.folder == nil)
+        #expect(compared > 100)
     }
 
     @Test func returnedConfigurations() throws {
@@ -102,7 +96,7 @@ import Testing
                 compared += 1
             }
         }
-        #expect(compared >= 31 || GoldenTests.folder == nil)
+        #expect(compared >= 31)
     }
 
     private func readTopic(_ row: Object) -> CreateTopicsRequest.CreatableTopic {

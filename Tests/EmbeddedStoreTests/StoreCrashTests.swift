@@ -1,4 +1,5 @@
 import Simulator
+import TestSupport
 import Testing
 
 /// Random appends, snapshots, restarts, kills and power losses, at any call. Acknowledged records must never be lost.

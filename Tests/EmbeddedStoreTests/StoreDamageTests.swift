@@ -1,6 +1,7 @@
 import EmbeddedStore
 import Files
 import Simulator
+import TestSupport
 import Testing
 
 @Suite struct StoreDamageTests {

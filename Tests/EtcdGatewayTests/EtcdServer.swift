@@ -1,47 +1,34 @@
 import Foundation
 import Glibc
-import Runtime
+import MartletTesting
+import TestSupport
 
-/// A real etcd of one member, on a free port and in a temporary directory.
+/// A real etcd of one member, on a reserved port and in a temporary directory.
 final class EtcdServer {
-    /// The programs that are tested: `etcd` in the folder SERVERS_HOME, and the one of the Debian package `etcd-server`.
-    static let programs: [String] = {
-        let home = ProcessInfo.processInfo.environment["SERVERS_HOME"]
-        if home == nil { print("SKIPPED: SERVERS_HOME names no folder with etcd 3.6") }
-        let found = [home.map { $0 + "/etcd" }, "/usr/bin/etcd"].compactMap { $0 }.filter {
-            FileManager.default.isExecutableFile(atPath: $0)
-        }
-        if found.isEmpty { print("SKIPPED: there is no etcd to test with") }
-        return found
-    }()
+    /// The programs that are tested: that of the Debian package `etcd-server`, and `etcd` in the folder SERVERS_HOME.
+    static let programs = ["/usr/bin/etcd", TestSettings.text(ExternalPath.servers.rawValue).map { $0 + "/etcd" }]
+        .compactMap { $0 }.filter(FileManager.default.isExecutableFile)
 
     private struct Failure: Error, CustomStringConvertible {
         let description: String
     }
 
-    private(set) var port: UInt16 = 0
+    var port: UInt16 { clientPort.number }
     let folder: String
     /// The certificate in PEM, if the server uses TLS. It is its own authority.
     let certificate: String?
     private let program: String
-    private var peerPort: UInt16 = 0
+    private let clientPort: ReservedPort
+    private let peerPort: ReservedPort
     private var process: Process?
 
     init(_ program: String, usesTLS: Bool = false) throws {
         self.program = program
         folder = NSTemporaryDirectory() + "etcd-\(getpid())-\(UInt32.random(in: 0 ... .max))"
         certificate = usesTLS ? folder + ".pem" : nil
+        (clientPort, peerPort) = (try ReservedPort(), try ReservedPort())
         if let certificate { try EtcdServer.makeCertificate(certificate) }
-        // Another process may take a port before etcd does.
-        for attempt in 1...3 {
-            (port, peerPort) = (try EtcdServer.freePort(), try EtcdServer.freePort())
-            do {
-                try start()
-                return
-            } catch {
-                if attempt == 3 { throw error }
-            }
-        }
+        try start()
     }
 
     deinit {
@@ -54,7 +41,7 @@ final class EtcdServer {
 
     /// Starts the server on its data, and waits until it serves.
     func start() throws {
-        let (client, peer) = ("\(scheme)://127.0.0.1:\(port)", "http://127.0.0.1:\(peerPort)")
+        let (client, peer) = ("\(scheme)://127.0.0.1:\(port)", "http://\(peerPort.address)")
         let process = Process()
         process.executableURL = URL(fileURLWithPath: program)
         process.arguments = [
@@ -86,6 +73,14 @@ final class EtcdServer {
     /// Sends a request to the gateway, and waits until it is carried out.
     func post(_ path: String, _ body: String) throws { try ask("/v3/\(path)", ["-d", body]) }
 
+    /// The version that the server reports, such as `3.6.16`.
+    func version() throws -> String {
+        let file = folder + "/version.json"
+        try ask("/version", ["-o", file])
+        return try JSONDecoder().decode([String: String].self, from: Data(contentsOf: URL(filePath: file)))[
+            "etcdserver"] ?? ""
+    }
+
     private func ask(_ path: String, _ arguments: [String]) throws {
         let address = "\(scheme)://127.0.0.1:\(port)\(path)"
         try EtcdServer.run("curl", ["-s", "--insecure", "--fail", "--max-time", "10", address] + arguments)
@@ -114,14 +109,5 @@ final class EtcdServer {
         try process.run()
         process.waitUntilExit()
         guard process.terminationStatus == 0 else { throw Failure(description: "\(program) \(arguments) has failed") }
-    }
-
-    /// A port that nobody uses at the moment.
-    private static func freePort() throws -> UInt16 {
-        let address = HostPort(host: "127.0.0.1", port: 0)
-        let outcome = try ListeningSocket.listen(onAll: try address.resolve())
-        defer { for socket in outcome.sockets { socket.close() } }
-        guard let port = outcome.sockets.first?.localAddress.port else { throw Failure(description: "no free port") }
-        return port
     }
 }

@@ -4,13 +4,21 @@ import Foundation
 import HTTPClient
 import Metadata
 import Runtime
+import TestSupport
 import Testing
 
 /// The metadata log over the gateway of a real etcd, which is killed, restored and protected by a password.
-@Suite(.serialized) struct RealEtcdTests {
+@Suite(.serialized, .enabled(if: !EtcdServer.programs.isEmpty, "there is no etcd")) struct RealEtcdTests {
     private func address(_ server: EtcdServer) throws -> EtcdAddress {
         // Nobody listens on the first endpoint.
         try EtcdAddress("etcd://127.0.0.1:1,127.0.0.1:\(server.port)/test")
+    }
+
+    /// The other tests run with each program that there is. This one is listed as skipped if version 3.6 is not among them.
+    @Test(.needs(.servers)) func version36IsTested() throws {
+        let program = try ExternalPath.servers.path() + "/etcd"
+        #expect(EtcdServer.programs.contains(program))
+        #expect(try EtcdServer(program).version().hasPrefix("3.6."))
     }
 
     @Test(arguments: EtcdServer.programs) func threeBrokersShareALog(program: String) throws {

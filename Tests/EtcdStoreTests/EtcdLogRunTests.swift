@@ -1,9 +1,10 @@
 import Simulator
+import TestSupport
 import Testing
 
 /// Several brokers write to one log, while etcd loses requests and answers, falls silent, fills up and is restored.
 @Suite struct EtcdLogRunTests {
-    @Test(arguments: 0..<4 as Range<UInt64>)
+    @Test(arguments: TestSettings.cases(0..<4 as Range<UInt64>, quick: 1))
     func allBrokersSeeTheSameLog(part: UInt64) throws {
         print("EtcdMetadataLog: MARTLET_SEED=\(TestSettings.seed), part \(part)")
         var stored = 0
@@ -24,7 +25,7 @@ import Testing
     @Test func aLostLogIsRecovered() throws {
         print("MetadataRecovery: MARTLET_SEED=\(TestSettings.seed)")
         var refusals = 0
-        for round in 0..<16 as Range<UInt64> {
+        for round in TestSettings.cases(0..<16 as Range<UInt64>, quick: 8) {
             let seed = TestSettings.seed &* 1000 &+ round
             var run = try EtcdRecoveryRun(seed: seed)
             do {

@@ -1,12 +1,13 @@
 import Bytes
 import Foundation
+import TestSupport
 import Testing
 
 @testable import GroupCoordinator
 
 /// Prints how long a shard is busy with a large group, if MARTLET_BENCH=1. Only a release build gives useful numbers:
 /// `MARTLET_BENCH=1 swift test -c release -Xswiftc -enable-testing --filter GroupCoordinatorTests.Benchmarks`.
-@Suite(.enabled(if: ProcessInfo.processInfo.environment["MARTLET_BENCH"] == "1"), .serialized)
+@Suite(.benchmark, .serialized)
 struct Benchmarks {
     private static let topics = (0..<2000).map { UUID(high: UInt64($0) &* 0x9E37_79B9_7F4A_7C15, low: UInt64($0)) }
 

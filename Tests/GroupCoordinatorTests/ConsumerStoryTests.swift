@@ -3,6 +3,7 @@ import Collections
 import KafkaProtocol
 import KafkaProtocolMore
 import Metadata
+import TestSupport
 import Testing
 
 @testable import GroupCoordinator
@@ -121,7 +122,7 @@ import Testing
         }
     }
 
-    @Test(arguments: 1...12)
+    @Test(arguments: TestSettings.cases(1...12, quick: 3))
     func whateverHappensNoPartitionIsWithTwoAndInTheEndEachIsWithOne(seed: Int) throws {
         let story = try Story(seed: UInt64(seed))
         for _ in 0..<60 { try story.step() }

@@ -1,6 +1,7 @@
 import Bytes
 import KafkaProtocol
 import KafkaProtocolMore
+import TestSupport
 import Testing
 import Transcripts
 
@@ -141,7 +142,7 @@ import Transcripts
         }
     }
 
-    @Test(arguments: 1...40 as ClosedRange<UInt64>)
+    @Test(arguments: TestSettings.cases(1...40 as ClosedRange<UInt64>, quick: 8))
     func whateverFailsTheStateIsWhatTheLogSays(_ seed: UInt64) throws {
         let chaos = try Chaos(seed: seed)
         for _ in 0..<150 { try chaos.step() }

@@ -1,14 +1,12 @@
 import Foundation
 import JSONSchemas
 import Schemas
+import TestSupport
 import Testing
 import TextFormats
 
 /// Runs the cases of other projects, if environment variables name checkouts of them.
 struct ConformanceTests {
-    private static let suite = ProcessInfo.processInfo.environment["JSON_SCHEMA_TEST_SUITE"]
-    private static let confluent = ProcessInfo.processInfo.environment["CONFLUENT_SCHEMA_REGISTRY_SOURCE"]
-
     /// The groups that need the content of a meta-schema. Each must have a case that fails.
     private static let knownDifferences: Set = [
         "validate definition against metaschema", "remote ref, containing refs itself",
@@ -21,13 +19,13 @@ struct ConformanceTests {
     ]
 
     @Test(
-        .enabled(if: suite != nil),
+        .needs(.jsonSchemaSuite),
         arguments: [
             ("draft4", "draft-04"), ("draft6", "draft-06"), ("draft7", "draft-07"), ("draft2019-09", "draft/2019-09"),
             ("draft2020-12", "draft/2020-12"),
         ])
     func officialSuite(folder: String, draft: String) throws {
-        let root = try #require(Self.suite)
+        let root = try ExternalPath.jsonSchemaSuite.path()
         let remotes = try files(in: root + "/remotes").map {
             SchemaDependency(name: "http://localhost:1234/" + $0, text: try read("\(root)/remotes/\($0)").description)
         }
@@ -59,10 +57,10 @@ struct ConformanceTests {
 
     /// Confluent lists harmless changes too, and Martlet adds the causes within combined schemas.
     @Test(
-        .enabled(if: confluent != nil), arguments: ["diff-schema-examples", "diff-combined-schema-examples"],
+        .needs(.confluentSource), arguments: ["diff-schema-examples", "diff-combined-schema-examples"],
         ["", "-2020-12"])
     func confluentExamples(name: String, suffix: String) throws {
-        let folder = try #require(Self.confluent) + "/json-schema-provider/src/test/resources"
+        let folder = try ExternalPath.confluentSource.path() + "/json-schema-provider/src/test/resources"
         let rules = try table("compatibility").flatMap { try $0.elements(of: "backward") + $0.elements(of: "forward") }
         // One of the files has trailing commas.
         let text = try String(contentsOfFile: "\(folder)/\(name)\(suffix).json", encoding: .utf8)

@@ -246,7 +246,8 @@ struct ConsumerTests {
             let test = TestClient(seed: seed)
             for name in names { test.broker.createTopic(name, partitions: 2) }
             var wanted: [TopicPartition: StartPosition] = [gone: .latest]
-            for name in names.shuffled() {
+            var generator = SeededGenerator(seed: seed)
+            for name in names.shuffled(using: &generator) {
                 for index in 0..<Int32(2) { wanted[TopicPartition(topic: name, partition: index)] = .latest }
             }
             var results: [TopicPartition: Result<ListedOffset, ClientError>]?

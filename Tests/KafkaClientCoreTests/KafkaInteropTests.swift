@@ -4,12 +4,13 @@ import KafkaProtocol
 import Records
 import ReferenceKafka
 import Runtime
+import TestSupport
 import Testing
 
 @testable import KafkaClientCore
 
 /// The client over real sockets against Apache Kafka, judged by what it reads back.
-@Suite(.serialized) struct KafkaInteropTests {
+@Suite(.serialized, .nightly, .needs(.kafka)) struct KafkaInteropTests {
     private final class Session {
         let shard: Shard
         let client: Client
@@ -66,7 +67,7 @@ import Testing
     }
 
     private func run(_ body: (Session) -> Void) throws {
-        guard let kafka = ReferenceKafka.shared() else { return }
+        let kafka = try ReferenceKafka.shared()
         let pool = try BlockingPool(name: "resolver", threads: 1)
         var session: Session?
         try Shard.run { shard in

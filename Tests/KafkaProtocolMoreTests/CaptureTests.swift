@@ -2,6 +2,7 @@ import Bytes
 import Foundation
 import KafkaProtocol
 import MessageCodecs
+import TestSupport
 import Testing
 
 /// Frames of real clients and of Apache Kafka, where they are at hand.
@@ -16,12 +17,9 @@ struct CaptureTests {
         let hex: String
     }
 
-    @Test("decode and encode again to the same bytes")
+    @Test("decode and encode again to the same bytes", .needs(.wire))
     func captures() throws {
-        guard let home = ProcessInfo.processInfo.environment["WIRE_HOME"] else {
-            print("SKIPPED: WIRE_HOME is not set, no captured frames")
-            return
-        }
+        let home = try ExternalPath.wire.path()
         let folder = "\(home)/wire/captures"
         let files = try FileManager.default.contentsOfDirectory(atPath: folder).filter { $0.hasSuffix(".jsonl") }
         var count = 0

@@ -2,6 +2,7 @@ import Bytes
 import CAllocations
 import KafkaProtocol
 import MessageCodecs
+import TestSupport
 import Testing
 
 @testable import MessageGenerator
@@ -46,7 +47,7 @@ struct HostileBytesTests {
 
     @Test("A message cut off at any byte is an error")
     func truncated() {
-        var random = SplitMix(seed: printedSeed("truncation"))
+        var random = SplitMix(seed: TestSettings.seed)
         var count = 0
         Schemas.forEachVersion { message, version, codec in
             let sample = Sample(message, version: version, content: .random, using: &random)
@@ -64,7 +65,7 @@ struct HostileBytesTests {
     @Test(
         "A length or count that the bytes cannot hold is an error", arguments: [0x7FFF_FFFF, 0x7FFE_FFFE] as [UInt32])
     func lengths(value: UInt32) {
-        var random = SplitMix(seed: printedSeed("lengths of \(value)"))
+        var random = SplitMix(seed: TestSettings.seed)
         var count = 0
         Schemas.forEachVersion { message, version, codec in
             let sample = Sample(message, version: version, content: .random, using: &random)
@@ -83,7 +84,7 @@ struct HostileBytesTests {
 
     @Test("Random changes never trap")
     func mutations() {
-        var random = SplitMix(seed: printedSeed("mutations"))
+        var random = SplitMix(seed: TestSettings.seed)
         var (count, valid) = (0, 0)
         Schemas.forEachVersion { message, version, codec in
             let sample = Sample(message, version: version, content: .random, using: &random)

@@ -1,5 +1,6 @@
 import Foundation
 import MessageCodecs
+import TestSupport
 import Testing
 
 @testable import MessageGenerator
@@ -9,7 +10,7 @@ import Testing
 struct SampleTests {
     @Test("decode and encode again to the same bytes")
     func random() throws {
-        var random = SplitMix(seed: printedSeed("samples"))
+        var random = SplitMix(seed: TestSettings.seed)
         var count = 0
         try Schemas.forEachVersion { message, version, codec in
             for _ in 0..<10 {
@@ -26,7 +27,7 @@ struct SampleTests {
 
     @Test("are read in full when something follows them")
     func trailing() throws {
-        var random = SplitMix(seed: printedSeed("trailing bytes"))
+        var random = SplitMix(seed: TestSettings.seed)
         try Schemas.forEachVersion { message, version, codec in
             let sample = Sample(message, version: version, content: .random, using: &random)
             let output = try (sample.bytes + [1, 2, 3]).withUnsafeBytes { try codec.reencode($0, version) }

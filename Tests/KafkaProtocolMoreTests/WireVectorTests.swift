@@ -2,6 +2,7 @@ import Bytes
 import Foundation
 import KafkaProtocol
 import MessageCodecs
+import TestSupport
 import Testing
 
 /// Bytes that another codec made of every message and version, where they are at hand.
@@ -14,12 +15,9 @@ struct WireVectorTests {
         let bytes: String
     }
 
-    @Test("decode and encode again to the same bytes")
+    @Test("decode and encode again to the same bytes", .needs(.wire))
     func vectors() throws {
-        guard let home = ProcessInfo.processInfo.environment["WIRE_HOME"] else {
-            print("SKIPPED: WIRE_HOME is not set, no vectors of another codec")
-            return
-        }
+        let home = try ExternalPath.wire.path()
         let lines = try String(contentsOfFile: "\(home)/wire/vectors.jsonl", encoding: .utf8).split(separator: "\n")
         var expected: [UInt8] = []
         var counts: [String: Int] = [:]

@@ -1,5 +1,6 @@
 import Files
 import Simulator
+import TestSupport
 import Testing
 
 /// A compacted log and a model of it through hundreds of power losses: the newest value of each key is there, nothing
@@ -7,7 +8,7 @@ import Testing
 ///
 /// `MARTLET_SEED` repeats a run, `MARTLET_RUNS` makes more or fewer of them.
 @Suite struct CompactionModelTests {
-    @Test(arguments: 0..<8)
+    @Test(arguments: TestSettings.cases(0..<8, quick: 2))
     func theLogIsWhatTheModelSays(part: Int) throws {
         var crashes = 0
         var passes = 0

@@ -4,11 +4,12 @@ import Foundation
 import LogStorage
 import Records
 import Simulator
+import TestSupport
 import Testing
 
 /// What Apache Kafka's `kafka-dump-log.sh` makes of our files, judged by what it prints. `KAFKA_HOME` names the folder
 /// that has `bin`.
-struct DumpLogTests {
+@Suite(.nightly, .needs(.kafka)) struct DumpLogTests {
     let directory: TemporaryDirectory
     let harness: LogHarness
     static let count = 120
@@ -18,15 +19,6 @@ struct DumpLogTests {
         var configuration = LogConfiguration.small
         configuration.segmentBytes = 16_384
         harness = try LogHarness(RealFileSystem(), directory.path + "/t-0", configuration: configuration)
-    }
-
-    /// The script, nil where there is no reference to compare with.
-    private var script: String? {
-        guard let home = ProcessInfo.processInfo.environment["KAFKA_HOME"] else {
-            print("SKIPPED: KAFKA_HOME is not set")
-            return nil
-        }
-        return "\(home)/bin/kafka-dump-log.sh"
     }
 
     private func dump(_ script: String, _ arguments: [String], files: [String]) throws -> String {
@@ -107,7 +99,7 @@ struct DumpLogTests {
     }
 
     @Test func kafkaReadsAllFilesWhileTheyAreInUseAndAfterAStop() throws {
-        guard let script else { return }
+        let script = try ExternalPath.kafka.path() + "/bin/kafka-dump-log.sh"
         try fill()
         try expectGoodDumps(script)
         _ = try harness.log.close()?.perform()

@@ -1,9 +1,10 @@
 import Files
 import LogStorage
 import Simulator
+import TestSupport
 import Testing
 
-/// Random operations on a log and a model of it, through more than a thousand power losses: what was acknowledged is
+/// Random operations on a log and a model of it, through hundreds of power losses: what was acknowledged is
 /// there, in order and byte by byte; above it is nothing but what was written; producers are remembered.
 ///
 /// `MARTLET_SEED` repeats a run, `MARTLET_RUNS` makes more or fewer of them.
@@ -11,7 +12,7 @@ import Testing
     static let runs = Int(TestSettings.number("MARTLET_RUNS") ?? 20)
     static let livesPerRun = 14
 
-    @Test(arguments: 0..<8)
+    @Test(arguments: TestSettings.cases(0..<8, quick: 2))
     func theLogIsWhatTheModelSays(part: Int) throws {
         var crashes = 0
         var duplicates = 0

@@ -3,6 +3,7 @@ import Files
 import LogStorage
 import Records
 import Simulator
+import TestSupport
 import Testing
 
 /// Damaged batches that are replaced by those of another replica.

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import MessageGenerator
@@ -8,11 +9,8 @@ import Testing
 struct KafkaDefinitionsTests {
     typealias Object = [String: Any]
 
-    @Test func allMessages() throws {
-        guard let home = ProcessInfo.processInfo.environment["WIRE_HOME"] else {
-            print("SKIPPED: WIRE_HOME is not set, no Kafka definitions to compare with")
-            return
-        }
+    @Test(.needs(.wire)) func allMessages() throws {
+        let home = try ExternalPath.wire.path()
         let definitions = try KafkaDefinitionsTests.definitions(in: "\(home)/protocol/messages-4.3")
         let schemas = try readSchemas()
         var compared: Set<String> = []

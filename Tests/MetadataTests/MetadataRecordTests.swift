@@ -1,5 +1,6 @@
 import Bytes
 import SASL
+import TestSupport
 import Testing
 
 @testable import Metadata
@@ -164,7 +165,7 @@ import Testing
     }
 
     @Test func noBytesMakeItTrap() throws {
-        var random = SystemRandomNumberGenerator()
+        var random = TestSettings.generator()
         for sample in MetadataRecordTests.samples where bytes(sample).count < 1000 {
             let whole = bytes(sample)
             for _ in 0..<2_000 {

@@ -10,6 +10,7 @@ import Simulator
 ///     PlantedBugs BUG          looks for this one
 ///     PlantedBugs MODEL        looks for those that this model has to find
 ///     PlantedBugs BUG SEED     shows what a run with the bug did before it failed
+///     PlantedBugs list         prints the names of the bugs
 @main struct PlantedBugs {
     /// Seconds of the processor for each bug.
     private static let limit = 300.0
@@ -20,10 +21,11 @@ import Simulator
             exit(2)
         }
         let arguments = CommandLine.arguments.dropFirst()
+        if arguments == ["list"] { return print(PlantedBug.allCases.map { "\($0)" }.joined(separator: "\n")) }
         let wanted = arguments.first.map(bugs) ?? PlantedBug.allCases
         if arguments.count == 2, let seed = UInt64(arguments[2]) { return try show(wanted[0], seed) }
         LogSystem.shared.setLevel(.critical)
-        let first = TestSettings.number("MARTLET_SEED") ?? 1
+        let first = getenv("MARTLET_SEED").flatMap { UInt64(String(cString: $0)) } ?? 1
         let searches = wanted.flatMap { bug in bug.models.map { (bug, $0) } }
         var failed = 0
         print("| planted bug | model | seed | runs | lives in the last | seconds | what was noticed |")

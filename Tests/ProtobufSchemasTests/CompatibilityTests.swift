@@ -1,6 +1,7 @@
 import Foundation
 import ProtobufSchemas
 import Schemas
+import TestSupport
 import Testing
 import TextFormats
 
@@ -58,7 +59,6 @@ struct CompatibilityTests {
 
 /// The examples of Confluent's provider. Their licence does not allow a copy here.
 struct ReferenceTests {
-    static let checkout = ProcessInfo.processInfo.environment["CONFLUENT_SCHEMA_REGISTRY_SOURCE"]
     /// The examples also list the changes that break nothing.
     static let harmless: Set = [
         "MESSAGE_ADDED", "MESSAGE_MOVED", "ENUM_ADDED", "ENUM_REMOVED", "ENUM_CONST_CHANGED", "FIELD_ADDED",
@@ -66,9 +66,11 @@ struct ReferenceTests {
         "ONEOF_FIELD_ADDED", "ONEOF_FIELD_MOVED_TO_TOP_LEVEL",
     ]
 
-    private let folder = "\(checkout ?? "")/protobuf-provider/src/test/resources/"
+    private let folder: String
 
-    @Test(.enabled(if: checkout != nil)) func examplesAgree() throws {
+    init() throws { folder = try ExternalPath.confluentSource.path() + "/protobuf-provider/src/test/resources/" }
+
+    @Test(.needs(.confluentSource)) func examplesAgree() throws {
         let names = try FileManager.default.contentsOfDirectory(atPath: folder)
         let examples = try names.filter { $0.hasPrefix("diff-schema-examples") }.flatMap {
             try #require(JSON(Array(String(contentsOfFile: folder + $0, encoding: .utf8).utf8)).elements)

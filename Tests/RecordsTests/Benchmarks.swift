@@ -1,12 +1,13 @@
 import Bytes
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Records
 
 /// Prints what the hot calls cost, where MARTLET_BENCH=1; only a release build tells the truth:
 /// `MARTLET_BENCH=1 swift test -c release -Xswiftc -enable-testing --filter RecordsTests.Benchmarks`.
-@Suite(.enabled(if: ProcessInfo.processInfo.environment["MARTLET_BENCH"] == "1"), .serialized)
+@Suite(.benchmark, .serialized)
 struct Benchmarks {
     /// Nanoseconds of one call: the best of many short rounds, so that others on the machine do not count.
     static func measure(_ calls: Int, _ body: () -> Int) -> Double {

@@ -15,11 +15,9 @@ import Testing
         #expect(checksum(Array(0..<32)) == 0x46DD_794E)
     }
 
-    @Test func variantsAgree() {
-        guard martlet_crc32c_has(MARTLET_CRC32C_HARDWARE) else {
-            print("SKIPPED: this processor computes CRC-32C by the table only")
-            return
-        }
+    @Test(
+        .enabled(if: martlet_crc32c_has(MARTLET_CRC32C_HARDWARE), "this processor computes CRC-32C by the table only"))
+    func variantsAgree() {
         var generator = SeededGenerator(seed: 1)
         let bytes = generator.bytes(count: 40_000)
         bytes.withUnsafeBytes { all in

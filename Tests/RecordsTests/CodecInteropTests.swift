@@ -1,12 +1,13 @@
 import Bytes
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Records
 
 /// What we pack is read by other libraries, and the other way around. `MARTLET_TEST_PYTHON` names a Python that has
 /// cramjam, python-snappy, lz4 and zstandard.
-@Suite struct CodecInteropTests {
+@Suite(.needs(.python)) struct CodecInteropTests {
     static let sizes = [0, 1, 17, 60, 4096, 32_768, 32_769, 65_536, 65_537, 300_000, 5_000_000]
 
     final class Folder {
@@ -39,17 +40,11 @@ import Testing
         }
     }
 
-    func interpreter() -> String? {
-        let path = ProcessInfo.processInfo.environment["MARTLET_TEST_PYTHON"]
-        if path == nil { print("SKIPPED: MARTLET_TEST_PYTHON is not set") }
-        return path
-    }
-
-    /// What the script printed, or nil where Python lacks a library.
-    func run(_ python: String, _ action: String, _ folder: Folder) throws -> String? {
+    /// What the script printed.
+    @discardableResult func run(_ action: String, _ folder: Folder) throws -> String {
         let script = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Interop/codecs.py")
         let process = Process()
-        process.executableURL = URL(filePath: python)
+        process.executableURL = URL(filePath: try ExternalPath.python.path())
         process.arguments = [script.path, action, folder.url.path]
         let output = Pipe()
         process.standardOutput = output
@@ -57,16 +52,11 @@ import Testing
         try process.run()
         let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
         process.waitUntilExit()
-        if process.terminationStatus == 3 {
-            print("SKIPPED: Python lacks \(text)")
-            return nil
-        }
         #expect(process.terminationStatus == 0, "\(text)")
         return text
     }
 
     @Test func othersReadOurs() throws {
-        guard let python = interpreter() else { return }
         let folder = try Folder()
         var expected = 0
         for (name, bytes) in try folder.writePlainFiles() {
@@ -80,15 +70,13 @@ import Testing
                 }
             }
         }
-        guard let checked = try run(python, "check", folder) else { return }
-        #expect(checked == "\(expected)\n")
+        #expect(try run("check", folder) == "\(expected)\n")
     }
 
-    @Test func weReadOthers() throws {
-        guard let python = interpreter() else { return }
+    @Test(.nightly) func weReadOthers() throws {
         let folder = try Folder()
         let plain = try folder.writePlainFiles()
-        guard try run(python, "make", folder) != nil else { return }
+        try run("make", folder)
         let scratch = CodecScratch()
         let files = try folder.packed
         #expect(files.count > 400)

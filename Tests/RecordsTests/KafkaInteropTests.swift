@@ -1,16 +1,14 @@
 import Bytes
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Records
 
 /// Apache Kafka's own reader opens what is built here. `KAFKA_HOME` names its folder.
-@Suite struct KafkaInteropTests {
+@Suite(.nightly, .needs(.kafka)) struct KafkaInteropTests {
     @Test func dumpLogReadsEveryCodec() throws {
-        guard let home = ProcessInfo.processInfo.environment["KAFKA_HOME"] else {
-            print("SKIPPED: KAFKA_HOME is not set")
-            return
-        }
+        let home = try ExternalPath.kafka.path()
         let folder = FileManager.default.temporaryDirectory.appending(path: "martlet-batches-\(Foundation.UUID())")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }

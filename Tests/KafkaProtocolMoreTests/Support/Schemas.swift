@@ -27,10 +27,3 @@ enum Schemas {
         }
     }
 }
-
-/// The seed of a random test: `SEED` of the environment, or a new one.
-func printedSeed(_ purpose: String) -> UInt64 {
-    let seed = ProcessInfo.processInfo.environment["SEED"].flatMap { UInt64($0) } ?? UInt64.random(in: 0..<1_000_000)
-    print("\(purpose): SEED=\(seed)")
-    return seed
-}

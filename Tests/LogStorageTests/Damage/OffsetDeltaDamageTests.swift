@@ -2,6 +2,7 @@ import Files
 import LogStorage
 import Records
 import Simulator
+import TestSupport
 import Testing
 
 /// Bits flipped in a batch's last offset, by which readers find their way: the records of that batch are said to be lost,
@@ -72,7 +73,7 @@ struct OffsetDeltaDamageTests {
         }
     }
 
-    @Test(arguments: Opening.allCases) func whatItHeldIsSaidToBeLost(opening: Opening) throws {
+    @Test(.nightly, arguments: Opening.allCases) func whatItHeldIsSaidToBeLost(opening: Opening) throws {
         let written = try (0..<Self.batchCount).map {
             try harness.bytes(from: $0 * Self.count, maximumBytes: 1)
         }

@@ -1,15 +1,15 @@
 import Bytes
 import Files
-import Glibc
 import LogStorage
 import Simulator
+import TestSupport
 import Testing
 
 /// Random flips of single bits over all files of a log directory.
 ///
 /// `MARTLET_SEED` repeats a run, `MARTLET_FLIPS` makes more or fewer flips.
 @Suite struct RandomDamageTests {
-    private static let flips = getenv("MARTLET_FLIPS").flatMap { Int(String(cString: $0)) } ?? 1_000
+    private static let flips = Int(TestSettings.number("MARTLET_FLIPS") ?? 1_000)
 
     @Test(arguments: [true, false]) func noFlippedBitIsServed(isClean: Bool) throws {
         let scene = try DamageScene.make(isClean: isClean)

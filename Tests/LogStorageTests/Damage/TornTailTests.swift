@@ -3,6 +3,7 @@ import Files
 import LogStorage
 import Records
 import Simulator
+import TestSupport
 import Testing
 
 /// A log whose end a power loss tore: at every byte of its last batches (or at some, see `DamageSampler`), with nothing or

@@ -3,7 +3,7 @@
 usage: codecs.py check DIR    unpacks every DIR/*.packed and compares it with the plain file that its name starts with
        codecs.py make DIR     packs every DIR/*.plain in as many ways as clients do
 
-A packed file is called PLAIN.CODEC.HOW.packed. Exit code 3: a library is missing, and its name is printed.
+A packed file is called PLAIN.CODEC.HOW.packed.
 """
 import gzip
 import os
@@ -12,17 +12,13 @@ import struct
 import sys
 import zlib
 
-try:
-    import cramjam
-    import lz4.frame
-    import snappy
-    import zstandard
-except ImportError as missing:
-    print(missing.name)
-    sys.exit(3)
+import cramjam
+import lz4.frame
+import snappy
+import zstandard
 
 wire = None
-if "WIRE_HOME" in os.environ:
+if os.environ.get("WIRE_HOME"):
     sys.path.insert(0, os.environ["WIRE_HOME"])
     from wire import compress as wire
 

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import martlet
@@ -5,7 +6,7 @@ import Testing
 /// Compares the histogram with the exact durations.
 struct LatencyDistributionTests {
     @Test func quantilesAreThoseOfTheSortedTimesToAHundredth() throws {
-        var generator = SystemRandomNumberGenerator()
+        var generator = TestSettings.generator()
         var times: [Int64] = []
         var distribution = LatencyDistribution()
         for _ in 0..<20_000 {
@@ -54,7 +55,7 @@ struct LatencyDistributionTests {
 
 struct PayloadTests {
     @Test func valuesAreLettersThatDiffer() {
-        var generator = SystemRandomNumberGenerator()
+        var generator = TestSettings.generator()
         let payload = Payload(size: 21, using: &generator)
         let values = Set((0..<100).map { payload.value($0) })
         #expect(values.count == 100)

@@ -1,9 +1,7 @@
-import Glibc
-
 /// Chooses among the many places that a test of damage could hit: all of them with `MARTLET_DAMAGE=full`, else each n-th from
 /// one on that `MARTLET_SEED` sets.
 public struct DamageSampler {
-    public static let isFull = getenv("MARTLET_DAMAGE").map { String(cString: $0) == "full" } ?? false
+    public static let isFull = TestSettings.text("MARTLET_DAMAGE") == "full"
 
     /// Where random tests of damage start.
     public static let seed: UInt64 = {
