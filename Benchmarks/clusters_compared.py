@@ -15,6 +15,7 @@ import wire
 sys.path.append(str(run.HERE.parent / "Tests/Acceptance"))
 import brokers
 import clusters
+from reserved_ports import reserve_ports
 
 SETTINGS = {"min.insync.replicas": 2, "log.retention.check.interval.ms": 5_000, "log.segment.delete.delay.ms": 1_000}
 QUIET = {"log_level": 0}
@@ -48,7 +49,7 @@ class Compared(clusters.Cluster):
         if name == "Martlet":
             super().__init__(self.directory, SETTINGS)
         else:
-            ports = brokers.free_ports(4)
+            ports = reserve_ports(4)
             self.etcd, *self.brokers = (KafkaNode(self.directory, node, ports) for node in range(4))
 
     def __enter__(self):

@@ -15,7 +15,6 @@ import argparse
 import os
 import pathlib
 import signal
-import socket
 import statistics
 import subprocess
 import sys
@@ -23,6 +22,9 @@ import tempfile
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
+sys.path.append(str(HERE.parent / "Tests/Acceptance"))
+from reserved_ports import reserve_port
+
 CELLS = {
     # name: kind, batch bytes, records, connections, in flight, requests
     "produce-64k": ("produce", 65_000, 64, 4, 5, 20_000),
@@ -37,12 +39,6 @@ def build(folder):
     include = HERE.parent / "Sources/CSystem/include"
     for name in ("limit", "load"):
         subprocess.run(["cc", "-O2", "-D_GNU_SOURCE", f"-I{include}", "-o", folder / name, HERE / f"{name}.c", crc], check=True)
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def cpu_times(pid):
@@ -62,7 +58,7 @@ def precise_cpu_seconds(pid):
 
 class Limit:
     def __init__(self, folder, binary, records):
-        self.port = free_port()
+        self.port = reserve_port()
         self.file = folder / "limit.log"
         self.process = subprocess.Popen(
             [folder / "limit", str(self.port), self.file, str(records)], stdout=subprocess.PIPE, text=True)

@@ -85,7 +85,7 @@ class Example:
             fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             sys.exit(f"This example is running already, with its data in {self.data}.")
-        self.parts = []
+        self.parts, self.reservations = [], []
         self.path = f"{Path(sys.executable).parent}:{MARTLET.parent}"
         # What the parts, and the reader's second terminal, find in their environment.
         self.variables = {"DATA": str(self.data), "PYTHONUNBUFFERED": "1", "PYTHONDONTWRITEBYTECODE": "1"}
@@ -98,16 +98,31 @@ class Example:
         return inherited | self.variables | {"PATH": f"{self.path}:{os.environ['PATH']}:/usr/sbin"}
 
     def port(self, variable):
-        """A free port of the loopback, which the parts find in this variable."""
+        """Reserves a port of the loopback, which the parts find in this variable. It is that of the last run, if possible."""
         file = self.data / "ports.json"
         ports = json.loads(file.read_text()) if file.exists() else {}
         port = ports.pop(variable, None)
-        # Outgoing connections take no port of this range, so it is still free when a killed part comes back.
-        while port is None or port in ports.values() or is_open(port):
+        is_reserved = port is not None and self.reserve(port, was_ours=True)
+        while not is_reserved:
             port = random.randrange(20_000, 30_000)
+            is_reserved = port not in ports.values() and self.reserve(port)
         file.write_text(json.dumps(ports | {variable: port}))
         self.variables[variable] = str(port)
         return port
+
+    def reserve(self, port, was_ours=False):
+        """Binds the port without listening, so that it is still free when a killed part comes back. False if it is taken."""
+        reservation = socket.socket()
+        # Connections of the last run may linger on the port.
+        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, was_ours)
+        try:
+            reservation.bind(("127.0.0.1", port))
+        except OSError:
+            reservation.close()
+            return False
+        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, True)
+        self.reservations.append(reservation)
+        return True
 
     def start(self, name, *command, port=None, quiet=False, stop_signal=signal.SIGTERM, user=None):
         """Starts a part; with `port`, waits until it listens there."""

@@ -10,6 +10,7 @@ import time
 import brokers
 import group_protocol
 import hostile
+from reserved_ports import reserve_ports
 from transaction_protocol import Request
 
 Resource = enum.IntEnum("Resource", "topic group cluster transaction token user", start=2)
@@ -115,7 +116,7 @@ SETTINGS = {
 @contextlib.contextmanager
 def staged(kind, directory, settings=None):
     """A `Stage` on a running broker of this class."""
-    inner, outer, controller = brokers.free_ports(3)
+    inner, outer, controller = reserve_ports(3)
     listeners = f"PLAINTEXT://127.0.0.1:{inner},SASL_PLAINTEXT://127.0.0.1:{outer}"
     broker = kind(directory, SETTINGS | {"listeners": listeners, "advertised.listeners": listeners} | (settings or {}))
     if kind is brokers.Kafka:

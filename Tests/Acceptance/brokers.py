@@ -1,7 +1,5 @@
 """A broker as a process of its own: Martlet's release binary or, with REFERENCE=1, Apache Kafka."""
-import itertools
 import os
-import random
 import re
 import shutil
 import signal
@@ -11,15 +9,13 @@ import threading
 import uuid
 from pathlib import Path
 
+from reserved_ports import reserve_port, reserve_ports
+
 ROOT = Path(__file__).resolve().parents[2]
 BINARY = Path(os.environ.get("MARTLET_BINARY", ROOT / ".build/release/martlet"))
 REFERENCE = os.environ.get("REFERENCE") == "1"
 KAFKA_HOME = os.environ.get("KAFKA_HOME")
 WIRE_HOME = os.environ.get("WIRE_HOME")
-# The workers of pytest share the ports from 15,000 to 19,999. Linux chooses higher ones by itself.
-WORKER, WORKERS = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]), int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", 1))
-PORTS_PER_WORKER = 5_000 // WORKERS
-OWN_PORTS = itertools.cycle(random.sample(range(15_000 + WORKER % WORKERS, 20_000, WORKERS), PORTS_PER_WORKER))
 
 
 class StartFailed(Exception):
@@ -27,22 +23,6 @@ class StartFailed(Exception):
         super().__init__(f"the broker ended with {exit_code} before it was ready:\n{log}")
         self.exit_code = exit_code
         self.log = log
-
-
-def is_free(port):
-    with socket.socket() as probe:
-        try:
-            probe.bind(("127.0.0.1", port))
-            return True
-        except OSError:
-            return False
-
-
-def free_ports(count):
-    """Ports of the loopback that nobody has, and that neither Linux nor another worker of pytest gives away meanwhile."""
-    ports = list(itertools.islice(filter(is_free, itertools.islice(OWN_PORTS, PORTS_PER_WORKER)), count))
-    assert len(ports) == count, "no port is free"
-    return ports
 
 
 def broker_environment():
@@ -160,6 +140,7 @@ class Martlet(Broker):
     def command(self):
         command = [str(BINARY), "server"]
         if "listeners" not in self.settings:
+            self.port = self.port or reserve_port()
             command += ["--listen", self.address]
         if "log.dirs" not in self.settings:
             command += ["--data", str(self.data)]
@@ -175,7 +156,7 @@ class Martlet(Broker):
 class Kafka(Broker):
     def command(self):
         if not self.port:
-            self.port, self.controller_port = free_ports(2)
+            self.port, self.controller_port = reserve_ports(2)
             self.write_configuration()
         return [f"{KAFKA_HOME}/bin/kafka-run-class.sh", "kafka.Kafka", str(self.directory / "server.properties")]
 

@@ -9,14 +9,14 @@ import pytest
 
 import brokers
 import networks
+from reserved_ports import reserve_port, reserve_ports
 
 
 def etcd_path():
     """A PATH with an etcd: the one in the folder SERVERS_HOME, or the Debian package's."""
     path = os.pathsep.join(filter(None, [os.environ.get("SERVERS_HOME"), os.environ["PATH"]]))
     if not shutil.which("etcd", path=path):
-        print("SKIPPED: there is no etcd, neither in SERVERS_HOME nor in PATH")
-        pytest.skip("there is no etcd")
+        pytest.skip("there is no etcd, neither in SERVERS_HOME nor in PATH")
     return path
 
 
@@ -36,7 +36,7 @@ def ask(broker, *arguments):
 class Etcd:
     def __init__(self, directory, host="127.0.0.1"):
         self.log = directory / "etcd.log"
-        client, peer = (f"http://{host}:{port}" for port in brokers.free_ports(2))
+        client, peer = (f"http://{host}:{port}" for port in reserve_ports(2))
         # The value of martlet.metadata.store for a cluster of this name.
         self.store = f"etcd://{client.removeprefix('http://')}/tested"
         self.command = [
@@ -69,7 +69,7 @@ class Cluster:
                 "min.insync.replicas": 2, **(settings or {})})
             for node in (1, 2, 3)]
         for broker in self.brokers:
-            broker.port, = brokers.free_ports(1)
+            broker.port = reserve_port()
         for broker, machine in zip(self.brokers, self.machines):
             broker.host, broker.port, broker.prefix = machine.address, networks.PORT, machine.prefix
 

@@ -1,4 +1,5 @@
 import os
+import random
 import shutil
 import subprocess
 from pathlib import Path
@@ -6,22 +7,42 @@ from pathlib import Path
 import pytest
 
 import brokers
+import clients
 import registries
+from reserved_ports import release_ports
 from tools import Tools
 
 # `make test` runs these tests; the makes that they start themselves shall behave as a user's do.
 for name in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL"):
     os.environ.pop(name, None)
 
+# Of all random choices. The workers of pytest inherit it.
+SEED = int(os.environ.setdefault("MARTLET_SEED", str(random.randrange(1_000_000_000))))
 
-def pytest_configure(config):
-    config.addinivalue_line("markers", "martlet: about Martlet itself; not run against Apache Kafka")
+
+def pytest_report_header():
+    return f"MARTLET_SEED={SEED}"
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
     for item in items:
         if brokers.REFERENCE and item.get_closest_marker("martlet"):
             item.add_marker(pytest.mark.skip(reason="about Martlet itself"))
+        if shares_servers(item):
+            item.add_marker(pytest.mark.xdist_group(f"group-{item.path.stem}"))
+
+
+def shares_servers(item):
+    """Whether the test uses a fixture of its whole file. One worker runs all such tests of a file, and starts the servers once."""
+    fixtures = item._fixtureinfo.name2fixturedefs
+    return any(definitions[-1].scope == "module" for name, definitions in fixtures.items() if name != "port_reservations")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def port_reservations():
+    yield
+    release_ports()
 
 
 @pytest.hookimpl(wrapper=True)
@@ -81,11 +102,17 @@ def java_classes(tmp_path_factory):
     return place
 
 
+def each_client():
+    """The parameters for a long test of every client. `make test` runs it with librdkafka, `make nightly` with the others."""
+    return [
+        pytest.param(client, id=client.name, marks=() if isinstance(client, clients.Confluent) else pytest.mark.nightly)
+        for client in clients.ALL]
+
+
 def need(variable):
     """The value of the environment variable; without it the test is skipped."""
     value = os.environ.get(variable)
     if not value:
-        print(f"SKIPPED: {variable} is not set")
         pytest.skip(f"{variable} is not set")
     return value
 

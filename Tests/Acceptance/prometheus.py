@@ -6,7 +6,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-import brokers
+from reserved_ports import reserve_port
 
 CONFIGURATION = """\
 global: {{scrape_interval: 500ms, scrape_timeout: 500ms, evaluation_interval: 500ms}}
@@ -22,7 +22,7 @@ class Prometheus:
         directory.mkdir(parents=True, exist_ok=True)
         self.configuration = directory / "prometheus.yml"
         self.configuration.write_text(CONFIGURATION.format(target=target))
-        self.port = brokers.free_ports(1)[0]
+        self.port = reserve_port()
         self.log = directory / "prometheus.log"
         self.process = None
 

@@ -5,6 +5,7 @@ import subprocess
 
 import brokers
 from certificates import Identity
+from reserved_ports import reserve_ports
 from sasl import jaas
 
 AUTHORIZER = {
@@ -44,7 +45,7 @@ class Secured(brokers.Martlet):
     def __init__(self, directory, settings=None, protocols=PROTOCOLS, authority=None, ports=None):
         super().__init__(directory)
         self.authority, self.protocols = authority or Identity(self.directory), protocols
-        self.ports = dict(zip(PROTOCOLS, ports or brokers.free_ports(len(PROTOCOLS))))
+        self.ports = dict(zip(PROTOCOLS, ports or reserve_ports(len(PROTOCOLS))))
         self.settings = {
             "log.dirs": self.data, "ssl.keystore.location": self.authority.issue("CN=broker").file,
             "ssl.truststore.location": self.authority.chain_file, **(settings or {})}

@@ -32,6 +32,7 @@ def refused_as_too_large(broker, topic, size):
     return errors[0] is not None and errors[0].name() == "MSG_SIZE_TOO_LARGE"
 
 
+@pytest.mark.nightly
 def test_topic_configuration(kafka_tools, broker):
     clients.create_topic(broker, "t")
     topic = ("--entity-type", "topics", "--entity-name", "t")
@@ -50,6 +51,7 @@ def test_topic_configuration(kafka_tools, broker):
     assert "compression.type=producer sensitive=false synonyms={DEFAULT_CONFIG:compression.type=producer}" in everything
 
 
+@pytest.mark.nightly
 def test_broker_configuration(kafka_tools, broker):
     clients.create_topic(broker, "t")
     everybody, this = ("--entity-type", "brokers", "--entity-default"), ("--entity-type", "brokers", "--entity-name", "1")
@@ -69,6 +71,7 @@ def test_broker_configuration(kafka_tools, broker):
     assert not refused_as_too_large(broker, "t", 100_000)
 
 
+@pytest.mark.nightly
 @pytest.mark.martlet
 def test_log_levels(kafka_tools, broker):
     loggers = ("--entity-type", "broker-loggers", "--entity-name", "1")
@@ -81,6 +84,7 @@ def test_log_levels(kafka_tools, broker):
         kafka_tools, *loggers, "--alter", "--add-config", "no.such=INFO")
 
 
+@pytest.mark.nightly
 def test_client_metrics_and_groups(kafka_tools):
     configs(
         kafka_tools, "--entity-type", "client-metrics", "--entity-name", "m", "--alter", "--add-config",
@@ -95,6 +99,7 @@ def test_client_metrics_and_groups(kafka_tools):
         "consumer.session.timeout.ms=50000")
 
 
+@pytest.mark.nightly
 def test_quotas(kafka_tools):
     output = configs(
         kafka_tools, "--entity-type", "users", "--entity-name", "u", "--entity-type", "clients", "--entity-name", "c",
@@ -114,6 +119,7 @@ def test_quotas(kafka_tools):
         kafka_tools, "--entity-type", "clients", "--entity-default", "--describe")
 
 
+@pytest.mark.nightly
 def test_more_partitions(kafka_tools):
     kafka_tools.ask("kafka-topics", "--create", "--topic", "t", "--partitions", "2", "--config", "retention.ms=5000000")
     kafka_tools.ask("kafka-topics", "--alter", "--topic", "t", "--partitions", "4")
@@ -124,6 +130,7 @@ def test_more_partitions(kafka_tools):
     assert "InvalidPartitionsException" in kafka_tools.ask("kafka-topics", "--alter", "--topic", "t", "--partitions", "3")
 
 
+@pytest.mark.nightly
 def test_directories_and_reassignment(make_broker, tmp_path):
     broker = make_broker(settings={"log.dirs": f"{tmp_path}/one,{tmp_path}/two"}).start()
     tools = Tools(need("KAFKA_HOME"), broker)
@@ -154,6 +161,7 @@ def test_directories_and_reassignment(make_broker, tmp_path):
     assert "No partition reassignments found." in tools.ask("kafka-reassign-partitions", "--list")
 
 
+@pytest.mark.nightly
 def test_elections_features_and_the_quorum(kafka_tools, broker):
     clients.create_topic(broker, "t")
     elected = kafka_tools.ask(

@@ -6,7 +6,7 @@ import pytest
 
 import brokers
 
-pytestmark = pytest.mark.martlet
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
 RULES = brokers.ROOT / "docs/prometheus/alerts.yml"
 GROUP = 'consumergroup="billing"'

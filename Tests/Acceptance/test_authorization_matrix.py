@@ -74,6 +74,7 @@ def differences(expected, found, path=""):
         yield f"{path} is {found}, Kafka's {expected}"
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("name", [*PLAYS, everyone_allowed.__name__])
 def test_answers_are_those_of_kafka(kafka, martlet, name):
     accepted = {pattern for scenario, pattern, _ in ACCEPTED if scenario == name and not brokers.REFERENCE}
@@ -89,6 +90,7 @@ def test_answers_are_those_of_kafka(kafka, martlet, name):
     assert used == accepted, "an accepted difference is none any more"
 
 
+@pytest.mark.nightly
 def test_each_right_that_a_scenario_needs_decides_by_each_kind_of_rule(kafka):
     for scenario in SCENARIOS:
         answers = kafka[scenario.name]
@@ -110,6 +112,7 @@ def test_every_api_that_is_served_has_a_scenario_in_its_newest_version(stage):
     assert {api for api, _ in served - played} == {"ApiVersions", "SaslHandshake"}
 
 
+@pytest.mark.nightly
 def test_kafka_acls_adds_lists_and_removes(stage):
     tools = Tools(need("KAFKA_HOME"), stage.broker)
 

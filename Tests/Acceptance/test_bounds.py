@@ -14,7 +14,7 @@ import schemas
 from hostile import MIB, Bystander, Memory, Peer, batch, produce, produce_error, record
 from schemas import count, sized, varint
 
-pytestmark = pytest.mark.martlet
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
 # What one peer may cost, and what a thousand may.
 ONE, THOUSAND = 32 * MIB, 512 * MIB

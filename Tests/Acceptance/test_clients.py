@@ -7,12 +7,13 @@ from kafka import KafkaConsumer, TopicPartition
 
 import clients
 import records
+from conftest import each_client
 from raw import stored_codecs
 
 COUNT = int(os.environ.get("CLIENT_RECORDS", 3000))
 
 
-@pytest.mark.parametrize("client", clients.ALL, ids=lambda client: client.name)
+@pytest.mark.parametrize("client", each_client())
 def test_produce_and_consume(broker, client):
     clients.create_topic(broker, "round-trip", partitions=len(records.CODECS))
     for partition, codec in enumerate(records.CODECS):

@@ -1,10 +1,8 @@
 """A cluster of three on this machine, as `make cluster` starts it, does what its hints say."""
 import json
-import random
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import urllib.request
 from pathlib import Path
@@ -15,25 +13,10 @@ import brokers
 import clusters
 from clusters import ask
 from programs import Program
+from reserved_ports import reserve_port_range
 from test_readme import CLUSTER_TOUR, blocks, checkout
 
 pytestmark = [pytest.mark.martlet, pytest.mark.skipif(not shutil.which("make"), reason="there is no make")]
-
-
-def free_port_range(count):
-    """The first of several ports in a row that nobody has at this moment. They are below those that Linux gives to connections."""
-    for first in random.sample(range(20_000, 32_000, count), 50):
-        probes = [socket.socket() for _ in range(count)]
-        try:
-            for port, probe in enumerate(probes, first):
-                probe.bind(("127.0.0.1", port))
-            return first
-        except OSError:
-            continue
-        finally:
-            for probe in probes:
-                probe.close()
-    raise AssertionError("no ports in a row are free")
 
 
 def make(target, data, *variables):
@@ -63,7 +46,7 @@ def processes_with(text):
 @pytest.fixture
 def cluster(tmp_path):
     """The output of `make cluster`, which has printed its hints. The brokers have `port` and `http`, and those that follow."""
-    port = free_port_range(8)
+    port = reserve_port_range(8)
     variables = f"LISTEN=localhost:{port}", f"HTTP=localhost:{port + 5}", "REGISTRY="
     with Program(*make("cluster", tmp_path / "data", *variables), cwd=brokers.ROOT,
                  env={**brokers.broker_environment(), "PATH": clusters.etcd_path()}) as program:
@@ -135,6 +118,7 @@ def test_partitions_move_between_brokers(tmp_path, cluster):
     assert "nothing has to move" in ask(cluster, "cluster", "balance")
 
 
+@pytest.mark.nightly
 def test_a_throttle_is_gone_when_the_move_has_ended_or_is_cancelled(tmp_path, cluster):
     ask(cluster, "topic", "create", "big", "--partitions", "1", "--replication-factor", "1")
     subprocess.run(
@@ -160,6 +144,7 @@ def test_a_throttle_is_gone_when_the_move_has_ended_or_is_cancelled(tmp_path, cl
     assert throttles() == [False, False, False] and replicas(cluster, "big") == [[target]]
 
 
+@pytest.mark.nightly
 def test_the_other_brokers_report_a_dead_one(tmp_path, cluster):
     ask(cluster, "topic", "create", "orders", "--partitions", "6")
     manager, controller = "kafka_server_replicamanager_", "kafka_controller_kafkacontroller_"
@@ -180,6 +165,7 @@ def test_the_other_brokers_report_a_dead_one(tmp_path, cluster):
     assert sum(metric(cluster, n, f"{manager}underreplicatedpartitions") for n in (1, 2, 3)) == 0
 
 
+@pytest.mark.nightly
 def test_commands_say_what_a_cluster_waits_for(tmp_path):
     with clusters.Cluster(tmp_path) as three:
         first, _, last = three.brokers

@@ -76,6 +76,7 @@ def test_a_new_coordinator_does_not_believe_an_offset_that_has_changed_on_its_di
     wait_until(lambda: "corrupt records were replaced" in cluster.brokers[1].log_text())
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("remove", [lambda data: shutil.rmtree(data / "t-0"), lambda data: (data / SEGMENT).unlink()],
                          ids=["directory", "segments"])
 def test_a_broker_does_not_lead_a_partition_whose_files_are_gone(cluster, remove):
@@ -102,6 +103,7 @@ def test_brokers_with_new_disks_do_not_erase_the_last_copy(cluster):
     expect(cluster, range(1_000))
 
 
+@pytest.mark.nightly
 def test_a_copy_of_a_running_brokers_directory_destroys_nothing(cluster, tmp_path):
     first = cluster.brokers[0]
     copy = brokers.Martlet(tmp_path / "copy", first.settings)
@@ -130,6 +132,7 @@ def test_deleted_records_do_not_come_back_with_another_leader(cluster):
     assert list(map(int, read.split())) == list(range(990, 1_000))
 
 
+@pytest.mark.nightly
 def test_others_lead_while_the_leaders_disk_is_full(tmp_path, small_disk):
     disk, cluster = small_disk(4), Cluster(tmp_path)
     cluster.brokers[0].data = disk / "data"

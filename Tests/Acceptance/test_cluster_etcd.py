@@ -124,6 +124,7 @@ def test_a_broker_that_is_ahead_of_the_recovered_metadata_stops(tmp_path):
         second.start()
 
 
+@pytest.mark.nightly
 def test_a_broker_that_alone_has_lost_etcd_sends_its_clients_away(tmp_path):
     cluster = Cluster(tmp_path)
     first, second, third = cluster.brokers

@@ -34,6 +34,8 @@ NETWORK_LOSSES = {
     "refused": lambda cluster, first, meanwhile: cluster.refuse(cluster.brokers[first], meanwhile),
 }
 
+pytestmark = pytest.mark.nightly
+
 
 class Writer:
     """A client that writes records to a partition of its own, so many a second, until `check`."""

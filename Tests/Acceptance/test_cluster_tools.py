@@ -9,6 +9,8 @@ from clusters import Cluster
 from conftest import need
 from tools import Tools
 
+pytestmark = pytest.mark.nightly
+
 
 @pytest.mark.martlet
 @pytest.mark.timeout(300)

@@ -10,6 +10,7 @@ import time
 import pytest
 
 import brokers
+from reserved_ports import reserve_port
 
 pytestmark = pytest.mark.martlet
 
@@ -64,7 +65,7 @@ class Terminal:
 
 @pytest.fixture
 def unused():
-    return f"127.0.0.1:{brokers.free_ports(1)[0]}"
+    return f"127.0.0.1:{reserve_port()}"
 
 
 def test_records_on_a_terminal_are_not_mixed_with_progress(broker, tmp_path):
@@ -125,6 +126,7 @@ def test_each_outage_is_said_once(make_broker):
     assert all(line.startswith("connected again (localhost:") for line in complaints[1::2])
 
 
+@pytest.mark.nightly
 def test_a_full_disk_is_said_while_it_is_tried_again(make_broker, small_disk):
     disk = small_disk(24)
     broker = make_broker()
@@ -273,6 +275,6 @@ def lines_until(lines, text):
 @pytest.mark.parametrize("target, variable", [("reference", "KAFKA_HOME"), ("wire", "WIRE_HOME")])
 def test_make_says_which_variable_is_missing(target, variable):
     environment = {name: value for name, value in os.environ.items() if name != variable}
-    done = subprocess.run(["make", target], cwd=brokers.ROOT, env=environment, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(["make", target, "EXTERNAL=/nowhere"], cwd=brokers.ROOT, env=environment, capture_output=True, text=True, timeout=60)
     assert done.returncode == 2
     assert f"{variable} is not set" in done.stderr

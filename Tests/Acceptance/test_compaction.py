@@ -46,7 +46,27 @@ def wait_until_compacted(broker, codec, most):
 
 @pytest.mark.parametrize("codec", ["none", "zstd"])
 def test_the_newest_value_of_each_key_stays(make_broker, codec):
-    broker = make_broker(settings=SETTINGS).start()
+    compact_over_restarts(make_broker(settings=SETTINGS).start(), codec)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("codec", ["none", "zstd"])
+def test_kafkas_tool_reads_the_compacted_files(make_broker, codec):
+    tools = Tools(need("KAFKA_HOME"), make_broker(settings=SETTINGS).start())
+    partition = compact_over_restarts(tools.broker, codec)
+    # "N is followed by M" it says of every gap, of which a compacted log has many.
+    output = run(tools, files(partition, "log"), "--deep-iteration", "--print-data-log")
+    assert not re.search(r"exception|mismatch|isvalid: false|invalid bytes", output, re.IGNORECASE), output[-2000:]
+    offsets = [int(offset) for offset in re.findall(r"^\| offset: (\d+)", output, re.MULTILINE)]
+    kept = clients.Confluent().consume(tools.broker, "compacted", 0)
+    assert offsets == [record.offset for record in kept]
+    for ending in ("index", "timeindex"):
+        output = run(tools, files(partition, ending)[:-1] or files(partition, ending), "--index-sanity-check")
+        assert not BAD.search(output), output[-2000:]
+
+
+def compact_over_restarts(broker, codec):
+    """Checks a compacted topic after kill -9 and after a stop; the directory of its partition."""
     clients.create_topic(broker, "compacted", 1, **TOPIC)
     progress = clients.Progress()
     clients.Confluent().produce(broker, "compacted", 0, codec, range(COUNT), progress)
@@ -65,20 +85,10 @@ def test_the_newest_value_of_each_key_stays(make_broker, codec):
     broker.start()
     assert newest(clients.KafkaPython().consume(broker, "compacted", 0)) == newest(found)
     assert not list(partition.glob("*.cleaned")) and not list(partition.glob("*.swap"))
-
-    if brokers.KAFKA_HOME:
-        tools = Tools(need("KAFKA_HOME"), broker)
-        # "N is followed by M" it says of every gap, of which a compacted log has many.
-        output = run(tools, files(partition, "log"), "--deep-iteration", "--print-data-log")
-        assert not re.search(r"exception|mismatch|isvalid: false|invalid bytes", output, re.IGNORECASE), output[-2000:]
-        offsets = [int(offset) for offset in re.findall(r"^\| offset: (\d+)", output, re.MULTILINE)]
-        kept = clients.Confluent().consume(broker, "compacted", 0)
-        assert offsets == [record.offset for record in kept]
-        for ending in ("index", "timeindex"):
-            output = run(tools, files(partition, ending)[:-1] or files(partition, ending), "--index-sanity-check")
-            assert not BAD.search(output), output[-2000:]
+    return partition
 
 
+@pytest.mark.nightly
 def test_a_deleted_and_created_topic_starts_anew(make_broker):
     """A compaction that is under way when its topic is deleted touches nothing of the next one of that name."""
     broker = make_broker(settings={**SETTINGS, "log.cleaner.io.max.bytes.per.second": "2000000"}).start()

@@ -12,6 +12,8 @@ COUNTS = {codec: 20_000 if codec == "none" else 2_000 for codec in records.CODEC
 # "-1 is followed by N" it says of every segment but the first.
 BAD = re.compile(r"exception|error|mismatch|corrupt|isvalid: false|not found|\d\d is followed by|did not", re.IGNORECASE)
 
+pytestmark = pytest.mark.nightly
+
 
 @pytest.fixture
 def filled(make_broker):

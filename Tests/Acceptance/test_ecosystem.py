@@ -6,11 +6,13 @@ from collections import Counter
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-import brokers
 import clients
 import groups
+from reserved_ports import reserve_port
 
 PATIENCE_SECONDS = 120
+
+pytestmark = pytest.mark.nightly
 
 
 @pytest.fixture
@@ -33,7 +35,7 @@ class Connect:
         self.tools = tools
         self.source, self.sink = directory / "source.txt", directory / "sink.txt"
         self.sink.touch()
-        rest, = brokers.free_ports(1)
+        rest = reserve_port()
         self.files = [
             tools.properties("worker", {
                 "bootstrap.servers": tools.broker.address, "listeners": f"http://127.0.0.1:{rest}",

@@ -1,11 +1,9 @@
 """Frames made to hurt, from several clients at once, beside others whose data has to stay right."""
 import json
 import os
-import random
 import subprocess
 import sys
 import threading
-import time
 from pathlib import Path
 
 import pytest
@@ -14,10 +12,10 @@ import clients
 import frames
 import notation
 import records
+from conftest import SEED
 from raw import Raw
 
 FRAMES = int(os.environ.get("FUZZ_FRAMES", 100_000))
-SEED = int(os.environ.get("FUZZ_SEED", random.randrange(1 << 32)))
 SENDERS = 4
 # So many frames a second are less than the broker answers on the slowest machine.
 SLOWEST = 100
@@ -37,7 +35,8 @@ BYSTANDER_SETTINGS = {
 
 @pytest.mark.martlet
 @pytest.mark.timeout(FRAMES / SLOWEST + 300)
-def test_no_frame_hurts_a_bystander(make_broker, tmp_path):
+@pytest.mark.parametrize("count", [pytest.param(5_000, id="few"), pytest.param(FRAMES, id="many", marks=pytest.mark.nightly)])
+def test_no_frame_hurts_a_bystander(make_broker, tmp_path, count):
     directories = [tmp_path / "one", tmp_path / "two"]
     # The senders use the same producer ids on many connections, of which the broker would close the older ones.
     broker = make_broker(settings={
@@ -47,7 +46,7 @@ def test_no_frame_hurts_a_bystander(make_broker, tmp_path):
     stop = threading.Event()
     bystanders = [Bystander(broker, codec, stop) for codec in records.CODECS]
     memory = Memory(broker)
-    counts = send_frames(broker, directories, tmp_path)
+    counts = send_frames(broker, count, directories, tmp_path)
     stop.set()
     for bystander in bystanders:
         bystander.producing.finish()
@@ -68,10 +67,10 @@ def test_no_frame_hurts_a_bystander(make_broker, tmp_path):
     assert broker.stop() == 0
 
 
-def send_frames(broker, directories, folder):
+def send_frames(broker, total, directories, folder):
     """Runs the senders, each with a seed of its own; the sum of what they count."""
     script = Path(frames.__file__)
-    share = -(-FRAMES // SENDERS)
+    share = -(-total // SENDERS)
     senders = [
         subprocess.Popen(
             [
@@ -81,9 +80,9 @@ def send_frames(broker, directories, folder):
         for number in range(SENDERS)]
     counts = {}
     for number, sender in enumerate(senders):
-        output, errors = sender.communicate(timeout=FRAMES / SLOWEST + 60)
+        output, errors = sender.communicate(timeout=total / SLOWEST + 60)
         assert sender.returncode == 0, (
-            f"FUZZ_SEED={SEED} failed in sender {number}; its last frames are in {folder}/last-{number}.hex, for "
+            f"MARTLET_SEED={SEED} failed in sender {number}; its last frames are in {folder}/last-{number}.hex, for "
             f"frames.py --replay:\n{output}{errors}")
         for name, count in json.loads(output).items():
             counts[name] = counts.get(name, 0) + count

@@ -13,6 +13,8 @@ import records
 PROTOCOLS = ["classic", "consumer"]
 COUNT = 100
 
+pytestmark = pytest.mark.nightly
+
 
 @pytest.fixture
 def broker(make_broker):

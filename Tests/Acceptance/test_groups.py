@@ -51,6 +51,7 @@ def test_a_group_grows_and_shrinks_under_load_while_the_broker_is_killed(broker,
           f"{group.started} members, {len(group.journal.generations)} ownerships")
 
 
+@pytest.mark.nightly
 def test_a_group_moves_to_the_consumer_protocol_and_back_under_load(broker):
     clients.create_topic(broker, "orders", 6)
     load = groups.Load(broker, "orders", 6, RATE)
@@ -93,6 +94,7 @@ def test_a_group_stays_classic_when_its_assignor_has_data_of_its_own(broker):
     group.finish(load.stop())
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("kind", [groups.ClassicMember, groups.ConsumerProtocolMember], ids=["classic", "consumer"])
 def test_a_static_member_comes_back_to_its_partitions_and_nobody_else_notices(broker, kind):
     clients.create_topic(broker, "orders", 6)
@@ -119,6 +121,7 @@ def test_a_static_member_comes_back_to_its_partitions_and_nobody_else_notices(br
     group.finish(load.stop())
 
 
+@pytest.mark.nightly
 def test_a_pattern_is_matched_by_the_broker_and_takes_in_new_topics(broker):
     clients.create_topic(broker, "events-a", 2)
     clients.create_topic(broker, "others", 2)

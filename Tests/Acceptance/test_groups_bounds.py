@@ -13,7 +13,7 @@ from group_protocol import FULL, NONE, commit_errors, commit_frame, frame, parse
 from hostile import MIB, Peer
 from test_bounds import KEPT, ONE, attack
 
-pytestmark = pytest.mark.martlet
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
 SERVER_ERROR, METADATA_TOO_LARGE, MEMBER_ID_REQUIRED, BAD_EXPRESSION = -1, 12, 79, 128
 QUICK = {"group.min.session.timeout.ms": 100, "group.max.session.timeout.ms": 600_000}

@@ -98,6 +98,7 @@ def committed(broker, group):
 PROTOCOLS = ["classic", "consumer"]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_describe_agrees_with_kafkas_tool(broker, kafka_tools, orders, protocol):
     commit(broker, "billing", {0: 5, 1: 10})
@@ -140,6 +141,7 @@ def test_lag_is_told_in_seconds(broker, orders):
     assert 60 <= report["lagSeconds"] < 120
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("target, expected", [
     (["--to-earliest"], {0: 0, 1: 0}), (["--to-latest"], {0: 20, 1: 10}), (["--to-current"], {0: 5, 1: 10}),
     (["--to-offset", "7"], {0: 7, 1: 7}), (["--to-offset", "15"], {0: 15, 1: 10}), (["--shift-by", "-3"], {0: 2, 1: 7}),
@@ -178,6 +180,7 @@ def test_a_time_between_records_is_found(broker, orders):
     assert committed(broker, "timed") == {2: 2}
 
 
+@pytest.mark.nightly
 def test_a_plan_is_kept_in_a_file_that_kafkas_tool_reads(broker, kafka_tools, orders, tmp_path):
     commit(broker, "kept", {0: 5, 1: 10})
     file = tmp_path / "kept.csv"
@@ -195,6 +198,7 @@ def test_a_plan_is_kept_in_a_file_that_kafkas_tool_reads(broker, kafka_tools, or
     assert committed(broker, "kept") == {0: 0, 1: 0, 2: 0}
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_what_has_members_is_left_alone(broker, orders, protocol):
     commit(broker, "busy", {0: 5})
@@ -236,6 +240,7 @@ def test_what_cannot_be_reset_is_said(broker, orders, options, said):
     assert ok(broker, "group", "list") == ""
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_explain_tells_joins_evictions_and_who_lags(broker, orders, protocol):
     if protocol == "consumer":
@@ -279,6 +284,7 @@ def test_explain_tells_joins_evictions_and_who_lags(broker, orders, protocol):
     assert "The history has no rebalance" in text and "evicted" not in text
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_explain_names_whom_a_rebalance_waits_for(broker, orders, protocol):
     """A member that does not poll while the other joins; it is static, as the table then shows."""
@@ -319,6 +325,7 @@ def test_explain_names_whom_a_rebalance_waits_for(broker, orders, protocol):
     joining.close()
 
 
+@pytest.mark.nightly
 def test_refused_joins_are_remembered_and_counted(broker, orders):
     broker.stop()
     broker.settings["group.max.size"] = 1
@@ -340,6 +347,7 @@ def test_refused_joins_are_remembered_and_counted(broker, orders):
         late.close()
 
 
+@pytest.mark.nightly
 def test_settings_of_a_group_agree_with_kafkas_tool(broker, kafka_tools):
     group = ("--entity-type", "groups", "--entity-name", "slow")
     ok(broker, "config", "set", "--group", "slow", "consumer.session.timeout.ms=50000")
@@ -392,6 +400,7 @@ class Process:
         return code
 
 
+@pytest.mark.nightly
 def test_processes_share_the_partitions_and_commit_what_they_wrote(broker, orders):
     first = Process(broker)
     wait_until(lambda: len(first.lines) == 30)
@@ -414,6 +423,7 @@ def test_processes_share_the_partitions_and_commit_what_they_wrote(broker, order
     assert report["members"] == [] and report["state"] == "Empty"
 
 
+@pytest.mark.nightly
 def test_a_member_shares_with_other_clients(broker, orders):
     with Member(broker, "shared", **{"partition.assignment.strategy": "range"}):
         process = Process(broker)
@@ -433,6 +443,7 @@ def test_a_member_survives_the_broker(broker, orders):
     assert outage == ["connection lost, trying again", "connected again"]
 
 
+@pytest.mark.nightly
 def test_a_member_ends_at_the_end_and_goes_on_there(broker, orders):
     command = ["consume", "orders", "--group", "steps", "--from", "beginning", "--until-end"]
     assert len(ok(broker, *command).splitlines()) == 30
@@ -442,6 +453,7 @@ def test_a_member_ends_at_the_end_and_goes_on_there(broker, orders):
     assert ok(broker, *command).splitlines() == ["1-2"]
 
 
+@pytest.mark.nightly
 def test_an_output_that_fails_commits_nothing(broker, orders):
     with open("/dev/full", "w") as full:
         done = subprocess.run(

@@ -70,6 +70,8 @@ async def committed(broker, group):
     connection.close()
     return [row["committedOffset"] for topic in answer["groups"][0]["topics"] for row in topic["partitions"]]
 
+pytestmark = pytest.mark.nightly
+
 
 def cpu_seconds(broker):
     fields = Path(f"/proc/{broker.pid}/stat").read_text().rsplit(")", 1)[1].split()

@@ -14,10 +14,11 @@ import sasl
 import secured
 import transactions
 from clusters import ask, run
+from reserved_ports import reserve_port
 from transactional_clients import Confluent, begin_with
 from transactions import wait_until
 
-pytestmark = pytest.mark.martlet
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 AUTHORIZER = secured.AUTHORIZER | {"super.users": "User:ANONYMOUS"}
 
 
@@ -25,7 +26,7 @@ class KafkaWithLogins(brokers.Kafka):
     """Its `address` needs no login, and `logins` has the listener for SCRAM."""
 
     def write_configuration(self):
-        self.logins = SimpleNamespace(host=self.host, port=brokers.free_ports(1)[0])
+        self.logins = SimpleNamespace(host=self.host, port=reserve_port())
         listeners = f"PLAINTEXT://{self.address},SASL_PLAINTEXT://{self.host}:{self.logins.port}"
         self.settings |= {
             "listeners": f"{listeners},CONTROLLER://127.0.0.1:{self.controller_port}", "advertised.listeners": listeners,
@@ -176,5 +177,5 @@ def test_an_import_stays_in_step_until_the_switch(kafka, make_broker):
 
 def test_a_source_that_cannot_be_imported(broker):
     assert "is this cluster itself" in run(broker, "import", "--from", broker.address).stderr
-    absent = run(broker, "import", "--from", f"127.0.0.1:{brokers.free_ports(1)[0]}", "--timeout", "1")
+    absent = run(broker, "import", "--from", f"127.0.0.1:{reserve_port()}", "--timeout", "1")
     assert absent.returncode == 1 and "--from-config" in absent.stderr

@@ -191,6 +191,7 @@ def unpacked(package, tmp_path):
     return tmp_path / "root"
 
 
+@pytest.mark.nightly
 def test_the_package_names_what_it_needs_and_what_people_may_change(package):
     fields = {name: run("dpkg-deb", "-f", package, name).stdout.strip() for name in ["Package", "Depends", "Recommends"]}
     assert fields["Package"] == "martlet" and fields["Recommends"] == "libmicrohttpd12, libcurl4"
@@ -208,6 +209,7 @@ class Packaged(brokers.Martlet):
             self.address, "--data", str(self.data)]
 
 
+@pytest.mark.nightly
 def test_the_packaged_broker_starts_with_the_packaged_settings(unpacked, tmp_path):
     with Packaged(tmp_path / "broker") as broker:
         done = run(unpacked / "usr/bin/martlet", "topic", "create", "made", "--bootstrap", broker.address)
@@ -216,6 +218,7 @@ def test_the_packaged_broker_starts_with_the_packaged_settings(unpacked, tmp_pat
     assert [line for line in broker.log_text().splitlines() if " WARNING " in line] == []
 
 
+@pytest.mark.nightly
 def test_the_commented_settings_are_the_defaults_or_examples(unpacked, make_broker):
     text = (unpacked / "etc/martlet/server.properties").read_text()
     settings = dict(line[1:].split("=") for line in text.splitlines() if line.startswith("#") and "=" in line)
@@ -229,6 +232,7 @@ def test_the_commented_settings_are_the_defaults_or_examples(unpacked, make_brok
     assert {key: described[key].value for key in settings} == settings
 
 
+@pytest.mark.nightly
 def test_the_unit_is_one(unpacked, tmp_path):
     need_program("systemd-analyze")
     unit = (unpacked / "lib/systemd/system/martlet.service").read_text()
@@ -249,6 +253,7 @@ def allowed_calls(group):
     return calls
 
 
+@pytest.mark.nightly
 def test_the_units_filter_lets_the_broker_work(make_broker, tmp_path):
     need_program("systemd-analyze")
     unit = (brokers.ROOT / "packaging/martlet.service").read_text()
@@ -290,6 +295,7 @@ chroot {place}/root sh -c '
 """
 
 
+@pytest.mark.nightly
 def test_the_package_is_installed_removed_and_purged(package, tmp_path):
     if os.geteuid() != 0:
         pytest.skip("only root can install")

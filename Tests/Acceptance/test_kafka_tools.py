@@ -1,10 +1,13 @@
 """Apache Kafka's command-line tools against the broker, as far as they need no groups and no configuration APIs."""
 import json
 
+import pytest
+
 import clients
 import records
 
 
+@pytest.mark.gate
 def test_topics(kafka_tools):
     created = kafka_tools.ask("kafka-topics", "--create", "--topic", "tools", "--partitions", "3", "--config", "retention.ms=-1")
     assert "Created topic tools." in created
@@ -15,6 +18,7 @@ def test_topics(kafka_tools):
     assert "tools" not in kafka_tools.ask("kafka-topics", "--list").split()
 
 
+@pytest.mark.nightly
 def test_console_producer_and_consumer(kafka_tools):
     lines = "".join(f"k{n}:value {n}\n" for n in range(100))
     for codec in records.CODECS:
@@ -28,6 +32,7 @@ def test_console_producer_and_consumer(kafka_tools):
     assert [line for line in read.splitlines() if line.startswith("k")] == lines.splitlines() * len(records.CODECS)
 
 
+@pytest.mark.nightly
 def test_offsets_and_delete_records(kafka_tools, broker, tmp_path):
     clients.Confluent().produce(broker, "measured", 0, "gzip", range(1000), clients.Progress())
     assert "measured:0:1000" in kafka_tools.ask("kafka-get-offsets", "--topic", "measured", "--time", "-1")
@@ -41,6 +46,7 @@ def test_offsets_and_delete_records(kafka_tools, broker, tmp_path):
     assert "measured:0:400" in kafka_tools.ask("kafka-get-offsets", "--topic", "measured", "--time", "-2")
 
 
+@pytest.mark.nightly
 def test_api_versions_and_cluster(kafka_tools):
     listed = kafka_tools.ask("kafka-broker-api-versions")
     assert "Produce(0): 0 to 13 [usable: 13]" in listed
@@ -49,6 +55,7 @@ def test_api_versions_and_cluster(kafka_tools):
         "kafka-cluster", "cluster-id", "--bootstrap-server", kafka_tools.broker.address)
 
 
+@pytest.mark.nightly
 def test_performance_tools(kafka_tools):
     output = kafka_tools.run(
         "kafka-producer-perf-test", "--bootstrap-server", kafka_tools.broker.address, "--topic", "perf", "--num-records",

@@ -6,13 +6,14 @@ import pytest
 
 import clients
 import records
+from conftest import each_client
 
 COUNT = int(os.environ.get("KILL9_RECORDS", 100_000))
 KILLS_PER_CODEC = int(os.environ.get("KILL9_KILLS_PER_CODEC", 1))
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("client", clients.ALL, ids=lambda client: client.name)
+@pytest.mark.parametrize("client", each_client())
 def test_kill9(broker, client):
     clients.create_topic(broker, "survivor", partitions=len(records.CODECS))
     count = COUNT // len(records.CODECS)

@@ -15,7 +15,7 @@ from clusters import ask
 from conftest import need
 from transactions import wait_until
 
-pytestmark = pytest.mark.martlet
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 PARTITIONS = 2
 TOPICS = {
     "plain": {}, "transactional": {},

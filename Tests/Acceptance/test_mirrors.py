@@ -13,6 +13,7 @@ import transactions
 from clusters import ask, run
 from mirrors import batches, write
 from programs import Program
+from reserved_ports import reserve_port
 from transactional_clients import Confluent, begin_with
 from transactions import wait_until
 
@@ -28,7 +29,7 @@ def source(make_broker):
 
 @pytest.fixture
 def target(make_broker):
-    settings = {"martlet.shards": 2, "martlet.http.listeners": f"127.0.0.1:{brokers.free_ports(1)[0]}"}
+    settings = {"martlet.shards": 2, "martlet.http.listeners": f"127.0.0.1:{reserve_port()}"}
     return make_broker("target", settings=mirrors.SETTINGS | settings).start()
 
 
@@ -100,6 +101,7 @@ def test_a_refused_batch_is_not_overtaken_at_the_switch(source, target):
     assert transactions.read(target, "t") == [["first", "second"]]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("restart", [None, "kill", "stop", "kill and lose the snapshots"])
 def test_the_producers_of_the_source_count_for_nothing(source, target, restart):
     write(source, "t", "copied", producer=(7, 0, 0))
@@ -135,6 +137,7 @@ def test_promote_waits_for_an_open_transaction(source, target):
     assert transactions.read_settled(target, "t") == ["committed", "own"]
 
 
+@pytest.mark.nightly
 def test_without_the_source_open_transactions_are_aborted_and_what_is_missing_is_told(source, target):
     clients.create_topic(source, "two")
     writer = Confluent(source, "writer")
@@ -156,6 +159,7 @@ def test_without_the_source_open_transactions_are_aborted_and_what_is_missing_is
     assert transactions.read(target, "t") == transactions.read(target.restart_after_kill(), "t") == [["own"]]
 
 
+@pytest.mark.nightly
 def test_offsets_of_groups(source, target):
     write(source, "t", *"abcdef")
     mirrors.commit(source, "g", "t", 4, epoch=50, metadata="mine")
@@ -214,6 +218,7 @@ def test_a_copy_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(sourc
     wait_until(lambda: mirrors.start(target, "t") == 10)
 
 
+@pytest.mark.nightly
 def test_a_topic_that_is_made_anew_halts_until_it_is_copied_anew(source, target):
     write(source, "t", "first life")
     copy(source, target)
@@ -232,6 +237,7 @@ def test_a_topic_that_is_made_anew_halts_until_it_is_copied_anew(source, target)
     assert batches([target], "t") == batches([source], "t")
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("instead, reason", [([], "the source ends at offset 1"), (["x", "y"], "other records before offset 2")])
 def test_records_that_the_source_takes_back_halt_the_partition(source, target, instead, reason):
     clients.create_topic(source, "two")
@@ -289,6 +295,7 @@ def test_mirrors_both_ways_make_no_loop(source, target):
     assert "is this cluster itself" in run(target, "mirror", "create", "--from", target.address, "--prefix", "x", "t").stderr
 
 
+@pytest.mark.nightly
 def test_a_full_disk_only_delays_the_copy(source, make_broker, small_disk):
     disk = small_disk(48)
     target = make_broker("target", settings=mirrors.SETTINGS | {"log.dirs": disk / "data"}).start()
@@ -303,6 +310,7 @@ def test_a_full_disk_only_delays_the_copy(source, make_broker, small_disk):
     assert batches([target], "t") == batches([source], "t")
 
 
+@pytest.mark.nightly
 def test_a_throttled_mirror_falls_behind_until_the_limit_is_lifted(source, target):
     for _ in range(10):
         write(source, "t", "x" * 500_000)
@@ -312,6 +320,7 @@ def test_a_throttled_mirror_falls_behind_until_the_limit_is_lifted(source, targe
     mirrors.wait_for_end([source], target)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL])
 def test_a_mirror_in_the_foreground_ends_with_its_command(source, target, ending):
     command = ["mirror", "run", "--name", "m", "--from", source.address, "t"]
@@ -326,13 +335,14 @@ def test_a_mirror_in_the_foreground_ends_with_its_command(source, target, ending
     assert transactions.read(target, "t") == [["first", "second"]]
 
 
+@pytest.mark.nightly
 def test_what_is_refused(source, target):
     def error(*arguments):
         done = run(target, "mirror", *arguments)
         assert done.returncode != 0
         return done.stderr
 
-    assert "no mirror was created" in error("create", "--from", f"127.0.0.1:{brokers.free_ports(1)[0]}", "t")
+    assert "no mirror was created" in error("create", "--from", f"127.0.0.1:{reserve_port()}", "t")
     assert "is no pattern" in error("create", "--from", source.address, "a*b")
     assert "no setting retention" in error("create", "--from", source.address, "t", "--set", "retention=1")
     assert "no mirror named m" in error("status", "m")

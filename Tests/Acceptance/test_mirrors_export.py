@@ -19,7 +19,7 @@ from programs import Program
 from transactional_clients import Confluent, begin_with
 from transactions import wait_until
 
-pytestmark = pytest.mark.martlet
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
 
 @pytest.fixture(scope="module")

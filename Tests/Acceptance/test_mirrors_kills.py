@@ -14,9 +14,10 @@ import clients
 import clusters
 import mirrors
 import transactions
+from conftest import SEED
 from transactions import wait_until
 
-pytestmark = pytest.mark.martlet
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 PARTITIONS = 3
 
 
@@ -45,7 +46,7 @@ def writing(source):
 def check(source, target, targets, kills, strike):
     clients.create_topic(source, "t", PARTITIONS, **{"segment.bytes": str(1 << 20)})
     mirrors.create(source, target, "t")
-    chance = random.Random(os.environ.get("MARTLET_SEED"))
+    chance = random.Random(SEED)
     with writing(source) as sent:
         for _ in range(kills):
             before = transactions.ends(targets, "t", PARTITIONS)

@@ -6,7 +6,6 @@ from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerialize
 from confluent_kafka.serialization import MessageField, SerializationContext
 from kafka import KafkaConsumer, TopicPartition
 
-import brokers
 import clients
 import clusters
 import mirrors
@@ -14,6 +13,7 @@ import registries
 import secured
 from clusters import ask, run
 from registries import Registry, avro, json_schema, protobuf, referring
+from reserved_ports import reserve_ports
 from test_secured_registry import Caller
 from transactions import wait_until
 
@@ -58,6 +58,7 @@ def first_record(broker, topic, url):
     return AvroDeserializer(confluent.SchemaRegistryClient({"url": url}))(value, SerializationContext(topic, MessageField.VALUE))
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("way", ["topic", "registry"])
 def test_an_empty_registry_gets_the_schemas_as_they_are(source, target, way):
     source.register("note", protobuf("message Note { string text = 1; }"))
@@ -126,6 +127,7 @@ def test_so_does_an_id_that_means_two_things_at_the_source(source, target):
     assert ask(target.broker, "topic", "list").split().count("t") == 0
 
 
+@pytest.mark.nightly
 def test_a_later_conflict_holds_back_new_topics_and_the_promotion(source, target):
     copy(source, target)
     assert target.register("mine", avro("Mine")) == source.register("theirs", avro("Theirs"))
@@ -141,7 +143,7 @@ def test_a_later_conflict_holds_back_new_topics_and_the_promotion(source, target
 
 
 def test_a_secured_source(tmp_path, target):
-    port, *ports = brokers.free_ports(5)
+    port, *ports = reserve_ports(5)
     settings = secured.AUTHORIZER | mirrors.SETTINGS | {
         "sasl.enabled.mechanisms": "SCRAM-SHA-512", "martlet.registry.listeners": f"https://127.0.0.1:{port}",
         "super.users": "User:admin;User:ANONYMOUS"}

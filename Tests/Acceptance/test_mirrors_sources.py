@@ -14,9 +14,10 @@ import transactions
 from clusters import ask, run
 from conftest import need
 from mirrors import write
+from reserved_ports import reserve_ports
 from transactions import wait_until
 
-pytestmark = pytest.mark.martlet
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
 # The newest versions of Kafka 2.1, by the keys of the requests that a mirror sends.
 KAFKA_2_1 = {1: 10, 2: 4, 3: 7, 9: 5, 10: 2, 16: 2, 18: 2, 29: 1, 32: 2}
@@ -96,7 +97,7 @@ def records(broker, count):
 
 def test_kafka_2_1_with_messages_of_formats_0_and_1(broker, tmp_path):
     need("KAFKA_HOME")
-    port, controller, behind, face = brokers.free_ports(4)
+    port, controller, behind, face = reserve_ports(4)
     source = brokers.Kafka(tmp_path / "kafka", mirrors.SETTINGS | {
         "listeners": f"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller},OLD://127.0.0.1:{behind}",
         "advertised.listeners": f"PLAINTEXT://127.0.0.1:{port},OLD://127.0.0.1:{face}", "log.retention.ms": -1,

@@ -11,8 +11,8 @@ from confluent_kafka import Consumer, TopicPartition
 
 import brokers
 import clients
-import records
 from prometheus import Prometheus
+from reserved_ports import reserve_port
 
 pytestmark = pytest.mark.martlet
 
@@ -24,7 +24,7 @@ OF_CLIENTS = 'topic!~"__.*"'
 @pytest.fixture
 def observed(make_broker):
     """A broker that serves HTTP; its address is `broker.http`."""
-    port = brokers.free_ports(1)[0]
+    port = reserve_port()
     broker = make_broker(settings={"martlet.http.listeners": f"127.0.0.1:{port}"})
     broker.http = f"127.0.0.1:{port}"
     return broker.start()
@@ -128,6 +128,7 @@ def test_health_follows_the_broker(observed):
         get(observed, "/health/live")
 
 
+@pytest.mark.nightly
 def test_broker_that_was_killed_is_not_ready_before_its_logs_are(observed):
     progress = clients.Progress()
     clients.create_topic(observed, "killed", partitions=8)

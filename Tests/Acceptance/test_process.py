@@ -39,6 +39,7 @@ def contents(directory):
     return {path.relative_to(directory): path.read_bytes() for path in directory.rglob("*") if path.is_file()}
 
 
+@pytest.mark.nightly
 @pytest.mark.martlet
 def test_foreign_data_directory_is_refused(make_broker, tmp_path):
     need("KAFKA_HOME")
@@ -88,6 +89,7 @@ def has_ipv6():
         return False
 
 
+@pytest.mark.nightly
 def test_ten_thousand_topics_are_listed(broker):
     count, at_once = (300, 100) if brokers.REFERENCE else (10_000, 1_000)
     names = [f"topic-{number:05d}" for number in range(count)]
@@ -141,6 +143,7 @@ def connect_when_there_is_room(broker):
             pass
 
 
+@pytest.mark.nightly
 @pytest.mark.martlet
 def test_connections_leave_descriptors_to_the_logs(make_broker):
     """With more connections than may be open the logs still can be: 40 are opened, and one round syncs many."""

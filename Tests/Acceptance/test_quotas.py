@@ -2,6 +2,7 @@
 import re
 import time
 
+import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 import clients
@@ -17,6 +18,7 @@ def set_quota(tools, client, **quotas):
     assert "Completed updating config" in output, output
 
 
+@pytest.mark.nightly
 def test_a_perf_test_keeps_to_its_quota(kafka_tools, broker):
     clients.create_topic(broker, "perf")
     quota, size, count = 200_000, 1_000, 4_000
@@ -34,6 +36,7 @@ def test_a_perf_test_keeps_to_its_quota(kafka_tools, broker):
     assert throttled and float(throttled[1]) > 0, output
 
 
+@pytest.mark.nightly
 def test_confluent_reports_the_throttle_and_keeps_to_it(kafka_tools, broker):
     clients.create_topic(broker, "slow")
     quota, size = 100_000, 1_000
@@ -67,6 +70,7 @@ def test_confluent_reports_the_throttle_and_keeps_to_it(kafka_tools, broker):
     assert 2_000 * size <= quota * (elapsed + WINDOW + 1), elapsed
 
 
+@pytest.mark.nightly
 def test_a_change_reaches_a_running_producer(kafka_tools, broker):
     clients.create_topic(broker, "live")
     throttles = []
@@ -88,6 +92,7 @@ def test_a_change_reaches_a_running_producer(kafka_tools, broker):
     assert throttles
 
 
+@pytest.mark.nightly
 def test_quotas_are_described(kafka_tools):
     for kind, name, quota in (
             ("ips", "10.1.2.3", "connection_creation_rate=5"), ("users", "u", "controller_mutation_rate=2.5"),

@@ -5,6 +5,7 @@ import subprocess
 import pytest
 
 import brokers
+from reserved_ports import reserve_port, reserve_ports
 
 pytestmark = pytest.mark.martlet
 TOUR = {"README.md": "## A five-minute tour", "README.ko.md": "## 5분 둘러보기"}
@@ -30,8 +31,9 @@ def checkout(place, broker):
     return place
 
 
+@pytest.mark.gate
 def test_tour(make_broker, tmp_path):
-    second, registry = (f"localhost:{port}" for port in brokers.free_ports(2))
+    second, registry = (f"localhost:{port}" for port in reserve_ports(2))
     broker = make_broker(
         host="localhost", settings={"group.initial.rebalance.delay.ms": 0, "martlet.registry.listeners": registry}).start()
     place = checkout(tmp_path, broker)
@@ -83,7 +85,7 @@ def test_both_readmes_have_the_same_shape():
 
 
 def test_the_commands_of_the_page_about_schemas(make_broker, tmp_path):
-    broker = make_broker(settings={"martlet.registry.listeners": f"127.0.0.1:{brokers.free_ports(1)[0]}"}).start()
+    broker = make_broker(settings={"martlet.registry.listeners": f"127.0.0.1:{reserve_port()}"}).start()
     page = (brokers.ROOT / "docs/SCHEMAS.md").read_text()
     script = "".join(re.findall(r"^```sh\n(.*?)^```$", page, re.MULTILINE | re.DOTALL))
     done = subprocess.run(
@@ -101,7 +103,7 @@ def test_the_commands_of_the_page_about_transactions(broker, tmp_path):
 
 def test_the_commands_of_the_page_about_mirrors(broker, tmp_path):
     (_, script), (_, printed) = re.findall(r"^```(\w+)\n(.*?)^```$", (brokers.ROOT / "docs/MIRRORS.md").read_text(), re.MULTILINE | re.DOTALL)
-    script = script.replace("localhost:9192", f"localhost:{brokers.free_ports(1)[0]}").replace(".build/release/martlet", str(brokers.BINARY))
+    script = script.replace("localhost:9192", f"localhost:{reserve_port()}").replace(".build/release/martlet", str(brokers.BINARY))
     done = subprocess.run(
         ["bash", "-euo", "pipefail", "-c", script], text=True, capture_output=True, timeout=200,
         env=brokers.broker_environment() | {"MARTLET_BOOTSTRAP": broker.address, "TMPDIR": str(tmp_path)})

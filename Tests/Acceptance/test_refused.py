@@ -6,13 +6,13 @@ import urllib.request
 import lz4.frame
 import pytest
 
-import brokers
 import clients
 import frames
 import schemas
 from group_protocol import APIS, frame, parse
 from hostile import BOMBS, GZIP, LZ4, MIB, SNAPPY, ZSTD, Peer, batch, produce, record
 from raw import Raw
+from reserved_ports import reserve_ports
 
 pytestmark = pytest.mark.martlet
 # What no two brokers have in common, and the order of what has none.
@@ -24,7 +24,7 @@ SETTINGS = {"group.initial.rebalance.delay.ms": 0, "martlet.shards": 2, "auto.cr
 
 
 def test_a_broker_that_refused_much_answers_as_a_fresh_one(make_broker):
-    ports = brokers.free_ports(2)
+    ports = reserve_ports(2)
     fresh, abused = (
         make_broker(name, settings={**SETTINGS, "martlet.http.listeners": f"127.0.0.1:{port}"}).start()
         for name, port in zip(("fresh", "abused"), ports))

@@ -280,6 +280,7 @@ def test_excessive_schemas_are_refused(registry):
     assert registry.register("a", FIRST) == 1010
 
 
+@pytest.mark.nightly
 def test_answers_that_nobody_reads_are_limited(registry):
     for number in range(40):
         registry.register(f"s{number}", json_schema(title="x" * 1_000_000))
@@ -293,6 +294,7 @@ def test_answers_that_nobody_reads_are_limited(registry):
     assert len(registry.get("/schemas?limit=30")) == 30
 
 
+@pytest.mark.nightly
 def test_a_full_disk_refuses_changes_until_there_is_room(make_broker, small_disk):
     disk = small_disk(16)
     registry = Registry(make_broker(settings=SETTINGS | {"log.dirs": disk / "data"}).start())

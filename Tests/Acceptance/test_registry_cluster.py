@@ -47,6 +47,7 @@ def test_a_change_on_one_broker_is_seen_at_once_on_the_others(cluster):
         assert reader.get(f"/schemas/ids/{number}?subject=b")["schema"] == body["schema"]
 
 
+@pytest.mark.nightly
 def test_no_id_is_lost_or_given_twice_while_leaders_are_lost(cluster):
     acknowledged, stopping = [], threading.Event()
 
@@ -82,6 +83,7 @@ def test_no_id_is_lost_or_given_twice_while_leaders_are_lost(cluster):
         assert {(each["id"], each["subject"]) for each in Registry(broker).get("/schemas")} >= set(acknowledged)
 
 
+@pytest.mark.nightly
 def test_a_broker_without_the_leader_serves_what_it_knows_and_denies_nothing(cluster):
     leader, other, _ = cluster.brokers
     admin = AdminClient({"bootstrap.servers": other.address})

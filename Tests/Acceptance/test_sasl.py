@@ -128,6 +128,7 @@ def test_python_clients_produce_by_each_mechanism(make_broker, protocols, protoc
     assert offsets == list(range(12))
 
 
+@pytest.mark.nightly
 def test_java_logs_in_again_by_each_mechanism(make_broker, protocols, root, keys, java_classes):
     files, token = [], root.write(keys[0].token().encode())
     for protocol, settings in protocols.items():
@@ -143,6 +144,7 @@ def test_java_logs_in_again_by_each_mechanism(make_broker, protocols, root, keys
         java.wait_for("logged in again 8 times")
 
 
+@pytest.mark.nightly
 def test_tools_of_kafka_manage_users_and_tokens(shared):
     tools = Tools(need("KAFKA_HOME"), shared)
 

@@ -16,6 +16,7 @@ from certificates import Identity
 from clients import wait_until
 from conftest import need
 from programs import Program
+from reserved_ports import reserve_ports
 from tools import Tools
 
 pytestmark = pytest.mark.martlet
@@ -43,7 +44,7 @@ class Secured(brokers.Martlet):
 
     def __init__(self, directory, options="", arguments=()):
         super().__init__(directory)
-        clients, others = brokers.free_ports(2)
+        clients, others = reserve_ports(2)
         self.secure = f"martlet secure --data {self.data} --port {clients} --inter-broker-port {others} {options}"
         self.printed, self.arguments = output(self.secure), arguments
         self.config = self.lines("martlet server")[0].split()[-1]
@@ -56,6 +57,7 @@ class Secured(brokers.Martlet):
         return [brokers.BINARY, *self.lines("martlet server")[0].split()[1:], *self.arguments]
 
 
+@pytest.mark.nightly
 def test_the_printed_lines_start_a_broker_and_connect(tmp_path):
     broker = Secured(tmp_path)
     folder = broker.data / "security"

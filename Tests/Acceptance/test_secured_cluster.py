@@ -13,6 +13,7 @@ import transactions
 from certificates import Identity
 from clients import Background, wait_until
 from hostile import Peer
+from reserved_ports import reserve_ports
 from secured import AUTHORIZER, BROKERS_LOG_IN, Secured
 from transaction_protocol import Request
 
@@ -26,7 +27,7 @@ SCRAM = {"sasl.enabled.mechanisms": "SCRAM-SHA-512"}
 def cluster(request, tmp_path):
     """Three brokers that are not started yet."""
     with contextlib.ExitStack() as stack:
-        etcd, authority, ports = stack.enter_context(clusters.Etcd(tmp_path)), Identity(tmp_path), brokers.free_ports(12)
+        etcd, authority, ports = stack.enter_context(clusters.Etcd(tmp_path)), Identity(tmp_path), reserve_ports(12)
         request.node.brokers = [
             stack.push(Secured(
                 tmp_path / f"broker-{node}", SMALL | {"node.id": node, "martlet.metadata.store": etcd.store}, ["PLAINTEXT"],
@@ -81,6 +82,7 @@ class Application:
         assert self.producer.flush(60) == 0 and not self.errors
 
 
+@pytest.mark.nightly
 def test_security_is_turned_on_while_clients_run(cluster):
     def roll(application, protocols, settings):
         for broker in cluster:

@@ -71,6 +71,7 @@ def test_each_login(broker, oauth):
     assert broker.address_of("SASL_SSL") in broker.run("doctor").stdout
 
 
+@pytest.mark.nightly
 def test_commands_outlive_their_sessions(broker):
     def logins():
         lines = (broker.directory / "audit").read_text().split("\n")[:-1]
@@ -87,6 +88,7 @@ def test_commands_outlive_their_sessions(broker):
         assert busy.lines == ["early", "late"] and not idle.lines
 
 
+@pytest.mark.nightly
 def test_refusals_end_a_command_with_their_reason(broker, oauth, tmp_path):
     good = broker.client()
     for client, reason in [

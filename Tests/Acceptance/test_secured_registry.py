@@ -13,6 +13,7 @@ import brokers
 import sasl
 from clients import wait_until
 from registries import Refused, Registry, avro, referring
+from reserved_ports import reserve_ports
 from secured import AUTHORIZER, Secured, password_of, trusting
 
 pytestmark = pytest.mark.martlet
@@ -43,7 +44,7 @@ class Caller(Registry):
 
 @pytest.fixture(scope="module")
 def broker(tmp_path_factory):
-    place, (port, *ports) = tmp_path_factory.mktemp("registry"), brokers.free_ports(5)
+    place, (port, *ports) = tmp_path_factory.mktemp("registry"), reserve_ports(5)
     settings = AUTHORIZER | trusting(KEY, place) | {
         "sasl.enabled.mechanisms": sasl.SHA512, "ssl.client.auth": "required", "martlet.sasl.oauthbearer.groups.claim": "groups",
         "martlet.http.listeners": "https://127.0.0.1:0", "martlet.registry.listeners": f"https://127.0.0.1:{port},127.0.0.1:0",

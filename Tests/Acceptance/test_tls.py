@@ -73,6 +73,7 @@ def librdkafka(broker, root):
     return {"bootstrap.servers": broker.address, "security.protocol": "SSL", "ssl.ca.location": root.chain_file, "log_level": 2}
 
 
+@pytest.mark.nightly
 def test_four_clients_with_certificates(start, root):
     home, alice, trusted = need("KAFKA_HOME"), root.issue("CN=alice"), root.directory / "trusted.jks"
     subprocess.run(
@@ -271,6 +272,7 @@ def test_what_is_no_handshake_is_closed_and_logged_once(start, root):
     assert [broker.log_text().count(reason) for reason in cases] == [1] * len(cases)
 
 
+@pytest.mark.nightly
 @pytest.mark.martlet
 def test_half_handshakes_take_bounded_memory_and_lock_nobody_out(start, root):
     count, at_a_time = 1_200, 512

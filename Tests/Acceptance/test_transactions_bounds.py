@@ -4,13 +4,13 @@ import urllib.request
 
 import pytest
 
-import brokers
 import clients
 import clusters
 import group_protocol
 import transaction_protocol as protocol
 import transactions
 from hostile import MIB, Memory, Peer
+from reserved_ports import reserve_port
 from transaction_protocol import Producer, Request
 
 pytestmark = pytest.mark.martlet
@@ -30,6 +30,7 @@ def listed(broker):
     return Request("ListTransactions", 0).done(Peer(broker))["transactionStates"]
 
 
+@pytest.mark.nightly
 def test_a_hundred_thousand_ids_take_little_memory_and_are_loaded_again(make_broker):
     broker = make_broker(settings=UNSYNCED | {"transaction.state.log.num.partitions": 1}).start()
     Producer(broker)
@@ -62,6 +63,7 @@ def test_new_ids_are_refused_when_their_memory_is_used_up(make_broker):
     assert transactions.read_settled(broker, "t") == ["a"]
 
 
+@pytest.mark.nightly
 def test_a_transaction_over_ten_thousand_partitions_ends_although_the_broker_is_killed(make_broker, small_disk):
     # The record with all partitions is larger than what the broker takes from clients.
     broker = make_broker(small_disk(1_024) / "broker", settings={"martlet.shards": 2, "message.max.bytes": 10_000}).start()
@@ -146,7 +148,7 @@ def test_a_marker_wakes_a_reader_that_waits_for_many_bytes(broker):
 
 
 def test_metrics_and_the_log_say_who_holds_a_partition_back(make_broker):
-    http = f"127.0.0.1:{brokers.free_ports(1)[0]}"
+    http = f"127.0.0.1:{reserve_port()}"
     broker = make_broker(settings={"martlet.http.listeners": http, "martlet.shards": 2}).start()
 
     def shows(*series):
@@ -170,7 +172,7 @@ def test_metrics_and_the_log_say_who_holds_a_partition_back(make_broker):
 
 
 def test_a_group_does_not_lag_behind_markers_and_aborted_records(make_broker):
-    http = f"127.0.0.1:{brokers.free_ports(1)[0]}"
+    http = f"127.0.0.1:{reserve_port()}"
     broker = make_broker(settings={"martlet.http.listeners": http}).start()
     clients.create_topic(broker, "t")
     producer = Producer(broker, version=2)

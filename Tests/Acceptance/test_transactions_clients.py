@@ -12,7 +12,8 @@ import transactions
 from transactional_clients import AIOKafka, Confluent, Java, JavaError, KafkaPython, begin_with
 from transactions import ask, described, read_settled, wait_for_state
 
-every_client = pytest.mark.parametrize("kind", [Confluent, KafkaPython, AIOKafka, Java])
+PYTHON_CLIENTS = [Confluent, KafkaPython, AIOKafka]
+NIGHTLY_JAVA = pytest.param(Java, marks=pytest.mark.nightly)
 PLACE = ("t", 0)
 
 
@@ -53,7 +54,7 @@ def stored_epochs(broker):
         at += size
 
 
-@every_client
+@pytest.mark.parametrize("kind", [*PYTHON_CLIENTS, pytest.param(Java, marks=pytest.mark.gate)])
 def test_records_and_offsets_count_only_when_they_are_committed(broker, make, kind):
     producer = begin_with(make(kind), "t", "first")
     producer.send_offset("g", "t", 1)
@@ -72,7 +73,7 @@ def test_records_and_offsets_count_only_when_they_are_committed(broker, make, ki
     assert list(stored_epochs(broker)) == ([0, 1, 1, 2, 2, 3] if kind is Java else [0] * 6)
 
 
-@every_client
+@pytest.mark.parametrize("kind", [*PYTHON_CLIENTS, NIGHTLY_JAVA])
 def test_a_second_producer_fences_the_first_and_aborts_its_transaction(broker, make, kind):
     first = begin_with(make(kind), "t", "fenced")
     first.send_offset("g", "t", 1)
@@ -85,6 +86,7 @@ def test_a_second_producer_fences_the_first_and_aborts_its_transaction(broker, m
     assert committed(broker) is None
 
 
+@pytest.mark.nightly
 def test_fencing_takes_one_epoch_of_an_idle_producer_and_two_of_a_busy_one(broker, make):
     def state():
         found = described(broker, "writer")
@@ -98,6 +100,7 @@ def test_fencing_takes_one_epoch_of_an_idle_producer_and_two_of_a_busy_one(broke
     assert state() == ("Empty", 3)
 
 
+@pytest.mark.nightly
 def test_a_fenced_java_producer_sees_another_exception_if_it_sends(make):
     first = begin_with(make(Java), "t", "open")
     second = make(Java)
@@ -110,6 +113,7 @@ def test_a_fenced_java_producer_sees_another_exception_if_it_sends(make):
         second.abort()
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("kind, error", [(Confluent, "_FENCED"), (Java, "InvalidTxnStateException")])
 def test_a_commit_after_the_timeout_is_the_end_of_the_producer(broker, make, kind, error):
     producer = begin_with(make(kind, timeout=4000), "t", "slow")
@@ -120,6 +124,7 @@ def test_a_commit_after_the_timeout_is_the_end_of_the_producer(broker, make, kin
     assert read_settled(broker, "t") == []
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("broker", [{
     "transactional.id.expiration.ms": 4000, "transaction.remove.expired.transaction.cleanup.interval.ms": 100}], indirect=True)
 def test_an_expired_id_ends_the_producer_of_java_and_not_that_of_confluent(broker, make):
@@ -185,7 +190,7 @@ def test_the_index_of_aborted_transactions_appears_with_the_first(broker, make):
     assert sizes() == [34]
 
 
-@pytest.mark.parametrize("kind", [Confluent, Java])
+@pytest.mark.parametrize("kind", [Confluent, NIGHTLY_JAVA])
 def test_neither_a_deleted_topic_nor_deleted_records_hold_up_a_commit(broker, make, kind):
     clients.create_topic(broker, "gone")
     producer = begin_with(make(kind), "t", "deleted")

@@ -8,9 +8,9 @@ import urllib.request
 import pytest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-import brokers
 import clients
 import transactions
+from reserved_ports import reserve_port
 from test_ecosystem import Counts, counts, send_lines
 from transactional_clients import Confluent, begin_with
 from transactions import Reader, ask, check_exactly_once, described, read_settled, wait_for_state
@@ -19,6 +19,8 @@ WORKER = {
     "exactly.once.source.support": "enabled", "plugin.discovery": "service_load", "scheduled.rebalance.max.delay.ms": 0,
     "session.timeout.ms": 4000, "heartbeat.interval.ms": 500, "offset.storage.partitions": 1, "status.storage.partitions": 1,
     **{f"{store}.storage.replication.factor": 1 for store in ("config", "offset", "status")}}
+
+pytestmark = pytest.mark.nightly
 
 
 @pytest.fixture
@@ -105,7 +107,7 @@ def put_connector(rest, settings):
 
 
 def test_a_source_of_connect_writes_each_line_once_over_kills(kafka_tools, broker, tmp_path):
-    rest, source = f"http://127.0.0.1:{brokers.free_ports(1)[0]}", tmp_path / "source.txt"
+    rest, source = f"http://127.0.0.1:{reserve_port()}", tmp_path / "source.txt"
     converter = "org.apache.kafka.connect.storage.StringConverter"
     settings = kafka_tools.properties("worker", WORKER | {
         "bootstrap.servers": broker.address, "group.id": "connect", "listeners": rest, "key.converter": converter,

@@ -16,16 +16,16 @@ import copiers
 import groups
 import transactions
 from clusters import Cluster
+from conftest import SEED
 
 RECORDS = 100_000
 KILLS = int(os.environ.get("TRANSACTION_KILLS", 20))
-SEED = int(os.environ.get("MARTLET_SEED", random.randrange(1 << 32)))
 # In the consumer protocol nobody takes a killed member's place before its session has ended.
 SETTINGS = transactions.SETTINGS | {"group.consumer.min.session.timeout.ms": 1500, "group.consumer.session.timeout.ms": 1500}
 REPLICATED = {
     "offsets.topic.replication.factor": 3, "transaction.state.log.replication.factor": 3, "transaction.state.log.min.isr": 2}
 
-pytestmark = pytest.mark.timeout(900)
+pytestmark = [pytest.mark.timeout(900), pytest.mark.nightly]
 
 
 class OneBroker:
@@ -105,7 +105,6 @@ def written_again(site, copier):
 
 
 def kill_during_copy(site, copier, kills):
-    print(f"MARTLET_SEED={SEED}")
     chance = random.Random(SEED)
     plan = list(itertools.islice(itertools.cycle(site.victims), kills))
     chance.shuffle(plan)

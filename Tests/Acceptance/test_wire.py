@@ -20,6 +20,7 @@ SETTINGS = {
 }
 
 
+@pytest.mark.gate
 @pytest.mark.timeout(600)
 def test_no_difference_that_is_not_accepted(make_broker):
     home = need("WIRE_HOME")
@@ -38,6 +39,7 @@ def test_compatibility_document_is_up_to_date():
     assert compatibility.DOCUMENT.read_text() == compatibility.document(), "run `make compatibility`"
 
 
+@pytest.mark.gate
 def test_every_accepted_difference_is_agreed():
     home = Path(need("WIRE_HOME"))
     agreed = {row[:2] for row in compatibility.differences((home / "wire/accept/groups.txt").read_text())}

@@ -17,6 +17,7 @@ from confluent_kafka import Consumer, TopicPartition
 
 from running import Running, eventually
 
+pytestmark = pytest.mark.nightly
 # The example runs in a time zone in which it is about noon, so that "today" does not end during a test.
 HOURS_EAST = 12 - datetime.now(timezone.utc).hour
 NOW = datetime.now(timezone(timedelta(hours=HOURS_EAST)))

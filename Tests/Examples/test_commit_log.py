@@ -8,6 +8,7 @@ import pytest
 from databases import remove_clusters, traffic
 from running import Running, eventually
 
+pytestmark = pytest.mark.nightly
 PSQL = ["/usr/lib/postgresql/15/bin/psql", "-XAtq", "--set=ON_ERROR_STOP=1"]
 ROWS = "SELECT to_jsonb(c) FROM customers c ORDER BY id; SELECT to_jsonb(o) FROM orders o ORDER BY id"
 TOTALS = "SELECT name, count(*), sum(cents) FROM orders JOIN customers c ON c.id = customer GROUP BY c.id ORDER BY c.id"

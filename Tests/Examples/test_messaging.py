@@ -87,6 +87,7 @@ def example(tmp_path):
         yield running
 
 
+@pytest.mark.gate
 def test_the_page(example):
     order, outage, redrive, kill, setting = example.page_commands()
     first, second = ([f"{template}-{number}" for template in ("pack", "receipt", "review")] for number in (1, 2))
@@ -114,6 +115,7 @@ def test_the_page(example):
     assert re.search(r"flush.messages +1 +built in", example.shell(setting))
 
 
+@pytest.mark.nightly
 def test_the_sender_is_killed_at_each_step(example):
     # The example's own sender stands still while those that die take its place.
     example.drain("first")
@@ -149,6 +151,7 @@ def test_the_sender_is_killed_at_each_step(example):
     assert [line.split()[0] for line in example.inbox() if line.endswith("(duplicate)")] == ["webhook-before-sent"]
 
 
+@pytest.mark.nightly
 def test_the_other_parts_are_killed_and_nothing_holds_up_the_rest(tmp_path):
     wrong = {
         "no-json": "{", "no-object": "[]", "no-value": None, "no-template": request(template="none"),

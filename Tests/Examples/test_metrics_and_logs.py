@@ -1,12 +1,15 @@
 """Examples/metrics-and-logs: each line is found once, in the old store and in the new one, whatever is killed."""
 import os
 import re
+from pathlib import Path
 
 import pytest
 from databases import remove_clusters, traffic
+from programs import Program
+from reserved_ports import reserve_port
 from running import Running, eventually
 
-OPENSEARCH_URL = os.environ.get("OPENSEARCH_URL", "")
+pytestmark = pytest.mark.nightly
 TEAPOT = ["kitchen warning: the teapot is empty", "shop warning: GET /teapot HTTP/1.1 answered with 404"]
 ODD = ["unknown unknown: odd \ufffd text", 'unknown unknown: ["odd"]', "1 None: odd   ?"]
 NOT_FOUND = 'shop_requests_total{status="404",instance="shop"}'
@@ -64,9 +67,25 @@ def test_postgres_then_sqlite(directory):
         example.expect("postgres", "parcel", lines)
 
 
-@pytest.mark.skipif(not OPENSEARCH_URL, reason="OPENSEARCH_URL is not set")
-def test_postgres_then_opensearch(directory):
-    with MetricsAndLogs(directory, OPENSEARCH_URL) as example:
+@pytest.fixture
+def opensearch(tmp_path):
+    """The URL of OpenSearch: OPENSEARCH_URL, or that of a server which the program `search-server` in SERVERS_HOME runs for one test."""
+    if url := os.environ.get("OPENSEARCH_URL"):
+        yield url
+        return
+    server = Path(os.environ.get("SERVERS_HOME") or "/nowhere") / "search-server"
+    if not server.exists():
+        pytest.skip("OPENSEARCH_URL is not set, and there is no search-server in SERVERS_HOME")
+    port = reserve_port()
+    # Without the optimizing compiler and a concurrent collector, Java leaves the processors to the test.
+    options = {"SEARCH_HEAP": "-Xms256m -Xmx512m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData"}
+    with Program(server, "-dir", tmp_path / "opensearch", "-port", port, env=os.environ | options) as program:
+        program.wait_for("^started on ")
+        yield f"http://127.0.0.1:{port}"
+
+
+def test_postgres_then_opensearch(directory, opensearch):
+    with MetricsAndLogs(directory, opensearch) as example:
         try:
             exchange_the_store(example, "opensearch")
         finally:

@@ -10,6 +10,7 @@ import pytest
 
 from running import ROOT, Running, eventually
 
+pytestmark = pytest.mark.nightly
 HOUR = 3_600_000
 NOT_SALES = [
     "junk", "[]", None, {"item": 1, "cents": 1}, {"item": "tea", "cents": "1"}, {"item": "tea", "cents": 2**70}]
