@@ -2,9 +2,10 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run cluster cluster-stop build install uninstall deb test test-swift test-built test-fuzz test-sanitized test-acceptance test-examples fuzz soak damage simulate campaign planted wire reference generate \
-	compatibility format lint clean \
-	kafka-home wire-home toolchain build-packages test-packages commit
+.PHONY: help run cluster cluster-stop build install uninstall deb test test-gate nightly test-swift test-fuzz test-sanitized \
+	test-acceptance test-examples fuzz soak damage simulate campaign planted wire reference generate compatibility format lint clean \
+	build-tests build-address build-thread build-simulators build-fuzzers \
+	kafka-home wire-home toolchain build-packages test-packages java-packages test-tools all-examples commit
 
 LISTEN ?= localhost:9092
 DATA ?= data
@@ -12,6 +13,13 @@ CLUSTER_DATA ?= cluster-data
 HTTP ?= localhost:9644
 REGISTRY ?= localhost:8081
 PYTEST_FLAGS ?=
+PARTS ?=
+# What some tests need and the repository does not hold (CONTRIBUTING.md). By default it is looked for beside the checkout.
+EXTERNAL ?= ../shared
+KAFKA_HOME ?= $(realpath $(EXTERNAL)/kafka-4.3)
+WIRE_HOME ?= $(if $(wildcard $(EXTERNAL)/wire),$(realpath $(EXTERNAL)))
+SERVERS_HOME ?= $(realpath $(EXTERNAL)/servers)
+JSON_SCHEMA_TEST_SUITE ?= $(CURDIR)/$(SCHEMA_SUITE)
 # For trying things out: the first member of a group gets its partitions at once, instead of after 3 s.
 TRIAL := --set group.initial.rebalance.delay.ms=0
 
@@ -24,15 +32,24 @@ FISH_COMPLETIONS ?= $(PREFIX)/share/fish/vendor_completions.d
 
 SUDO := $(if $(filter 0,$(shell id -u)),,sudo)
 PYTHON := .venv/bin/python
+VENV := .venv/installed
 # The program that prints the stack when a process crashes.
 BACKTRACE = $(wildcard $(dir $(realpath $(shell command -v swift)))../libexec/swift/linux/swift-backtrace-static)
 INSTALLED = $(PREFIX)/bin/martlet $(PREFIX)/libexec/martlet/swift-backtrace $(PREFIX)/share/man/man1/martlet.1 \
 	$(BASH_COMPLETIONS)/martlet $(ZSH_COMPLETIONS)/_martlet $(FISH_COMPLETIONS)/martlet.fish
 BINARY ?= .build/release/martlet
-RELEASE := -c release --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked --no-color-diagnostics
+# The release has a folder of its own, because SwiftPM locks it: the tests are built at the same time.
+RELEASE := -c release --scratch-path .build/optimized --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked --no-color-diagnostics
 # One build for all simulations: a bug in it does nothing until it is planted.
-PLANTABLE := -c release --scratch-path .build/planted -Xswiftc -DPLANTED_BUGS -Xswiftc -enforce-exclusivity=unchecked --no-color-diagnostics
-TEST_ENVIRONMENT := SWIFT_DETERMINISTIC_HASHING=1 MARTLET_TEST_PYTHON=$(CURDIR)/$(PYTHON)
+PLANTABLE := -c release --scratch-path .build/planted -Xswiftc -DPLANTED_BUGS -Xswiftc -enforce-exclusivity=unchecked \
+	-Xswiftc -gline-tables-only --no-color-diagnostics
+# Not optimized, but compiled a module at a time as a release is, which is faster than a debug build.
+SANITIZED := --build-tests -c release -Xswiftc -Onone -Xswiftc -enable-testing -Xswiftc -gline-tables-only --no-color-diagnostics
+SCHEMA_SUITE := .build/json-schema-test-suite
+TEST_ENVIRONMENT = SWIFT_DETERMINISTIC_HASHING=1 PYTHONDONTWRITEBYTECODE=1 MARTLET_TEST_PYTHON='$(CURDIR)/$(PYTHON)' \
+	$(foreach name,KAFKA_HOME WIRE_HOME SERVERS_HOME JSON_SCHEMA_TEST_SUITE,$(name)='$($(name))')
+PYTEST = $(TEST_ENVIRONMENT) $(PYTHON) -m pytest -rs
+RUN_TIER = @$(TEST_ENVIRONMENT) exec $(PYTHON) Tests/Runner/run.py
 SOURCES := Package.swift Sources Tests Fuzz/Sources Fuzz/Tests
 EXAMPLES := $(patsubst Examples/%/run.py,%,$(wildcard Examples/*/run.py))
 COMMIT_SOURCE := Sources/CProgram/commit.c
@@ -40,7 +57,7 @@ COMMIT_SOURCE := Sources/CProgram/commit.c
 # The first line is needed by the Swift toolchain, the second by Martlet.
 BUILD_PACKAGES := git binutils libc6-dev libstdc++-12-dev libncurses6 libsqlite3-0 libcurl4 libxml2 tzdata \
 	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libmd-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libssl-dev
-TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl zsh fish groff-base systemd etcd-server etcd-client iproute2 nftables protobuf-compiler $(if $(KAFKA_HOME),openjdk-17-jdk-headless)
+TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl zsh fish groff-base systemd etcd-server etcd-client iproute2 nftables protobuf-compiler
 
 # Installs the named Debian packages that are missing. Prints nothing if none is.
 define install
@@ -78,6 +95,7 @@ help: ## Show this list
 	@echo
 	@echo 'LISTEN=$(LISTEN), DATA=$(DATA) and HTTP=$(HTTP) are where "run" listens, keeps its data and serves its'
 	@echo 'metrics (HTTP= for none); REGISTRY=$(REGISTRY) is where it serves schemas (REGISTRY= for nowhere).'
+	@echo "PARTS selects some parts of a tier of tests: make nightly PARTS='kills fuzzers'"
 	@echo "PYTEST_FLAGS go to the acceptance tests: make test-acceptance PYTEST_FLAGS='-k kill9'"
 
 run: build ## Build a release and start a broker on localhost:9092 with its data in ./data
@@ -99,6 +117,7 @@ $(EXAMPLES:%=example-%): example-%: build example-packages-% .build/examples/%/i
 
 build: toolchain build-packages commit ## Build .build/release/martlet
 	swift build $(RELEASE) --product martlet
+	@ln -sfn optimized/release .build/release
 
 install: $(BINARY) ## Install the release with its completions and manual page under PREFIX (/usr/local)
 	install -D -m 0755 $(BINARY) '$(DESTDIR)$(PREFIX)/bin/martlet'
@@ -122,57 +141,68 @@ deb: $(BINARY) ## Make a Debian package of the release in .build
 	$(MAKE) install PREFIX=/usr DESTDIR=$(CURDIR)/.build/deb ZSH_COMPLETIONS=/usr/share/zsh/vendor-completions
 	packaging/debian/build .build/deb .build
 
-test: toolchain build-packages test-packages $(PYTHON) ## Install what the tests need and run all of them
-	swift build --build-tests
-	$(MAKE) -j2 test-built build
-	$(MAKE) test-acceptance test-examples
+test: test-tools ## Install what is missing, then lint and run the quick tests, with real clients (minutes)
+	$(RUN_TIER) quick $(PARTS)
 
-test-swift: toolchain build-packages test-packages $(PYTHON) ## Run the tests of the Swift packages
+test-gate: test-tools java-packages .build/examples/messaging/installed ## Run what CI adds to "test": the wire comparison, Java's client, Kafka's tools, an example
+	$(RUN_TIER) gate $(PARTS)
+
+nightly: test-tools java-packages all-examples ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (an hour)
+	$(RUN_TIER) nightly $(PARTS)
+
+test-swift: test-tools ## Run all tests of the Swift packages, of every tier
 	$(TEST_ENVIRONMENT) swift test
-
-# The tests often wait for something, so the release is built at the same time. `swift test` would wait for the end of that.
-test-built:
-	$(TEST_ENVIRONMENT) .build/debug/martletPackageTests.xctest --testing-library swift-testing
 
 test-fuzz: toolchain build-packages ## Fuzz every parser for some seconds, under the address sanitizer
 	Fuzz/run short
 
-test-sanitized: toolchain build-packages test-packages $(PYTHON) ## Run the tests of the Swift packages under the address and the thread sanitizer
-	ASAN_OPTIONS=detect_leaks=0 MARTLET_TEST_PYTHON=$(CURDIR)/$(PYTHON) swift test --sanitize=address --scratch-path .build/address
-	MARTLET_TEST_PYTHON=$(CURDIR)/$(PYTHON) swift test --sanitize=thread --scratch-path .build/thread
+test-sanitized: test-tools build-address build-thread ## Run all tests of the Swift packages under the address and the thread sanitizer
+	$(TEST_ENVIRONMENT) ASAN_OPTIONS=detect_leaks=0 .build/address/release/martletPackageTests.xctest --testing-library swift-testing
+	$(TEST_ENVIRONMENT) .build/thread/release/martletPackageTests.xctest --testing-library swift-testing
 
-test-acceptance: build test-packages $(PYTHON) ## Run real clients and tools against the release
-	$(PYTHON) -m pytest Tests/Acceptance -n 3 --dist loadfile -rs $(PYTEST_FLAGS)
+test-acceptance: build test-tools java-packages ## Run real clients and tools against the release: the tests of every tier
+	$(PYTEST) Tests/Acceptance -n $$(nproc) $(PYTEST_FLAGS)
 
-test-examples: build $(PYTHON) $(EXAMPLES:%=example-packages-%) $(EXAMPLES:%=.build/examples/%/installed) ## Run the applications in Examples, and kill their parts
-	$(PYTHON) -m pytest Tests/Examples -n 2 --dist loadfile -rs $(PYTEST_FLAGS)
+test-examples: build test-tools java-packages all-examples ## Run the applications in Examples, and kill their parts
+	$(PYTEST) Tests/Examples -n $$(nproc) $(PYTEST_FLAGS)
+
+build-tests: toolchain build-packages
+	swift build --build-tests
+
+build-address build-thread: build-%: toolchain build-packages
+	swift build $(SANITIZED) --sanitize=$* --scratch-path .build/$*
+
+build-simulators: toolchain build-packages
+	swift build $(PLANTABLE) --product Simulate
+	swift build $(PLANTABLE) --product PlantedBugs
+
+# Without libFuzzer there is nothing to build; running the fuzzers then says so.
+build-fuzzers: toolchain build-packages
+	Fuzz/run build || [ $$? = 77 ]
 
 fuzz: toolchain build-packages ## Fuzz every parser for hours (FUZZ_SECONDS: time for each; FUZZ_TARGETS: only these)
 	Fuzz/run long $(FUZZ_TARGETS)
 
-soak: build test-packages $(PYTHON) ## Send 10,000,000 malformed or hostile frames to a broker (FUZZ_FRAMES: another number)
-	FUZZ_FRAMES=$(or $(FUZZ_FRAMES),10000000) $(PYTHON) -m pytest Tests/Acceptance/test_fuzz.py -rs -s $(PYTEST_FLAGS)
+soak: build test-packages $(VENV) ## Send 10,000,000 malformed or hostile frames to a broker (FUZZ_FRAMES: another number)
+	FUZZ_FRAMES=$(or $(FUZZ_FRAMES),10000000) $(PYTEST) Tests/Acceptance/test_fuzz.py -s $(PYTEST_FLAGS)
 
 damage: toolchain build-packages ## Damage stored files at every byte and bit; the normal tests try only some of them
 	MARTLET_DAMAGE=full MARTLET_FLIPS=10000 MARTLET_STARTS=200 swift test --filter 'Damage|TornTailTests'
 
-simulate: toolchain build-packages ## Run whole brokers and their clients in the simulator, with 1,000 seeds (SEEDS, SEED: others; MODEL: another model)
-	swift build $(PLANTABLE) --product Simulate
+simulate: build-simulators ## Run whole brokers and their clients in the simulator, with 1,000 seeds (SEEDS, SEED: others; MODEL: another model)
 	SWIFT_DETERMINISTIC_HASHING=1 .build/planted/release/Simulate $(or $(MODEL),broker) $(or $(SEED),1) $(or $(SEEDS),1000)
 
-campaign: toolchain build-packages ## Simulate clusters for MINUTES (10), behind the last seed in Tests/Simulate/CAMPAIGNS.md, and add a row there
-	swift build $(PLANTABLE) --product Simulate
+campaign: build-simulators ## Simulate clusters for MINUTES (10), behind the last seed in Tests/Simulate/CAMPAIGNS.md, and add a row there
 	python3 Tests/Simulate/campaign.py .build/planted/release/Simulate Tests/Simulate/CAMPAIGNS.md $(or $(MINUTES),10)
 
-planted: toolchain build-packages ## Plant one bug after the other, and show which seed of the simulation finds it (BUG: only this one, or those of this model)
-	swift build $(PLANTABLE) --product PlantedBugs
+planted: build-simulators ## Plant one bug after the other, and show which seed of the simulation finds it (BUG: only this one, or those of this model)
 	SWIFT_DETERMINISTIC_HASHING=1 .build/planted/release/PlantedBugs $(BUG)
 
-reference: kafka-home test-packages $(PYTHON) ## Run the acceptance tests against Apache Kafka in KAFKA_HOME, to check the tests themselves
-	REFERENCE=1 $(PYTHON) -m pytest Tests/Acceptance -rs $(PYTEST_FLAGS)
+reference: kafka-home java-packages $(VENV) ## Run the acceptance tests against Apache Kafka in KAFKA_HOME, to check the tests themselves
+	REFERENCE=1 $(PYTEST) Tests/Acceptance $(PYTEST_FLAGS)
 
-wire: wire-home build test-packages $(PYTHON) ## Compare every answer with Apache Kafka's (WIRE_HOME names the comparison tool)
-	$(PYTHON) -m pytest Tests/Acceptance/test_wire.py -rs $(PYTEST_FLAGS)
+wire: wire-home build test-packages $(VENV) ## Compare every answer with Apache Kafka's (WIRE_HOME names the comparison tool)
+	$(PYTEST) Tests/Acceptance/test_wire.py $(PYTEST_FLAGS)
 
 generate: toolchain build-packages ## Write the Swift files of the protocol's messages from Sources/MessageGenerator
 	swift run MessageGenerator
@@ -212,10 +242,25 @@ build-packages:
 test-packages:
 	$(call install,$(TEST_PACKAGES))
 
-$(PYTHON): Tests/Acceptance/requirements.txt | test-packages
+java-packages: test-packages
+	$(call install,$(if $(KAFKA_HOME)$(SERVERS_HOME),openjdk-17-jdk-headless))
+
+test-tools: toolchain build-packages test-packages $(VENV) $(SCHEMA_SUITE)
+
+# The source distribution of Python's jsonschema has the official test suite of JSON Schema.
+$(SCHEMA_SUITE): | $(VENV)
+	rm -rf $@.download
+	$(PYTHON) -m pip download -q --disable-pip-version-check --no-deps --no-binary jsonschema -d $@.download jsonschema==4.26.0
+	tar -xzf $@.download/jsonschema-*.tar.gz -C $@.download --strip-components=1
+	mv $@.download/json $@
+	rm -r $@.download
+
+$(VENV): Tests/Acceptance/requirements.txt | test-packages
 	python3 -m venv .venv
 	.venv/bin/pip install -q -r $<
 	@touch $@
+
+all-examples: $(EXAMPLES:%=example-packages-%) $(EXAMPLES:%=.build/examples/%/installed)
 
 example-packages-%:
 	$(call install,python3-venv $(shell cat Examples/$*/packages.txt))

@@ -1,0 +1,138 @@
+#!/usr/bin/env python3
+"""Runs a tier of tests: `make test`, `make test-gate` and `make nightly` call this.
+
+    run.py [--skip-build] quick|gate|nightly [PART...]
+
+It shows progress, goes on after a failed test, and ends with the skipped tests, a table of the parts, and the line
+`N passed, N failed, N skipped`. The logs and each test's duration are left in .build/test-results/TIER.
+"""
+import argparse
+import dataclasses
+import itertools
+import os
+import re
+import shutil
+import signal
+import sys
+import textwrap
+import time
+
+import tiers
+from results import Outcome, Result, count, summary
+from steps import ROOT
+
+PROGRESS_SECONDS = 15
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--skip-build", action="store_true", help="use what was built before")
+    parser.add_argument("tier", choices=tiers.TIERS)
+    parser.add_argument("parts", nargs="*", metavar="PART")
+    options = parser.parse_intermixed_args()
+    tier = tiers.TIERS[options.tier]
+    if unknown := set(options.parts) - {part.name for part in tier.parts}:
+        parser.error(f"there is no part {min(unknown)}; the parts are: {' '.join(part.name for part in tier.parts)}")
+    seed = os.environ["MARTLET_SEED"] = os.environ.get("MARTLET_SEED") or str(tier.seed())
+    if not re.fullmatch(r"[0-9]{1,9}", seed):
+        parser.error(f"MARTLET_SEED is {seed}; it has to be a number of at most 9 digits")
+    sys.stdout.reconfigure(line_buffering=True, errors="replace")
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda number, _: sys.exit(128 + number))
+    sys.exit(run_tier(tier, tier.plan(options.parts, options.skip_build), ROOT / ".build/test-results" / options.tier))
+
+
+def run_tier(tier, parts, folder):
+    """The exit status: 0 if no test has failed."""
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True)
+    print(f"MARTLET_SEED={os.environ['MARTLET_SEED']}; the logs are in {folder}")
+    finished = []
+    for part in parts:
+        print(f"== {time.strftime('%X')} {part.name}")
+        start = time.monotonic()
+        results = run_part(part, folder)
+        finished.append((part.name, results, time.monotonic() - start))
+        write_durations(folder / "durations.tsv", finished)
+        print(f"   {part.name}: {summary(results)} in {clock(finished[-1][2])}")
+        if part.is_precondition and count(results, Outcome.FAILED):
+            print(f"The other parts do not run without {part.name}.")
+            break
+    return report(tier, finished)
+
+
+def run_part(part, folder):
+    try:
+        waiting = list(part.steps())
+        if not waiting:
+            raise tiers.NotBuilt("it has no steps")
+    except tiers.NotBuilt as error:
+        print(f"FAILED {part.name}: {error}")
+        return [Result(part.name, Outcome.FAILED, 0, str(error))]
+    running, results, shown = [], [], time.monotonic()
+    try:
+        while waiting or running:
+            while waiting and len(running) < part.width:
+                waiting[0].start(folder)
+                running.append(waiting.pop(0))
+            time.sleep(0.1)
+            for step in [step for step in running if step.has_ended()]:
+                running.remove(step)
+                results += finish(step)
+            if running and time.monotonic() - shown > PROGRESS_SECONDS:
+                shown = time.monotonic()
+                states = [f"{step.name} {clock(step.seconds)} {step.progress()[:60]}" for step in running]
+                print("   " + "; ".join([summary(results), *states] if results else states))
+    finally:
+        for step in running:
+            step.interrupt()
+    return results
+
+
+def finish(step):
+    results = [refuse_needless_skip(result) for result in step.finish()]
+    failures = [result for result in results if result.outcome == Outcome.FAILED]
+    if failures and (details := step.failure_details()):
+        print(details)
+    for failure in failures:
+        print(f"FAILED {failure.name}\n{textwrap.indent(failure.reason, '    ')}")
+    return results
+
+
+def refuse_needless_skip(result):
+    """A test must not skip for want of a variable that is set: it is in a tier that hides the variable."""
+    match = re.fullmatch(r"(\w+) is not set", result.reason)
+    if result.outcome == Outcome.SKIPPED and match and os.environ.get(match[1]):
+        return dataclasses.replace(result, outcome=Outcome.FAILED, reason=f"needs {match[1]}: mark it as gate or nightly")
+    return result
+
+
+def write_durations(path, finished):
+    rows = sorted(((result, part) for part, results, _ in finished for result in results), key=lambda row: -row[0].seconds)
+    path.write_text("".join(f"{result.seconds:.2f}\t{result.outcome}\t{part}\t{result.name}\n" for result, part in rows))
+
+
+def report(tier, finished):
+    everything = [result for _, results, _ in finished for result in results]
+    skipped = sorted((result.reason, result.name) for result in everything if result.outcome == Outcome.SKIPPED)
+    for reason, group in itertools.groupby(skipped, key=lambda row: row[0]):
+        print(f"SKIPPED: {reason}", *dict.fromkeys(f"    {name}" for _, name in group), sep="\n")
+    print(f"\n{'part':<20}{'passed':>8}{'failed':>8}{'skipped':>8}{'time':>8}")
+    for name, results, seconds in [*finished, ("all", everything, sum(seconds for *_, seconds in finished))]:
+        print(f"{name:<20}{''.join(f'{count(results, outcome):>8}' for outcome in Outcome)}{clock(seconds):>8}")
+    print()
+    for name, results, _ in finished:
+        if failures := [result.name for result in results if result.outcome == Outcome.FAILED]:
+            selection = "" if name == tiers.BUILD else f" PARTS={name}"
+            print(*(f"FAILED {failure}" for failure in failures), sep="\n")
+            print(f"    again: MARTLET_SEED={os.environ['MARTLET_SEED']} make {tier.target}{selection}")
+    print(summary(everything))
+    return 1 if count(everything, Outcome.FAILED) else 0
+
+
+def clock(seconds):
+    return f"{int(seconds) // 60}:{int(seconds) % 60:02}"
+
+
+if __name__ == "__main__":
+    main()

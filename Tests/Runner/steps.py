@@ -1,0 +1,152 @@
+"""The processes that a tier runs. Each writes to a log of its own, and is judged by its exit status and its report."""
+import contextlib
+import os
+import re
+import shlex
+import signal
+import subprocess
+import time
+from pathlib import Path
+
+from results import Outcome, Result, SwiftEvents, count, read_junit
+
+ROOT = Path(__file__).resolve().parents[2]
+PROCESSORS = len(os.sched_getaffinity(0))
+# The exit status by which a command says that it cannot run here, as in Automake. Its last line is the reason.
+SKIP_STATUS = 77
+
+
+class Command:
+    """A process that counts as one test.
+
+    `variables` are added to the environment; the value None removes one. After `timeout` seconds the process is killed, and fails.
+    """
+
+    def __init__(self, name, *command, timeout=3600, **variables):
+        self.name, self.command, self.timeout, self.variables = name, [*map(str, command)], timeout, variables
+        self.log = self.process = self.started = None
+
+    def start(self, folder):
+        self.log = folder / f"{self.name}.log"
+        environment = {name: value for name, value in (os.environ | self.variables).items() if value is not None}
+        self.started = time.monotonic()
+        with open(self.log, "w") as log:
+            # A shell reports a missing program as any other failure.
+            self.process = subprocess.Popen(
+                ["sh", "-c", 'exec "$@"', "sh", *self.command, *self.report_options()], cwd=ROOT, env=environment,
+                stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, process_group=0)
+
+    @property
+    def seconds(self):
+        return time.monotonic() - self.started
+
+    def has_ended(self):
+        return self.process.poll() is not None or self.seconds > self.timeout
+
+    def kill(self):
+        """Kills the process, and the servers that it may have left behind."""
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.process.pid, signal.SIGKILL)
+        self.process.wait()
+
+    def interrupt(self):
+        """Gives the process some seconds to clean up, as after Ctrl-C."""
+        with contextlib.suppress(ProcessLookupError, subprocess.TimeoutExpired):
+            os.killpg(self.process.pid, signal.SIGINT)
+            self.process.wait(10)
+        self.kill()
+
+    def finish(self):
+        """The results of a process that has ended. If it has failed, so has at least one of them."""
+        status = self.process.poll()
+        self.kill()
+        if status == SKIP_STATUS:
+            return [Result(self.name, Outcome.SKIPPED, self.seconds, self.output(1))]
+        results, problem = self.read_report()
+        if status is None:
+            problem = f"killed after {self.timeout} s. {problem}"
+        elif status != 0 and (problem or not count(results, Outcome.FAILED)):
+            problem = f"ended with status {status}. {problem}"
+        if problem:
+            return [*results, Result(self.name, Outcome.FAILED, self.seconds, f"{self.line} {problem}\n{self.output(100)}")]
+        return results or [Result(self.name, Outcome.PASSED, self.seconds)]
+
+    @property
+    def line(self):
+        """The command as one would type it."""
+        return shlex.join([*(f"{name}={value}" for name, value in self.variables.items() if value is not None), *self.command])
+
+    def output(self, lines):
+        return "\n".join(self.log.read_text(errors="replace").splitlines()[-lines:])
+
+    def progress(self):
+        return self.output(1)
+
+    def failure_details(self):
+        """What the log has about failed tests, beyond the reasons in their results."""
+        return ""
+
+    def report_options(self):
+        return []
+
+    def read_report(self):
+        """The results of single tests, and a sentence if the report shows that the run as a whole has failed."""
+        return [], ""
+
+
+class SwiftTests(Command):
+    """The `expected` Swift tests of `program` that match `pattern`. They run serially: only then are the reported durations theirs."""
+
+    def __init__(self, name, program, pattern, expected, **variables):
+        super().__init__(
+            name, program, "--testing-library", "swift-testing", "--no-parallel", "--filter", pattern, timeout=1800, **variables)
+        self.expected = expected
+
+    @property
+    def report(self):
+        return self.log.with_suffix(".jsonl")
+
+    def report_options(self):
+        self.report.unlink(missing_ok=True)
+        return ["--event-stream-version", "0", "--event-stream-output-path", self.report]
+
+    def progress(self):
+        events = SwiftEvents(self.report)
+        return f"{len(events.results)} of {len(events.functions)} tests"
+
+    def read_report(self):
+        events = SwiftEvents(self.report)
+        if not events.has_ended:
+            return events.results, f"These tests have not ended: {', '.join(events.unfinished[:20]) or 'none'}."
+        found = len(events.functions)
+        return events.results, "" if found == self.expected else f"The filter has selected {found} tests instead of {self.expected}."
+
+
+class Pytest(Command):
+    """The tests below `paths` that the expression `markers` selects, in `workers` processes."""
+
+    def __init__(self, name, paths, markers, workers=PROCESSORS, **variables):
+        super().__init__(
+            name, ".venv/bin/python", "-m", "pytest", "-n", workers, "-m", markers, *paths,
+            *shlex.split(os.environ.get("PYTEST_FLAGS", "")), **variables)
+
+    @property
+    def report(self):
+        return self.log.with_suffix(".xml")
+
+    def report_options(self):
+        self.report.unlink(missing_ok=True)
+        return ["-o", "console_output_style=count", "-v", f"--junitxml={self.report}"]
+
+    def progress(self):
+        done = re.findall(r"^\[gw\d+\] \[ *(\d+)/(\d+)\] (\w+)", self.log.read_text(errors="replace"), re.MULTILINE)
+        failed = sum(outcome in ("FAILED", "ERROR") for *_, outcome in done)
+        return f"{done[-1][0]} of {done[-1][1]} tests, {failed} failed" if done else "no test has ended yet"
+
+    def failure_details(self):
+        details = re.search(r"^=+ (ERRORS|FAILURES) =+$.*?(?=^-+ generated xml file)", self.log.read_text(errors="replace"), re.M | re.S)
+        return details[0] if details else ""
+
+    def read_report(self):
+        results = read_junit(self.report)
+        return results, "" if results else "No test has run."

@@ -1,0 +1,175 @@
+"""What each tier runs, in which order. CONTRIBUTING.md says which test belongs where.
+
+Parts run one after the other, so tests with real processes and timeouts never compete with a build. Within a part, as many
+processes run at a time as keep the processors busy without a queue.
+"""
+import os
+import random
+import re
+import subprocess
+from collections import Counter
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+
+from steps import PROCESSORS, ROOT, Command, Pytest, SwiftTests
+
+BUILD = "build"
+SIMULATORS = ".build/planted/release"
+# For tests that wait about a third of their time, and for those that wait more than half of it.
+SOME_WAITING, MUCH_WAITING = PROCESSORS * 3 // 2, PROCESSORS * 2
+# Patterns of Swift suites. In the nightly tier the part `damage` has the first; the second are long and have one thread.
+DAMAGE = "Damage|TornTailTests"
+SINGLE_THREADED = (
+    r"ModelTests|DamageTests|^(Controller|EtcdStore|Fuzz|GroupCoordinator|JSONSchemas|KafkaProtocolMore|LogStorage|Tidy)Tests\.")
+ADDRESS_SANITIZER = {"ASAN_OPTIONS": "detect_leaks=0"}
+# The nightly acceptance tests by part. The part `acceptance` has those of all other files.
+ACCEPTANCE_FILES = {
+    "kills": ["test_*kill*.py", "test_cluster_losses.py"],
+    "ecosystem": ["test_*ecosystem.py"],
+    "migration": ["test_migration.py", "test_import.py", "test_mirrors_export.py", "test_mirrors_sources.py"],
+    "bounds": ["test_*bounds.py", "test_fuzz.py"],
+    "packaging": ["test_installed.py"],
+}
+
+
+class NotBuilt(Exception):
+    """A part cannot list its steps, as the program that knows them is missing."""
+
+
+@dataclass(frozen=True)
+class Part:
+    """One row of the closing table. `builds` are the targets of the Makefile that its steps need; `width` steps run at a time."""
+
+    name: str
+    steps: Callable[[], Iterable[Command]]
+    builds: tuple[str, ...] = ()
+    width: int = 1
+    # After a failure of this part the tier ends.
+    is_precondition: bool = False
+
+
+@dataclass(frozen=True)
+class Tier:
+    """`target` is the tier's name in the Makefile; `seed` gives MARTLET_SEED where it is not set."""
+
+    target: str
+    seed: Callable[[], int]
+    parts: list[Part]
+    goes_on_after_failed_build: bool = False
+
+    def plan(self, names, skips_build):
+        """The named parts, or all, with one part `build` before the first that needs it."""
+        parts = [part for part in self.parts if part.name in names or not names]
+        targets = [] if skips_build else list(dict.fromkeys(target for part in parts for target in part.builds))
+        if targets:
+            # The longest builds start first, so that no processor is idle at the end.
+            targets.sort(key=lambda target: target not in ("build", "build-simulators"))
+            build = Part(
+                BUILD, lambda: map(make, targets), width=PROCESSORS, is_precondition=not self.goes_on_after_failed_build)
+            parts.insert(next(index for index, part in enumerate(parts) if part.builds), build)
+        return parts
+
+
+def make(target):
+    return Command(target, "make", "--no-print-directory", target)
+
+
+def listed_by(*command):
+    try:
+        return subprocess.run(command, cwd=ROOT, text=True, capture_output=True, check=True).stdout.splitlines()
+    except (OSError, subprocess.CalledProcessError) as error:
+        raise NotBuilt(error) from error
+
+
+def swift_tests(name, build, only="", without=None, by_suite=False, **variables):
+    """A step for each test target, or each suite, the largest first. A crash then ends only the tests of one."""
+    program = f"{build}/martletPackageTests.xctest"
+    suites = Counter(test.split("/")[0] for test in listed_by(program, "--testing-library", "swift-testing", "--list-tests"))
+    groups = {}
+    for suite in suites:
+        if re.search(only, suite) and not (without and re.search(without, suite)):
+            groups.setdefault(suite if by_suite else suite.split(".")[0], []).append(suite)
+    sizes = Counter({group: sum(suites[suite] for suite in members) for group, members in groups.items()})
+    for group, size in sizes.most_common():
+        members = groups[group]
+        is_whole = members == [suite for suite in suites if suite.startswith(f"{group}.")]
+        pattern = rf"^{group}\." if is_whole else f"^({'|'.join(map(re.escape, members))})(/|$)"
+        yield SwiftTests(f"{name}-{group}", program, pattern, size, **variables)
+
+
+def quick_swift():
+    return swift_tests("swift", ".build/debug", TEST_TIER="quick")
+
+
+def quick_acceptance():
+    # Without these variables the tier is the same on every machine.
+    yield Pytest(
+        "acceptance", ["Tests/Acceptance", "Tests/Examples", "Tests/Runner"], "not gate and not nightly", MUCH_WAITING,
+        KAFKA_HOME=None, WIRE_HOME=None, SERVERS_HOME=None)
+
+
+def nightly_acceptance(name):
+    def files(patterns):
+        return {path.relative_to(ROOT) for pattern in patterns for path in (ROOT / "Tests/Acceptance").glob(pattern)}
+
+    if name in ACCEPTANCE_FILES:
+        own, workers = files(ACCEPTANCE_FILES[name]), PROCESSORS
+    else:
+        own, workers = files(["test_*.py"]) - files(sum(ACCEPTANCE_FILES.values(), [])), SOME_WAITING
+    return Part(name, lambda: [Pytest(name, sorted(own), "nightly", workers)], ("build",))
+
+
+def address_sanitizer():
+    return swift_tests("address", ".build/address/release", without=DAMAGE, **ADDRESS_SANITIZER)
+
+
+def damage():
+    return swift_tests(
+        "damage", ".build/address/release", only=DAMAGE, by_suite=True, MARTLET_DAMAGE="full", MARTLET_FLIPS="10000",
+        MARTLET_STARTS="200", **ADDRESS_SANITIZER)
+
+
+def thread_sanitizer():
+    return swift_tests("thread", ".build/thread/release", without=SINGLE_THREADED)
+
+
+def fuzzers():
+    seconds = setting("FUZZ_SECONDS", 8)
+    yield Command("fuzzers", "Fuzz/run", "long", timeout=1800 + 30 * seconds, FUZZ_SECONDS=str(seconds))
+
+
+def planted_bugs():
+    for bug in listed_by(f"{SIMULATORS}/PlantedBugs", "list"):
+        yield Command(f"planted-{bug}", f"{SIMULATORS}/PlantedBugs", bug, timeout=1800)
+
+
+def simulations():
+    seconds, first = setting("SIMULATION_SECONDS", 15), os.environ["MARTLET_SEED"]
+    for model in listed_by(f"{SIMULATORS}/Simulate", "list"):
+        yield Command(f"simulate-{model}", f"{SIMULATORS}/Simulate", model, first, f"{seconds}s", timeout=600 + 2 * seconds)
+
+
+def setting(variable, default):
+    return int(os.environ.get(variable) or default)
+
+
+TIERS = {
+    "quick": Tier("test", lambda: 1, [
+        Part("lint", lambda: [make("lint")], is_precondition=True),
+        Part("swift", quick_swift, ("build-tests",), width=SOME_WAITING),
+        Part("acceptance", quick_acceptance, ("build",)),
+    ]),
+    "gate": Tier("test-gate", lambda: 1, [
+        Part("gate", lambda: [Pytest("gate", ["Tests/Acceptance", "Tests/Examples"], "gate")], ("build",)),
+    ]),
+    "nightly": Tier("nightly", lambda: random.randrange(2, 1_000_000_000), goes_on_after_failed_build=True, parts=[
+        *map(nightly_acceptance, ["acceptance", *ACCEPTANCE_FILES]),
+        Part("examples", lambda: [Pytest("examples", ["Tests/Examples"], "nightly")], ("build",)),
+        Part("address", address_sanitizer, ("build-address",), width=SOME_WAITING),
+        Part("thread", thread_sanitizer, ("build-thread",), width=SOME_WAITING),
+        Part("damage", damage, ("build-address",), width=PROCESSORS),
+        Part("fuzzers", fuzzers, ("build-fuzzers",)),
+        Part("planted", planted_bugs, ("build-simulators",), width=PROCESSORS),
+        Part("simulations", simulations, ("build-simulators",), width=PROCESSORS),
+    ]),
+}
