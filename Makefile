@@ -184,7 +184,7 @@ fuzz: toolchain build-packages ## Fuzz every parser for hours (FUZZ_SECONDS: tim
 	Fuzz/run long $(FUZZ_TARGETS)
 
 soak: build test-packages $(VENV) ## Send 10,000,000 malformed or hostile frames to a broker (FUZZ_FRAMES: another number)
-	FUZZ_FRAMES=$(or $(FUZZ_FRAMES),10000000) $(PYTEST) Tests/Acceptance/test_fuzz.py -s $(PYTEST_FLAGS)
+	FUZZ_FRAMES=$(or $(FUZZ_FRAMES),10000000) $(PYTEST) Tests/Acceptance/test_fuzz.py -k many -s $(PYTEST_FLAGS)
 
 damage: toolchain build-packages ## Damage stored files at every byte and bit; the normal tests try only some of them
 	MARTLET_DAMAGE=full MARTLET_FLIPS=10000 MARTLET_STARTS=200 swift test --filter 'Damage|TornTailTests'
