@@ -150,21 +150,21 @@ test-gate: test-tools java-packages .build/examples/messaging/installed ## Run w
 nightly: test-tools java-packages all-examples ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (an hour)
 	$(RUN_TIER) nightly $(PARTS)
 
-test-swift: test-tools ## Run all tests of the Swift packages, of every tier
+test-swift: test-tools java-packages ## Run all tests of the Swift packages, of every tier
 	$(TEST_ENVIRONMENT) swift test
 
 test-fuzz: toolchain build-packages ## Fuzz every parser for some seconds, under the address sanitizer
 	Fuzz/run short
 
-test-sanitized: test-tools build-address build-thread ## Run all tests of the Swift packages under the address and the thread sanitizer
+test-sanitized: test-tools java-packages build-address build-thread ## Run all tests of the Swift packages under the address and the thread sanitizer
 	$(TEST_ENVIRONMENT) ASAN_OPTIONS=detect_leaks=0 .build/address/release/martletPackageTests.xctest --testing-library swift-testing
 	$(TEST_ENVIRONMENT) .build/thread/release/martletPackageTests.xctest --testing-library swift-testing
 
 test-acceptance: build test-tools java-packages ## Run real clients and tools against the release: the tests of every tier
-	$(PYTEST) Tests/Acceptance -n $$(nproc) $(PYTEST_FLAGS)
+	$(PYTEST) Tests/Acceptance -n 3 $(PYTEST_FLAGS)
 
 test-examples: build test-tools java-packages all-examples ## Run the applications in Examples, and kill their parts
-	$(PYTEST) Tests/Examples -n $$(nproc) $(PYTEST_FLAGS)
+	$(PYTEST) Tests/Examples -n 2 $(PYTEST_FLAGS)
 
 build-tests: toolchain build-packages
 	swift build --build-tests

@@ -13,7 +13,7 @@ import groups
 from clusters import ask
 
 MEGABYTES = int(os.environ.get("GROWTH_MEGABYTES", 20))
-READERS = [groups.ClassicMember, groups.ConsumerProtocolMember, groups.KafkaPythonMember]
+LIBRDKAFKA = [groups.ClassicMember, groups.ConsumerProtocolMember]
 PARTITIONS = 3
 
 
@@ -34,7 +34,10 @@ def history(broker):
 
 @pytest.mark.martlet
 @pytest.mark.timeout(900)
-def test_a_broker_grows_to_three_and_shrinks_to_one_under_its_clients(tmp_path):
+@pytest.mark.parametrize("kinds", [
+    pytest.param(LIBRDKAFKA, id="librdkafka"),
+    pytest.param([*LIBRDKAFKA, groups.KafkaPythonMember], id="and-kafka-python", marks=pytest.mark.nightly)])
+def test_a_broker_grows_to_three_and_shrinks_to_one_under_its_clients(tmp_path, kinds):
     with clusters.Etcd(tmp_path) as etcd:
         first, *others = [
             brokers.Martlet(tmp_path / f"broker-{node}", {**groups.SETTINGS, "node.id": node, **settings})
@@ -42,7 +45,7 @@ def test_a_broker_grows_to_three_and_shrinks_to_one_under_its_clients(tmp_path):
         with first:
             write_history(first)
             ask(first, "topic", "create", "live", "--partitions", f"{PARTITIONS}")
-            readers = [groups.Group(first, kind.name_of_client, "live", PARTITIONS, kind) for kind in READERS]
+            readers = [groups.Group(first, kind.name_of_client, "live", PARTITIONS, kind) for kind in kinds]
             for group in readers:
                 group.grow(2)
             load = groups.Load(first, "live", PARTITIONS, rate=200)

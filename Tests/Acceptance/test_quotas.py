@@ -6,6 +6,7 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 import clients
+from clusters import ask
 
 # Seconds' worth of a quota that may be used at once: the window that is not measured yet.
 WINDOW = 10
@@ -70,8 +71,16 @@ def test_confluent_reports_the_throttle_and_keeps_to_it(kafka_tools, broker):
     assert 2_000 * size <= quota * (elapsed + WINDOW + 1), elapsed
 
 
+def test_a_change_reaches_a_running_producer(broker):
+    throttle_a_running_producer(broker, lambda: ask(broker, "quota", "set", "producer_byte_rate=1000", "--client-id", "live"))
+
+
 @pytest.mark.nightly
-def test_a_change_reaches_a_running_producer(kafka_tools, broker):
+def test_so_does_a_change_by_kafkas_tool(kafka_tools, broker):
+    throttle_a_running_producer(broker, lambda: set_quota(kafka_tools, "live", producer_byte_rate=1_000))
+
+
+def throttle_a_running_producer(broker, limit):
     clients.create_topic(broker, "live")
     throttles = []
     producer = Producer({
@@ -85,7 +94,7 @@ def test_a_change_reaches_a_running_producer(kafka_tools, broker):
 
     send(100)
     assert not throttles
-    set_quota(kafka_tools, "live", producer_byte_rate=1_000)
+    limit()
     deadline = time.monotonic() + 30
     while not throttles and time.monotonic() < deadline:
         send(20)

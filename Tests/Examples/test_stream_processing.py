@@ -10,7 +10,8 @@ import pytest
 
 from running import ROOT, Running, eventually
 
-pytestmark = pytest.mark.nightly
+# One worker runs them all, as they share the running example.
+pytestmark = [pytest.mark.nightly, pytest.mark.xdist_group("group-stream-processing")]
 HOUR = 3_600_000
 NOT_SALES = [
     "junk", "[]", None, {"item": 1, "cents": 1}, {"item": "tea", "cents": "1"}, {"item": "tea", "cents": 2**70}]

@@ -11,9 +11,20 @@ from pathlib import Path
 from results import Outcome, Result, SwiftEvents, count, read_junit
 
 ROOT = Path(__file__).resolve().parents[2]
-PROCESSORS = len(os.sched_getaffinity(0))
 # The exit status by which a command says that it cannot run here, as in Automake. Its last line is the reason.
 SKIP_STATUS = 77
+
+
+def usable_processors():
+    """Those that this process may run on, within a container's quota. At most 4, as all tests share one disk."""
+    limits = [4, len(os.sched_getaffinity(0))]
+    with contextlib.suppress(OSError, ValueError):
+        quota, period = map(int, Path("/sys/fs/cgroup/cpu.max").read_text().split())
+        limits.append(max(1, quota // period))
+    return min(limits)
+
+
+PROCESSORS = usable_processors()
 
 
 class Command:

@@ -116,7 +116,9 @@ def nightly_acceptance(name):
         own, workers = files(ACCEPTANCE_FILES[name]), PROCESSORS
     else:
         own, workers = files(["test_*.py"]) - files(sum(ACCEPTANCE_FILES.values(), [])), SOME_WAITING
-    return Part(name, lambda: [Pytest(name, sorted(own), "nightly", workers)], ("build",))
+    # Clusters are killed over Debian's etcd 3.4, which `make cluster` uses. The other parts have version 3.6.
+    variables = {"SERVERS_HOME": None} if name == "kills" else {}
+    return Part(name, lambda: [Pytest(name, sorted(own), "nightly", workers, **variables)], ("build",))
 
 
 def address_sanitizer():
