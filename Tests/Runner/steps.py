@@ -79,7 +79,7 @@ class Command:
         elif status != 0 and (problem or not count(results, Outcome.FAILED)):
             problem = f"ended with status {status}. {problem}"
         if problem:
-            return [*results, Result(self.name, Outcome.FAILED, self.seconds, f"{self.line} {problem}\n{self.output(100)}")]
+            return [*results, Result(self.name, Outcome.FAILED, self.seconds, f"{self.line} {problem}\n{self.diagnosis()}")]
         return results or [Result(self.name, Outcome.PASSED, self.seconds)]
 
     @property
@@ -89,6 +89,11 @@ class Command:
 
     def output(self, lines):
         return "\n".join(self.log.read_text(errors="replace").splitlines()[-lines:])
+
+    def diagnosis(self):
+        """The end of the log, and what a sanitizer has found anywhere in it."""
+        findings = re.findall(r"^SUMMARY: \w+Sanitizer.*", self.log.read_text(errors="replace"), re.MULTILINE)
+        return "\n".join([self.output(60), *dict.fromkeys(findings), f"The whole log: {self.log}"])
 
     def progress(self):
         return self.output(1)

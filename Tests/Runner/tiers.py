@@ -15,12 +15,16 @@ from steps import PROCESSORS, ROOT, Command, Pytest, SwiftTests
 
 BUILD = "build"
 SIMULATORS = ".build/planted/release"
+DEBUG_BUILD, ADDRESS_BUILD, THREAD_BUILD = ".build/debug", ".build/address/release", ".build/thread/release"
 # For tests that wait about a third of their time, and for those that wait more than half of it.
 SOME_WAITING, MUCH_WAITING = PROCESSORS * 3 // 2, PROCESSORS * 2
-# Patterns of Swift suites. In the nightly tier the part `damage` has the first; the second are long and have one thread.
+# Patterns of Swift suites: those of the part `damage`; those whose models the part `simulations` runs with far more seeds, in an
+# optimized build; and those that are long and have one thread.
 DAMAGE = "Damage|TornTailTests"
+LONG_SIMULATIONS = r"^BrokerTests\.(Cluster|Transaction)ModelTests|\.(Log|Compaction)ModelTests|EtcdLogRunTests"
 SINGLE_THREADED = (
-    r"ModelTests|DamageTests|^(Controller|EtcdStore|Fuzz|GroupCoordinator|JSONSchemas|KafkaProtocolMore|LogStorage|Tidy)Tests\.")
+    r"ModelTests|DamageTests|CrashTests|ProducerLossTests|LogCommandTests|"
+    r"^(AvroSchemas|Controller|EtcdStore|Fuzz|GroupCoordinator|JSONSchemas|KafkaProtocolMore|LogStorage|Metadata|Records|Tidy)Tests\.")
 ADDRESS_SANITIZER = {"ASAN_OPTIONS": "detect_leaks=0"}
 # The nightly acceptance tests by part. The part `acceptance` has those of all other files.
 ACCEPTANCE_FILES = {
@@ -98,7 +102,7 @@ def swift_tests(name, build, only="", without=None, by_suite=False, **variables)
 
 
 def quick_swift():
-    return swift_tests("swift", ".build/debug", TEST_TIER="quick")
+    return swift_tests("swift", DEBUG_BUILD, TEST_TIER="quick")
 
 
 def quick_acceptance():
@@ -115,24 +119,26 @@ def nightly_acceptance(name):
     if name in ACCEPTANCE_FILES:
         own, workers = files(ACCEPTANCE_FILES[name]), PROCESSORS
     else:
-        own, workers = files(["test_*.py"]) - files(sum(ACCEPTANCE_FILES.values(), [])), SOME_WAITING
+        own, workers = files(["test_*.py"]) - files(sum(ACCEPTANCE_FILES.values(), [])), MUCH_WAITING
     # Clusters are killed over Debian's etcd 3.4, which `make cluster` uses. The other parts have version 3.6.
     variables = {"SERVERS_HOME": None} if name == "kills" else {}
     return Part(name, lambda: [Pytest(name, sorted(own), "nightly", workers, **variables)], ("build",))
 
 
 def address_sanitizer():
-    return swift_tests("address", ".build/address/release", without=DAMAGE, **ADDRESS_SANITIZER)
+    # Under the sanitizer one random seed of a cluster can take ten minutes, so these have the seeds of `make test`.
+    yield from swift_tests(
+        "address", ADDRESS_BUILD, only=LONG_SIMULATIONS, by_suite=True, TEST_TIER="quick", MARTLET_SEED="1", **ADDRESS_SANITIZER)
+    yield from swift_tests("address", ADDRESS_BUILD, without=LONG_SIMULATIONS, **ADDRESS_SANITIZER)
 
 
 def damage():
     return swift_tests(
-        "damage", ".build/address/release", only=DAMAGE, by_suite=True, MARTLET_DAMAGE="full", MARTLET_FLIPS="10000",
-        MARTLET_STARTS="200", **ADDRESS_SANITIZER)
+        "damage", DEBUG_BUILD, only=DAMAGE, by_suite=True, MARTLET_DAMAGE="full", MARTLET_FLIPS="10000", MARTLET_STARTS="200")
 
 
 def thread_sanitizer():
-    return swift_tests("thread", ".build/thread/release", without=SINGLE_THREADED)
+    return swift_tests("thread", THREAD_BUILD, without=SINGLE_THREADED, TEST_TIER="quick")
 
 
 def fuzzers():
@@ -169,7 +175,7 @@ TIERS = {
         Part("examples", lambda: [Pytest("examples", ["Tests/Examples"], "nightly")], ("build",)),
         Part("address", address_sanitizer, ("build-address",), width=SOME_WAITING),
         Part("thread", thread_sanitizer, ("build-thread",), width=SOME_WAITING),
-        Part("damage", damage, ("build-address",), width=PROCESSORS),
+        Part("damage", damage, ("build-tests",), width=PROCESSORS),
         Part("fuzzers", fuzzers, ("build-fuzzers",)),
         Part("planted", planted_bugs, ("build-simulators",), width=PROCESSORS),
         Part("simulations", simulations, ("build-simulators",), width=PROCESSORS),
