@@ -96,7 +96,7 @@ help: ## Show this list
 	@echo 'LISTEN=$(LISTEN), DATA=$(DATA) and HTTP=$(HTTP) are where "run" listens, keeps its data and serves its'
 	@echo 'metrics (HTTP= for none); REGISTRY=$(REGISTRY) is where it serves schemas (REGISTRY= for nowhere).'
 	@echo "PARTS selects some parts of a tier of tests: make nightly PARTS='kills fuzzers'"
-	@echo "PYTEST_FLAGS go to the acceptance tests: make test-acceptance PYTEST_FLAGS='-k kill9'"
+	@echo "PYTEST_FLAGS go to pytest: make test-acceptance PYTEST_FLAGS='-k kill9'"
 
 run: build ## Build a release and start a broker on localhost:9092 with its data in ./data
 	@echo 'Starting on $(LISTEN) with its data in $(DATA). For another one: make run LISTEN=localhost:9093 DATA=data2 HTTP=localhost:9645 REGISTRY=localhost:8082'

@@ -11,6 +11,7 @@ import dataclasses
 import itertools
 import os
 import re
+import shlex
 import shutil
 import signal
 import sys
@@ -32,10 +33,10 @@ def main():
     options = parser.parse_intermixed_args()
     tier = tiers.TIERS[options.tier]
     if unknown := set(options.parts) - {part.name for part in tier.parts}:
-        parser.error(f"there is no part {min(unknown)}; the parts are: {' '.join(part.name for part in tier.parts)}")
+        sys.exit(f"make {tier.target} has no part {min(unknown)}; its parts are: {' '.join(part.name for part in tier.parts)}")
     seed = os.environ["MARTLET_SEED"] = os.environ.get("MARTLET_SEED") or str(tier.seed())
     if not re.fullmatch(r"[0-9]{1,9}", seed):
-        parser.error(f"MARTLET_SEED is {seed}; it has to be a number of at most 9 digits")
+        sys.exit(f"MARTLET_SEED is {seed}; it has to be a number of at most 9 digits")
     sys.stdout.reconfigure(line_buffering=True, errors="replace")
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda number, _: sys.exit(128 + number))
@@ -124,6 +125,8 @@ def report(tier, finished):
     for name, results, _ in finished:
         if failures := [result.name for result in results if result.outcome == Outcome.FAILED]:
             selection = "" if name == tiers.BUILD else f" PARTS={name}"
+            if flags := os.environ.get("PYTEST_FLAGS"):
+                selection += f" PYTEST_FLAGS={shlex.quote(flags)}"
             print(*(f"FAILED {failure}" for failure in failures), sep="\n")
             print(f"    again: MARTLET_SEED={os.environ['MARTLET_SEED']} make {tier.target}{selection}")
     print(summary(everything))

@@ -165,4 +165,4 @@ class Pytest(Command):
 
     def read_report(self):
         results = read_junit(self.report)
-        return results, "" if results else "No test has run."
+        return results, "" if results else "No test has run: is the selected one in another tier?"
