@@ -36,7 +36,12 @@ public struct Certificate: Sendable {
         X509_check_ip_asc(pointer, host, 0) == 1 || X509_check_host(pointer, host, 0, 0, nil) == 1
     }
 
-    func hasIssued(_ other: Certificate) -> Bool { X509_check_issued(pointer, other.pointer) == X509_V_OK }
+    /// The signature is checked too, since two authorities may have one name.
+    func hasIssued(_ other: Certificate) -> Bool {
+        defer { ERR_clear_error() }
+        return X509_check_issued(pointer, other.pointer) == X509_V_OK
+            && X509_verify(other.pointer, X509_get0_pubkey(pointer)) == 1
+    }
 }
 
 /// A private key with its certificates.

@@ -110,6 +110,7 @@ public final class TLSContext: Sendable {
         guard authorities.filter({ !hasRevoked($0) }).allSatisfy({ X509_STORE_add_cert(store, $0.pointer) == 1 }),
             revocationLists.allSatisfy({ X509_STORE_add_crl(store, $0.pointer) == 1 })
         else { throw .last("the trust store cannot be used") }
+        IssuerLookup.install(in: store)
         // As in Java, every certificate of the trust store is trusted, not only roots.
         let revocation = revocationLists.isEmpty ? 0 : X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL
         X509_STORE_set_flags(store, UInt(X509_V_FLAG_PARTIAL_CHAIN | revocation))

@@ -154,6 +154,22 @@ def test_certificates_that_are_refused(start, root, demand):
 
 
 @pytest.mark.martlet
+def test_two_authorities_may_have_one_name(start, root):
+    """Their certificates have no key identifiers."""
+    other, foreign = Identity(root.directory), Identity(root.directory)
+    lost = [each.issue("CN=lost") for each in (root, other)]
+    middle, twin = (other.issue("CN=middle", host=None) for _ in range(2))
+    own = middle.issue("CN=broker")
+    broker = start(MUTUAL | {
+        "ssl.keystore.location": root.write(own.key_pem() + twin.chain_pem + own.chain_pem),
+        "ssl.truststore.location": root.write(root.chain_pem + other.chain_pem),
+        "martlet.ssl.crl.location": root.write(root.revocation_list(lost[0]) + other.revocation_list(lost[1]))})
+    for version in VERSIONS:
+        assert all(is_served(broker, other.client(each.issue("CN=ann"), version)) for each in (root, other))
+        assert not any(is_served(broker, other.client(each, version)) for each in (*lost, foreign.issue("CN=ann")))
+
+
+@pytest.mark.martlet
 @pytest.mark.parametrize("version", VERSIONS)
 def test_a_new_revocation_list_ends_connections_and_tickets(start, root, version):
     middle, alice = root.issue("CN=middle", host=None), root.issue("CN=alice")
