@@ -208,6 +208,10 @@ def test_what_comes_before_a_login_is_bounded(make_broker, tmp_path):
     peer.socket.sendall(struct.pack(">i", 40_000))
     assert peer.is_closed()
     wait_until(lambda: "sasl.server.max.receive.size" in (tmp_path / "audit").read_text())
+    wait_until(lambda: "raise sasl.server.max.receive.size" in broker.log_text())
+    assert "socket.request.max.bytes" not in broker.log_text()
+    Peer(broker).scram("alice").socket.sendall(struct.pack(">i", 200 << 20))
+    wait_until(lambda: "raise socket.request.max.bytes" in broker.log_text())
     peer = Peer(broker)
     with pytest.raises(ConnectionError):
         for _ in range(5):

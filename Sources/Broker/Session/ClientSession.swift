@@ -257,7 +257,11 @@ final class ClientSession: ConnectionHandler {
     // MARK: The end
 
     func inputEnded(_ connection: Connection) {
-        if case .invalidFrameLength(let length) = connection.closeReason { warn(of: UnservedWish(frameLength: length)) }
+        if case .invalidFrameLength(let length) = connection.closeReason {
+            // Only `SaslGate` gives a connection a limit of its own.
+            let isLoggingIn = connection.maximumFrameSize != connection.options.maximumFrameSize
+            warn(of: UnservedWish(frameLength: length, isLoggingIn: isLoggingIn))
+        }
         order.inputEnded()
         goOn()
     }

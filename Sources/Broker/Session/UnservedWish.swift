@@ -13,6 +13,8 @@ enum UnservedWish: Sendable, Equatable {
     /// The number of an API that is not served. Kafka may not know the number either.
     case api(Int16)
     case longRequest(Int32)
+    /// A request that exceeds the lower limit of a connection that has not logged in.
+    case longLogin(Int32)
     /// Records for a topic that a mirror copies.
     case copiedTopic(String, mirror: String)
     /// Bytes that are not a request of Kafka's protocol, or a malformed request; with the reason.
@@ -20,7 +22,7 @@ enum UnservedWish: Sendable, Equatable {
 
     /// Tells from an impossible frame length what the client really sent: the four bytes may begin a message of another
     /// protocol.
-    init(frameLength: Int32) {
+    init(frameLength: Int32, isLoggingIn: Bool = false) {
         let bytes = withUnsafeBytes(of: frameLength.bigEndian) { Array($0) }
         if bytes.starts(with: [0x16, 0x03]) {
             self = .tls  // The record of a ClientHello.
@@ -28,8 +30,10 @@ enum UnservedWish: Sendable, Equatable {
             $0.utf8.elementsEqual(bytes)
         }) {
             self = .http
+        } else if frameLength < 0 {
+            self = .unreadable("a request of \(frameLength) bytes")
         } else {
-            self = frameLength < 0 ? .unreadable("a request of \(frameLength) bytes") : .longRequest(frameLength)
+            self = isLoggingIn ? .longLogin(frameLength) : .longRequest(frameLength)
         }
     }
 
@@ -46,6 +50,7 @@ enum UnservedWish: Sendable, Equatable {
         case .api: "a client uses an API that is not served"
         case .copiedTopic: "a producer waits for a topic that is still a copy from another cluster"
         case .longRequest: "a client sends a request that is too long"
+        case .longLogin: "a client sends a request that is too long before it has logged in"
         case .unreadable: "a client sends a malformed request"
         }
     }
@@ -65,6 +70,7 @@ enum UnservedWish: Sendable, Equatable {
         case .copiedTopic(_, let mirror):
             "write to the source, or end the copying by 'martlet mirror promote \(mirror)'"
         case .longRequest: "raise socket.request.max.bytes, or let the client send less at a time"
+        case .longLogin: "raise sasl.server.max.receive.size if the client logs in with a large token"
         case .unreadable: "check that it is a Kafka client"
         }
     }
@@ -80,7 +86,7 @@ enum UnservedWish: Sendable, Equatable {
             ]
         case .api(let number): ["api": "\(ApiKey(rawValue: number)?.name ?? "\(number)")"]
         case .copiedTopic(let topic, _): ["topic": "\(topic)"]
-        case .longRequest(let length): ["bytes": LogValue(length)]
+        case .longRequest(let length), .longLogin(let length): ["bytes": LogValue(length)]
         case .unreadable(let reason): ["reason": "\(reason)"]
         }
     }
