@@ -21,6 +21,21 @@ public struct HTTPClientRequest: Sendable {
         self.body = body
         self.timeout = timeout
     }
+
+    /// The GET that follows a redirect. It has no header, body or client certificate of this request, since they may be
+    /// credentials. The server is checked by the same authorities.
+    ///
+    /// - Throws: if `target` is neither HTTP nor HTTPS, or leads from HTTPS to HTTP.
+    public func redirected(to target: String) throws(HTTPClientError) -> HTTPClientRequest {
+        let schemes = url.lowercased().hasPrefix("http://") ? ["http://", "https://"] : ["https://"]
+        guard schemes.contains(where: { target.lowercased().hasPrefix($0) }) else {
+            throw HTTPClientError("a redirect is only followed to \(schemes.joined(separator: " or "))")
+        }
+        var next = self
+        (next.url, next.method, next.body, next.headers) = (target, nil, nil, [])
+        next.tls = TLSFiles(authorities: tls.authorities)
+        return next
+    }
 }
 
 /// Files in PEM for connections with TLS.
@@ -42,6 +57,8 @@ public struct HTTPAnswer: Sendable, Equatable {
     public var status: Int
     /// Empty if the body was streamed.
     public var body: [UInt8]
+    /// The absolute URL that a redirect names. The client follows none by itself.
+    public var redirect: String?
 
     public init(status: Int, body: [UInt8]) {
         self.status = status
@@ -130,7 +147,9 @@ public final class HTTPExchange {
 
     func outcome(_ result: martlet_curl_result) -> Result<HTTPAnswer, HTTPClientError> {
         if let error = result.error { return .failure(HTTPClientError(String(cString: error))) }
-        return .success(HTTPAnswer(status: Int(result.status), body: received))
+        var answer = HTTPAnswer(status: Int(result.status), body: received)
+        answer.redirect = result.redirect.map { String(cString: $0) }
+        return .success(answer)
     }
 
     func deliverPart() {

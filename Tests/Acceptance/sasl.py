@@ -173,10 +173,15 @@ class Key:
 
 
 class Provider(http.server.HTTPServer):
-    """Serves its keys; with None it is out of order."""
+    """Serves its keys; with None it is out of order. `redirects` maps paths to locations."""
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
+            self.server.authorizations.append(self.headers["Authorization"])
+            if location := self.server.redirects.get(self.path):
+                self.send_response(301)
+                self.send_header("Location", location)
+                return self.end_headers()
             keys = self.server.keys
             self.send_response(503 if keys is None else 200)
             self.end_headers()
@@ -187,7 +192,7 @@ class Provider(http.server.HTTPServer):
 
     def __init__(self, keys, tls=None):
         super().__init__(("127.0.0.1", 0), self.Handler)
-        self.keys = keys
+        self.keys, self.redirects, self.authorizations = keys, {}, []
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.url = f"http{'s' if tls else ''}://127.0.0.1:{self.server_port}/keys"

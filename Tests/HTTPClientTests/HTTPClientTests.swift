@@ -54,6 +54,19 @@ import Testing
         }
     }
 
+    @Test func aRedirectTakesNoCredentialsAlongAndKeepsTLS() throws {
+        var request = HTTPClientRequest(url: "https://a.example/", body: [1], timeout: nil)
+        request.headers = [("Authorization", "Basic YTpi")]
+        request.tls = TLSFiles(authorities: "ca", certificate: "own", key: "key")
+        let next = try request.redirected(to: "https://b.example/")
+        #expect(next.url == "https://b.example/" && next.headers.isEmpty && next.body == nil)
+        #expect(next.tls == TLSFiles(authorities: "ca"))
+        #expect(throws: HTTPClientError.self) { try request.redirected(to: "http://a.example/") }
+        request.url = "http://a.example/"
+        #expect(try request.redirected(to: "http://b.example/").url == "http://b.example/")
+        #expect(throws: HTTPClientError.self) { try request.redirected(to: "file:///keys") }
+    }
+
     @Test func statusesAreAnswersAndHeadersAreSent() throws {
         try serve(echo) { _, client, url, done in
             var request = HTTPClientRequest(url: url + "/echo", body: [1], timeout: .seconds(20))

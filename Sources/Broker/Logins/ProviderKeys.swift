@@ -10,6 +10,7 @@ import SASL
 /// Keeps the signing keys of one OAuth provider up to date. While they cannot be read, the last ones stay in use.
 final class ProviderKeys {
     private static let maximumWaiting = 1_024
+    private static let maximumRedirects = 5
 
     private let source: SaslSettings.KeySource
     private let loop: Shard
@@ -69,7 +70,19 @@ final class ProviderKeys {
         } catch {
             return finish(.failure(error))
         }
+        send(request, redirectsLeft: Self.maximumRedirects)
+    }
+
+    private func send(_ request: HTTPClientRequest, redirectsLeft: Int) {
         client?.send(request) { [unowned self] outcome in
+            if case .success(let answer) = outcome, let target = answer.redirect {
+                guard redirectsLeft > 0 else { return finish(.failure(SaslError("there are too many redirects"))) }
+                do {
+                    return send(try request.redirected(to: target), redirectsLeft: redirectsLeft - 1)
+                } catch {
+                    return finish(.failure(error))
+                }
+            }
             parse {
                 let answer = try outcome.get()
                 guard answer.status == 200 else { throw SaslError("HTTP status \(answer.status)") }

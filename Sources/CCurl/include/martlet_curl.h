@@ -67,6 +67,8 @@ typedef struct martlet_curl_result {
     long status;
     /* NULL, or why the answer is missing or incomplete. Valid until the request is closed. */
     const char *error;
+    /* NULL, or the absolute URL that a redirect names. Valid until the request is closed. */
+    const char *redirect;
 } martlet_curl_result;
 
 /* Takes the next request that is complete. False if there is none. */
