@@ -161,7 +161,7 @@ let package = Package(
                 "Authorization", "Broker", "BrokerLinks", "Bytes", "CProgram", "CSystem", "CommandLine",
                 "Configuration", "Cryptography", "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaClientCore",
                 "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Mirroring", "ProtobufSchemas",
-                "Records", "Runtime", "SASL",
+                "Records", "RegularExpressions", "Runtime", "SASL",
                 "SchemaRegistry", "Schemas", "TLS", "TextFormats",
             ],
             exclude: ["README.md"], swiftSettings: strict),

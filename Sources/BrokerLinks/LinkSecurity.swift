@@ -1,4 +1,5 @@
 import Configuration
+import SASL
 import TLS
 
 /// How connections to brokers are encrypted, and how they log in.
@@ -9,16 +10,27 @@ public struct LinkSecurity: Sendable {
     let tls: (@Sendable () -> TLSContext)?
     package let login: LoginMethod?
 
+    /// The user whose password logs in; nil for any other login.
+    public var passwordUser: String? {
+        switch login {
+        case .password(.plain(let user, _))?, .password(.scram(_, let user, _, isDelegationToken: false))?: user
+        default: nil
+        }
+    }
+
     package init(tls: (@Sendable () -> TLSContext)?, login: LoginMethod?) { (self.tls, self.login) = (tls, login) }
 
     /// Takes `security.protocol`, `ssl.*` and `sasl.*` in the names of Java's client or of librdkafka. Reads files.
     ///
     /// - Throws: an error that names the setting, and no secret.
     public init(clientProperties properties: [String: String]) throws {
+        let security = properties.filter { $0.key.hasPrefix("ssl.") || $0.key.hasPrefix("sasl.") }
+        if let key = security.filter({ Placeholder.occurs(in: $0.value) }).keys.min() {
+            throw TLSError("\(key) has a placeholder: providers serve only a broker's own settings")
+        }
         let mechanism = properties["sasl.mechanism"] ?? properties["sasl.mechanisms"]
         // Kafka would ignore these settings without a protocol, and speak plain text.
-        let wantsSecurity = properties.keys.contains { $0.hasPrefix("ssl.") || $0.hasPrefix("sasl.") }
-        let name = properties["security.protocol"]?.uppercased() ?? (wantsSecurity ? "" : "PLAINTEXT")
+        let name = properties["security.protocol"]?.uppercased() ?? (security.isEmpty ? "PLAINTEXT" : "")
         guard let chosen = SecurityProtocol(rawValue: name) else {
             throw TLSError("security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
         }

@@ -3,10 +3,66 @@ extension BrokerSettings {
     public var auditFile: String? { nonEmpty("martlet.audit.file") }
     public var auditTopic: String? { nonEmpty("martlet.audit.topic") }
 
+    /// Whether requests pass that the ACLs refuse. `enforce` in these settings wins: whoever may change settings while
+    /// the rules are observed must not be able to keep them so.
+    ///
+    /// - Parameter storedMode: the value of `martlet.authorizer.mode` that is set for all brokers at run time.
+    public func observesRules(storedMode: String?) -> Bool {
+        let own = written[BrokerKeys.authorizerMode]?.text
+        return own != "enforce" && (storedMode?.trimmed ?? own) == "observe"
+    }
+
     private func nonEmpty(_ name: String) -> String? { written[name].flatMap { $0.text.isEmpty ? nil : $0.text } }
 }
 
 extension BrokerConfiguration {
     /// Whether any listener serves a client without a login. Only then does the schema registry.
     public var admitsAnonymous: Bool { !listeners.allSatisfy(settings.authenticates) }
+}
+
+/// A way in which a broker protects its data. A broker does not start without one that the data had before. The raw values are
+/// stored in the registrations of brokers.
+public enum Protection: String, CaseIterable, Sendable {
+    /// There is an authorizer.
+    case authorizer = "martlet.authorizer"
+    /// Every listener needs a login.
+    case authentication = "martlet.authentication"
+}
+
+extension BrokerConfiguration {
+    public var protections: [Protection] {
+        (settings.hasAuthorizer ? [.authorizer] : []) + (admitsAnonymous ? [] : [.authentication])
+    }
+
+    /// Why these settings must not serve data that had some protections; nil if they may.
+    ///
+    /// - Parameters:
+    ///   - storedMode: the value of `martlet.authorizer.mode` that is set for all brokers at run time.
+    ///   - history: where the protections are known from. It begins the message.
+    public func refusal(ofDataWith earlier: [Protection], storedMode: String? = nil, history: String) -> String? {
+        guard settings.value(of: "martlet.security.accept.open") != .boolean(true) else { return nil }
+        let loss: String
+        // While the rules are only observed, the brokers of a cluster get their authorizers one by one.
+        if earlier.contains(.authorizer), !settings.hasAuthorizer, storedMode?.trimmed != "observe" {
+            loss = "authorizer.class.name is not set"
+        } else if earlier.contains(.authentication), let listener = openListeners(storedMode: storedMode).first {
+            loss = "the listener \(listener.name) needs no login, and no ACL keeps User:ANONYMOUS out"
+        } else {
+            return nil
+        }
+        return """
+            \(history), and would now be open to \(admitsAnonymous ? "everybody" : "every user"): \(loss). Start the broker \
+            with its secured settings, or with martlet.security.accept.open=true if the data is to be open
+            """
+    }
+
+    /// The listeners on which a client without a login has rights that no ACL has given.
+    public func openListeners(storedMode: String? = nil) -> [Listener] {
+        let superUsers = settings.value(of: "super.users")?.text.split(separator: ";").map { String($0).trimmed } ?? []
+        let restrictsAnonymous =
+            settings.hasAuthorizer && !settings.observesRules(storedMode: storedMode)
+            && !superUsers.contains("User:ANONYMOUS")
+            && settings.value(of: "allow.everyone.if.no.acl.found") != .boolean(true)
+        return restrictsAnonymous ? [] : listeners.filter { !settings.authenticates(on: $0) }
+    }
 }

@@ -53,9 +53,12 @@ extension BrokerConfiguration {
 
     /// The name of the listener for connections between brokers.
     static func interBrokerListener(
-        _ settings: BrokerSettings, _ listeners: [Listener], _ problems: inout [ConfigurationProblem]
+        _ settings: BrokerSettings, _ listeners: [Listener], _ advertised: [Listener]?,
+        _ problems: inout [ConfigurationProblem]
     ) -> String? {
-        guard let (key, name) = settings.chosenInterBrokerListener else { return listeners.first?.name }
+        guard let (key, name) = settings.chosenInterBrokerListener else {
+            return listeners.map(\.name).first { (advertised ?? listeners).map(\.name).contains($0) }
+        }
         let served = listeners.first { $0.name == name }?.securityProtocol.rawValue
         if let served, let wanted = settings.written["security.inter.broker.protocol"], wanted.text != served {
             problems.append(

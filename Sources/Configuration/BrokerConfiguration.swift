@@ -8,7 +8,7 @@ public struct BrokerConfiguration: Sendable {
     public let nodeId: Int32
     public let rack: String?
     public let listeners: [Listener]
-    /// The advertised address of each of `listeners`; nil if none are set.
+    /// The value of `advertised.listeners`; nil if it is not set. See `advertisedAddress(of:)`.
     public let advertisedListeners: [Listener]?
     /// The log directories: at least one, without repetitions.
     public let logDirectories: [String]
@@ -116,7 +116,7 @@ public struct BrokerConfiguration: Sendable {
         let observability = Observability(settings, &problems)
         registryListeners = settings.httpListeners("martlet.registry.listeners", &problems)
         let metadataStore = MetadataStore(settings, &problems)
-        let interBrokerListener = BrokerConfiguration.interBrokerListener(settings, listeners, &problems)
+        let interBrokerListener = BrokerConfiguration.interBrokerListener(settings, listeners, advertised, &problems)
         guard problems.isEmpty else { throw ConfigurationProblems(problems: problems) }
 
         self.settings = settings
@@ -151,6 +151,12 @@ public struct BrokerConfiguration: Sendable {
         altered.network = Network(now, BrokerConfiguration.connectionOverrides(now, &problems))
         altered.quotas = Quotas(now)
         return altered
+    }
+
+    /// The address that is advertised for a listener; nil if it has none. A wildcard host stands for this machine's name,
+    /// and port 0 for the port that is bound.
+    public func advertisedAddress(of listener: Listener) -> Listener? {
+        (advertisedListeners ?? listeners).first { $0.name == listener.name }
     }
 
     private static func nodeId(_ settings: BrokerSettings) -> Int32 {

@@ -41,9 +41,6 @@ extension BrokerKeys {
         className("create.topic.policy.class.name", about: "Java class that may refuse the creation of a topic."),
         className("alter.config.policy.class.name", about: "Java class that may refuse a change of configuration."),
         list(
-            "config.providers", "", update: .clusterWide,
-            about: "Names of the providers that replace variables, such as passwords, in configuration values."),
-        list(
             "metric.reporters", "org.apache.kafka.common.metrics.JmxReporter", update: .clusterWide,
             about: "Java classes that report metrics."),
         int("metrics.num.samples", 2, .atLeast(1), about: "Number of samples from which a metric is computed."),

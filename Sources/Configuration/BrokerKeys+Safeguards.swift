@@ -17,7 +17,6 @@ extension BrokerKeys {
         warned("ssl.provider", "all algorithms are OpenSSL's"),
         warned("sasl.kerberos.", "there is no GSSAPI"),
         warned("security.providers", "all algorithms are OpenSSL's"),
-        warned("config.providers", "variables in values are not replaced"),
         warned("remote.log.storage.system.enable", "records are kept in the log directories only"),
     ]
 

@@ -18,10 +18,16 @@ extension BrokerKeys {
             about: "Largest message in bytes that a client may send before its SASL login; 32768 unless it is set."),
         list(
             "sasl.oauthbearer.expected.audience", "",
-            about: "Audiences of which an OAuth token must name one in its claim aud; empty: it must name none."),
+            about: "Audiences of which an OAuth token must name one in its claim aud."),
         string(
             "sasl.oauthbearer.expected.issuer", nil,
-            about: "Issuer that an OAuth token must name in its claim iss; when not set, any issuer."),
+            about: "Issuer that an OAuth token must name in its claim iss."),
+        boolean(
+            "sasl.oauthbearer.allow.unverified.audience", false,
+            about: "Whether sasl.oauthbearer.expected.audience may be left out; then tokens for any audience log in."),
+        boolean(
+            "sasl.oauthbearer.allow.unverified.issuer", false,
+            about: "Whether sasl.oauthbearer.expected.issuer may be left out; then tokens of any issuer log in."),
         string(
             "sasl.oauthbearer.jwks.endpoint.url", nil,
             about: "URL of the OAuth provider's public keys, with which the broker checks tokens."),

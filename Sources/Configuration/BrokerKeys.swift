@@ -16,7 +16,7 @@ public enum BrokerKeys {
     }()
 
     /// The prefixes of names for listeners and plug-ins. Such names are accepted, but have no effect.
-    static let openPrefixes = ["listener.name.", "rsm.config.", "rlmm.config.", "config.providers."]
+    static let openPrefixes = ["listener.name.", "rsm.config.", "rlmm.config."]
 
     /// Returns advice for a key that Kafka 4.0 has removed; nil for any other name.
     static func removal(of name: String) -> String? {

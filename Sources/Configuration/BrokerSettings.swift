@@ -22,6 +22,10 @@ public struct BrokerSettings: Sendable {
         if let file = input.file { reader.read(file) }
         reader.read(environment: input.environment)
         reader.read(input.arguments)
+        reader.resolvePlaceholders(input)
+        reader.warnOfReplacedProtection()
+        reader.setAddress(input.listenAddress, of: "listeners", option: "--listen")
+        reader.setAddress(input.advertisedAddress, of: "advertised.listeners", option: "--advertise")
         guard reader.problems.isEmpty else { throw ConfigurationProblems(problems: reader.problems) }
         written = reader.settings
         warnings = reader.warnings
@@ -43,6 +47,11 @@ private struct SettingsReader {
     var settings: [String: BrokerSettings.Setting] = [:]
     var warnings: [ConfigurationProblem] = []
     var problems: [ConfigurationProblem] = []
+    /// Values with placeholders. They are resolved when all sources are read, since any source may name the providers.
+    private var unresolved: [String: (text: String, origin: ConfigurationOrigin)] = [:]
+    private var providerSettings: [String: (text: String, origin: ConfigurationOrigin)] = [:]
+    /// The first value that each key was given.
+    private var firstSettings: [String: BrokerSettings.Setting] = [:]
 
     init(suggest: @escaping @Sendable (String, [String]) -> String?) { self.suggest = suggest }
 
@@ -73,6 +82,11 @@ private struct SettingsReader {
             if variable == "MARTLET_BOOTSTRAP" { continue }
             let origin = ConfigurationOrigin.environment(variable: variable)
             guard let key = SettingsReader.key(of: variable) else {
+                // It may be the setting that closes a listener.
+                if variable.hasPrefix("MARTLET_LISTENER_NAME_") {
+                    fail("", origin, "the settings of one listener can only be in the file, or after --set")
+                    continue
+                }
                 warnings.append(
                     ConfigurationProblem(
                         key: "", origin: origin, message: "names no known key", kind: .unknownKey,
@@ -97,19 +111,102 @@ private struct SettingsReader {
                 ConfigurationProblem(key: name, origin: origin, message: "was removed in Kafka 4.0: \(advice)"))
             return
         }
+        if name.hasPrefix(ConfigurationProviders.prefix) {
+            providerSettings[name] = (text.trimmed, origin)
+            return
+        }
         if BrokerKeys.key(name) == nil, !BrokerKeys.isServedForOneListener(name) {
             readUnknown(name, origin, isUnknownKeyAnError)
         }
         guard let key = BrokerKeys.definition(name) else { return }
+        unresolved[name] = nil
+        if key.isSensitive, Placeholder.hasShellVariable(text) {
+            fail(name, origin, "has ${NAME}, which nothing replaces: write ${env:NAME}, and set config.providers")
+        } else if Placeholder.occurs(in: text) {
+            (unresolved[name], settings[name]) = ((text, origin), nil)
+        } else {
+            store(text, shownAs: text, name, key, origin)
+        }
+    }
+
+    private mutating func store(
+        _ text: String, shownAs shown: String, _ name: String, _ key: ConfigurationKey, _ origin: ConfigurationOrigin
+    ) {
         do {
-            let value = try key.parse(text)
-            settings[name] = BrokerSettings.Setting(text: text.trimmed, value: value, origin: origin)
+            let setting = BrokerSettings.Setting(text: text.trimmed, value: try key.parse(text), origin: origin)
+            (settings[name], firstSettings[name]) = (setting, firstSettings[name] ?? setting)
             if name.hasPrefix("controller.quorum.") {
                 warn(name, origin, "is not used: there is no Raft quorum", .unused)
             }
         } catch {
-            problems.append(ConfigurationProblem(key: name, origin: origin, message: error.message))
+            let value = key.isSensitive ? error.value : shown
+            fail(name, origin, InvalidConfigurationValue(key: error.key, value: value, reason: error.reason).message)
         }
+    }
+
+    mutating func resolvePlaceholders(_ input: ConfigurationInput) {
+        let providers = ConfigurationProviders(
+            names: settings["config.providers"]?.value.list ?? [], settings: providerSettings.mapValues(\.text),
+            environment: input.environment, system: input.providerSystem)
+        for (name, setting) in providerSettings.sorted(by: { $0.key < $1.key }) {
+            if !providers.uses(name) {
+                warn(name, setting.origin, "is no class or parameter of a provider in config.providers", .unused)
+            } else if Placeholder.occurs(in: setting.text) {
+                fail(name, setting.origin, "describes a provider, and cannot have a placeholder")
+            }
+        }
+        for (name, setting) in unresolved.sorted(by: { $0.key < $1.key }) {
+            guard let key = BrokerKeys.definition(name) else { continue }
+            do {
+                store(try providers.resolve(setting.text), shownAs: setting.text, name, key, setting.origin)
+            } catch {
+                fail(name, setting.origin, error.message)
+            }
+        }
+    }
+
+    /// A forgotten variable or option is easily overlooked by somebody who reads the file.
+    mutating func warnOfReplacedProtection() {
+        for (name, first) in firstSettings.sorted(by: { $0.key < $1.key }) {
+            guard let last = settings[name], last.value != first.value else { continue }
+            // Two lines of one file have been reported already.
+            if case .file = last.origin { continue }
+            var reader = listenerReader(with: [name: first])
+            let isProtection =
+                name == "listeners"
+                ? reader.read(name).contains { $0.securityProtocol != .plaintext }
+                : BrokerKeys.protections.contains(BrokerKeys.definition(name)?.name ?? name)
+            if isProtection { warn(name, last.origin, "replaces the security setting of \(first.origin)") }
+        }
+    }
+
+    /// Gives the broker's listener another address. It keeps its name, and with that its protocol and its settings.
+    mutating func setAddress(_ address: String?, of key: String, option: String) {
+        guard let address else { return }
+        var reader = listenerReader()
+        let (present, origin) = (reader.read("listeners"), ConfigurationOrigin.argument(option: option))
+        // A misspelt listener may have been meant to be secured.
+        guard reader.problems.isEmpty else {
+            problems += reader.problems.filter { !problems.contains($0) }
+            return
+        }
+        let areReplaceable = key == "listeners" && present.allSatisfy { $0.securityProtocol == .plaintext }
+        guard present.count < 2 || areReplaceable else {
+            let names = present.map(\.name).joined(separator: ", ")
+            return fail(key, origin, "is one address, but the listeners are \(names): write --set \(key)=… instead")
+        }
+        let name = (present.first { $0.name == "PLAINTEXT" } ?? present.first)?.name ?? "PLAINTEXT"
+        set(key, "\(name)://\(address)", origin, isUnknownKeyAnError: true)
+    }
+
+    private func listenerReader(with replacements: [String: BrokerSettings.Setting] = [:]) -> ListenerReader {
+        var present = BrokerSettings()
+        present.written = settings.merging(replacements) { _, new in new }
+        return ListenerReader(present)
+    }
+
+    private mutating func fail(_ key: String, _ origin: ConfigurationOrigin, _ message: String) {
+        problems.append(ConfigurationProblem(key: key, origin: origin, message: message))
     }
 
     private mutating func readUnknown(_ name: String, _ origin: ConfigurationOrigin, _ isError: Bool) {
@@ -143,7 +240,10 @@ private struct SettingsReader {
         variable.hasPrefix("MARTLET_SERVICE_") || variable.hasPrefix("MARTLET_PORT")
     }
 
-    private static func key(of variable: String) -> String? { keysByVariable[variable] }
+    private static func key(of variable: String) -> String? {
+        guard variable.hasPrefix("MARTLET_CONFIG_PROVIDERS_") else { return keysByVariable[variable] }
+        return variable.lowercased().split(separator: "_").dropFirst().joined(separator: ".")
+    }
 
     private static let keysByVariable: [String: String] = {
         let pairs = BrokerKeys.all.map { key in

@@ -27,9 +27,14 @@ public struct ConfigurationInput: Sendable {
 
     /// The settings from the command line. If a key occurs several times, its last value is used.
     public var arguments: [Argument] = []
-    /// The environment of the process. Only variables that begin with `MARTLET_` are read.
+    /// `HOST:PORT` of `--listen` and of `--advertise`. They change the address of the broker's listener, never its protocol.
+    public var listenAddress: String?
+    public var advertisedAddress: String?
+    /// The environment of the process. Variables that begin with `MARTLET_` are settings; placeholders may name any.
     public var environment: [String: String] = [:]
     public var file: File?
+    /// Without it every placeholder is refused.
+    public var providerSystem: (any ProviderSystem)?
     /// Returns the name among `known` that an unknown `name` was probably meant to be, for messages.
     public var suggest: @Sendable (_ name: String, _ known: [String]) -> String? = { _, _ in nil }
 

@@ -24,11 +24,14 @@ extension ListenerReader {
     }
 
     private mutating func commonRealm(beside listeners: [String: SaslSettings.Listener]) -> SaslSettings.Realm {
-        let (common, key) = (provider(ListenerSettings(settings, listener: "")), "martlet.registry.listeners")
+        let own = ListenerSettings(settings, listener: "")
+        let (common, key) = (provider(own), "martlet.registry.listeners")
+        guard settings.written[key]?.text.isEmpty == false else { return SaslSettings.Realm(provider: common) }
+        requireExpectedClaims(common?.rules, own)
         let others = listeners.filter { _, listener in
             listener.realm.provider?.keys.url == common?.keys.url && listener.realm.provider?.rules != common?.rules
         }
-        if let name = others.keys.min(), settings.written[key]?.text.isEmpty == false {
+        if let name = others.keys.min() {
             fail(
                 key,
                 "would check the same tokens by other rules than \(name): give all settings of OAuth its prefix, or none"
@@ -72,7 +75,10 @@ extension ListenerReader {
             }
             let options = loginOptions(own)
             if mechanism == .plain { realm.passwordDigests = passwordDigests(options, own) }
-            if mechanism == .oauthBearer { realm.provider = provider(own) }
+            if mechanism == .oauthBearer {
+                realm.provider = provider(own)
+                requireExpectedClaims(realm.provider?.rules, own)
+            }
         }
         if mechanisms.contains(.oauthBearer), realm.provider == nil {
             fail(
@@ -148,7 +154,7 @@ extension ListenerReader {
             fail(own.name(of: key), "must begin with https://, http:// or file:/")
         }
         var rules = BearerRules()
-        rules.audiences = own.value(of: "sasl.oauthbearer.expected.audience")?.list ?? []
+        rules.audiences = own.value(of: "sasl.oauthbearer.expected.audience")?.list.filter { !$0.isEmpty } ?? []
         rules.issuer = text("sasl.oauthbearer.expected.issuer")
         rules.clockSkewSeconds = Int32(clamping: own.value(of: "sasl.oauthbearer.clock.skew.seconds")?.integer ?? 0)
         rules.userClaim = text("sasl.oauthbearer.sub.claim.name") ?? rules.userClaim
@@ -161,9 +167,19 @@ extension ListenerReader {
         return (keys, rules)
     }
 
-    /// Several listeners may share the setting.
-    private mutating func warn(_ key: String, _ message: String) {
-        let warning = ConfigurationProblem(key: key, origin: settings.origin(of: key), message: message)
-        if !warnings.contains(warning) { warnings.append(warning) }
+    /// A provider signs the tokens of all its tenants and applications with the same keys. As in Kafka 4.4.
+    private mutating func requireExpectedClaims(_ rules: BearerRules?, _ own: ListenerSettings) {
+        guard let rules else { return }
+        for (isMissing, key, exemption) in [
+            (rules.issuer == nil, "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.allow.unverified.issuer"),
+            (
+                rules.audiences.isEmpty, "sasl.oauthbearer.expected.audience",
+                "sasl.oauthbearer.allow.unverified.audience"
+            ),
+        ] where isMissing && own.value(of: exemption) != .boolean(true) {
+            fail(
+                own.name(of: "sasl.oauthbearer.jwks.endpoint.url"),
+                "needs \(key), or else tokens that were made for others log in; \(exemption)=true allows that")
+        }
     }
 }

@@ -17,15 +17,19 @@ struct ListenerReader {
         return listeners
     }
 
-    /// Returns the advertised address of each of `listeners`; nil if none are set.
+    /// Returns the advertised addresses, in any order; nil if none are set.
     mutating func advertisedListeners(of listeners: [Listener]) -> [Listener]? {
         guard settings.value(of: "advertised.listeners") != nil else { return nil }
         let advertised = read("advertised.listeners")
-        for address in advertised where address.isWildcard {
+        for address in advertised where address.isWildcard && !address.host.isEmpty {
             fail("advertised.listeners", "\(address.name) needs an address that clients can connect to")
         }
         for listener in listeners where !advertised.contains(where: { $0.name == listener.name }) {
-            fail("advertised.listeners", "has no address for listener \(listener.name)")
+            if advertised.isEmpty || listener.name == settings.chosenInterBrokerListener?.name {
+                fail("advertised.listeners", "has no address for listener \(listener.name)")
+            } else {
+                warn("advertised.listeners", "has no address for \(listener.name), whose clients are told of no broker")
+            }
         }
         for address in advertised where !listeners.contains(where: { $0.name == address.name }) {
             fail("advertised.listeners", "\(address.name) is not in listeners")
@@ -33,11 +37,11 @@ struct ListenerReader {
         return advertised
     }
 
-    private mutating func read(_ key: String) -> [Listener] {
+    mutating func read(_ key: String) -> [Listener] {
         let controllers = Set(list("controller.listener.names").map { $0.uppercased() })
         let protocols = self.protocols()
         var listeners: [Listener] = []
-        for element in list(key) {
+        for element in list(key) where !element.isEmpty {
             guard let address = ListenerAddress(element) else {
                 fail(key, "\(element) is not of the form NAME://host:port (an IPv6 host in brackets, ports to 65535)")
                 continue
@@ -62,12 +66,14 @@ struct ListenerReader {
         var protocols: [String: SecurityProtocol] = [:]
         let elements = settings.value(of: key)?.text.split(separator: ",").map { String($0).trimmed } ?? []
         for element in elements where !element.isEmpty {
-            let parts = element.split(separator: ":", omittingEmptySubsequences: false)
+            let parts = element.split(separator: ":", omittingEmptySubsequences: false).map { String($0).trimmed }
             guard parts.count == 2, let security = SecurityProtocol(rawValue: parts[1].uppercased()) else {
                 fail(key, "\(element) is not NAME:PROTOCOL with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
                 continue
             }
-            protocols[parts[0].uppercased()] = security
+            if let earlier = protocols.updateValue(security, forKey: parts[0].uppercased()), earlier != security {
+                fail(key, "\(parts[0]) has two protocols: \(earlier.rawValue) and \(security.rawValue)")
+            }
         }
         return protocols
     }
@@ -113,8 +119,15 @@ struct ListenerReader {
 
     private func list(_ key: String) -> [String] { settings.value(of: key)?.list ?? [] }
 
+    /// Each problem is reported once, although several listeners may share the setting.
     mutating func fail(_ key: String, _ message: String) {
-        problems.append(ConfigurationProblem(key: key, origin: settings.origin(of: key), message: message))
+        let problem = ConfigurationProblem(key: key, origin: settings.origin(of: key), message: message)
+        if !problems.contains(problem) { problems.append(problem) }
+    }
+
+    mutating func warn(_ key: String, _ message: String) {
+        let warning = ConfigurationProblem(key: key, origin: settings.origin(of: key), message: message)
+        if !warnings.contains(warning) { warnings.append(warning) }
     }
 
     mutating func noteUnused(_ key: String, _ message: String) {

@@ -52,8 +52,14 @@ extension LiveSettings {
     /// version may have accepted them.
     private func refuseSafeguards(_ texts: [String: String], before: [String: String]) throws(SettingRefusal) {
         for (name, text) in texts.sorted(by: { $0.key < $1.key }) where text != before[name] {
-            if let key = BrokerKeys.definition(name), BrokerKeys.sasl.contains(where: { $0.name == key.name }) {
+            let key = BrokerKeys.definition(name)?.name ?? name
+            if key == "ssl.client.auth" || key.hasPrefix("config.providers")
+                || BrokerKeys.sasl.contains(where: { $0.name == key })
+            {
                 throw SettingRefusal(message: "\(name) changes at a restart only")
+            }
+            if Placeholder.occurs(in: text) {
+                throw SettingRefusal(message: "\(name) has a placeholder: providers do not serve values from requests")
             }
             guard let value = try? BrokerKeys.definition(name)?.parse(text),
                 let safeguard = Safeguard.asked(by: value, of: name), safeguard.treatment == .refused

@@ -89,7 +89,12 @@ extension BrokerSettings {
     func overridden(by texts: [String: String]) -> BrokerSettings {
         var settings = self
         for (name, text) in texts {
-            guard let value = try? BrokerKeys.definition(name)?.parse(text) else { continue }
+            guard let key = BrokerKeys.definition(name), let value = try? key.parse(text) else { continue }
+            // Earlier versions stored this key. It must not open a listener that the broker's own settings close.
+            let own = ListenerSettings(self, listener: BrokerKeys.listener(of: name) ?? "")
+            if key.name == "ssl.client.auth", value != .text("required"), own.text(of: key.name) == "required" {
+                continue
+            }
             settings.written[name] = Setting(text: text.trimmed, value: value, origin: .runTime)
         }
         return settings

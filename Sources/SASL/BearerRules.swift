@@ -2,9 +2,7 @@ import TextFormats
 
 /// What the claims of a JSON Web Token (RFC 7519) must say.
 public struct BearerRules: Equatable, Sendable {
-    private static let maximumTokenBytes = 1 << 16
-
-    /// The token must name one of these. If there is none, it must name no audience.
+    /// The token must name one of these. Empty for any audience.
     public var audiences: [String] = []
     /// Nil for any issuer.
     public var issuer: String?
@@ -15,10 +13,9 @@ public struct BearerRules: Equatable, Sendable {
 
     public init() {}
 
-    /// Checks the signature and the claims of `token` at `nowMs`, in milliseconds since 1970.
+    /// Checks the signature and the claims of `token` at `nowMs`, in milliseconds since 1970. The caller limits its size.
     public func identity(token: String, keys: JSONWebKeySet, nowMs: Int64) throws(SaslError) -> SaslIdentity {
-        guard token.utf8.count <= Self.maximumTokenBytes else { throw .malformedToken }
-        return try identity(signedClaims: keys.claims(of: token), nowMs: nowMs)
+        try identity(signedClaims: keys.claims(of: token), nowMs: nowMs)
     }
 
     package func identity(signedClaims claims: JSON, nowMs: Int64) throws(SaslError) -> SaslIdentity {
@@ -32,7 +29,7 @@ public struct BearerRules: Equatable, Sendable {
         }
         if let issuer, claims["iss"]?.stringValue != issuer { throw SaslError("the token has another issuer") }
         let named = try strings(claims["aud"])
-        guard audiences.isEmpty ? named.isEmpty : named.contains(where: audiences.contains) else {
+        guard audiences.isEmpty || named.contains(where: audiences.contains) else {
             throw SaslError("the token's audience is not in sasl.oauthbearer.expected.audience")
         }
         guard let user = claims[userClaim]?.stringValue, !user.isEmpty else {

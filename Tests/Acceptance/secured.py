@@ -21,7 +21,9 @@ def password_of(user):
 def trusting(key, directory):
     """The settings of a broker that takes the tokens of this key."""
     (directory / "keys").write_text(json.dumps({"keys": [key.public]}))
-    return {"sasl.oauthbearer.jwks.endpoint.url": (directory / "keys").as_uri(), "sasl.oauthbearer.expected.audience": "martlet"}
+    return {
+        "sasl.oauthbearer.jwks.endpoint.url": (directory / "keys").as_uri(), "sasl.oauthbearer.expected.audience": "martlet",
+        "sasl.oauthbearer.expected.issuer": "provider"}
 
 
 BROKERS_LOG_IN = {

@@ -420,7 +420,47 @@ def test_keys_follow_the_provider(make_broker, root):
         wait_until(lambda: refusal(Peer(broker).bearer, new.token()))
 
 
+def test_a_large_token_needs_only_the_advised_setting(make_broker, protocols, keys):
+    broker = make_broker(settings=protocols["SASL_PLAINTEXT"] | {"sasl.server.max.receive.size": 200_000}).start()
+    assert Peer(broker).bearer(keys[0].token(groups=[f"group-{number}" for number in range(6000)])).is_served()
+
+
+def test_redirects_of_the_keys_keep_tls_and_take_no_credentials_along(make_broker, root):
+    key, tls = Key("ES256"), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(root.issue("CN=provider").file)
+    with Provider(None, tls) as first, Provider([key], tls) as second, Provider([key]) as plain:
+        settings = OAUTH | {KEYS_URL: first.url.replace("//", "//ann:secret@"), "martlet.sasl.oauthbearer.jwks.ca.file": root.chain_file}
+        for name, location, reason in [("plain", plain.url, "only followed to https://"), ("circle", "/keys", "too many redirects")]:
+            first.redirects = {"/keys": location}
+            broker = make_broker(name, settings=settings).start()
+            wait_until(lambda: reason in broker.log_text())
+        first.redirects = {"/keys": "/moved", "/moved": second.url.removeprefix("https:")}
+        wait_until(lambda: "read the keys" in broker.log_text())
+        assert Peer(broker).bearer(key.token()).is_served()
+        assert all(first.authorizations) and not any(second.authorizations) and not plain.authorizations
+
+
 # Settings
+
+
+def test_passwords_come_from_providers(make_broker, tmp_path, monkeypatch):
+    secrets, classes = tmp_path / "secrets", "org.apache.kafka.common.config.provider"
+    secrets.mkdir()
+    monkeypatch.setenv("APP_DAVE", PASSWORD)
+    (secrets / "all").write_text(f"erin={PASSWORD}\n")
+    (secrets / "fred").write_text(PASSWORD)
+    users = {"user_dave": "${env:APP_DAVE}", "user_erin": f"${{file:{secrets}/all:erin}}", "user_fred": f"${{dir:{secrets}:fred}}"}
+    broker = make_broker(settings=SETTINGS | {
+        "config.providers": "env,file,dir", "config.providers.env.class": f"{classes}.EnvVarConfigProvider",
+        "config.providers.file.class": f"{classes}.FileConfigProvider", "config.providers.dir.class": f"{classes}.DirectoryConfigProvider",
+        "config.providers.env.param.allowlist.pattern": "APP_.*", "config.providers.dir.param.allowed.paths": secrets,
+        "listener.name.plaintext.plain.sasl.jaas.config": jaas("Plain", **users)}).start()
+    for name in ("dave", "erin", "fred"):
+        assert Peer(broker).plain(name).is_served()
+    assert refusal(Peer(broker).plain, "dave", users["user_dave"])
+    (secrets / "fred").symlink_to((secrets / "fred").rename(tmp_path / "fred"))
+    with pytest.raises(brokers.StartFailed, match="is outside config.providers.dir.param.allowed.paths"):
+        broker.restart_after_kill()
 
 
 @pytest.mark.parametrize("key, value, advice", [

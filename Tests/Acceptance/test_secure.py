@@ -36,7 +36,7 @@ def output(line, environment=None):
 
 def findings(options):
     codes = [each["code"] for each in json.loads(shell(f"martlet doctor --json {options}").stdout)["findings"]]
-    return [code for code in codes if re.match(r"tls\.|certificate\.|etcd\.|listener\.(open|unencrypted)", code)]
+    return [code for code in codes if re.match(r"data\.open|tls\.|certificate\.|etcd\.|listener\.(open|unencrypted)", code)]
 
 
 class Secured(brokers.Martlet):
@@ -64,7 +64,6 @@ def test_the_printed_lines_start_a_broker_and_connect(tmp_path):
     assert {path.stat().st_mode & 0o777 for path in folder.rglob("*") if path.is_file()} == {0o600}
     key = (folder / "authority.key").rename(tmp_path / "taken-off")
     assert findings(f"--config {broker.config}") == []
-    assert "open to everybody" in shell(f"timeout 30 martlet server --listen localhost:0 --data {broker.data}").stderr
     with broker:
         output(f"martlet topic create first {broker.login}")
         assert "--authority-key" in shell(broker.secure).stderr

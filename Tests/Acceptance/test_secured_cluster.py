@@ -1,6 +1,7 @@
 """Security between brokers, and docs/security/TURNING-ON.md."""
 import contextlib
 import json
+import socket
 import threading
 
 import pytest
@@ -139,6 +140,28 @@ def test_a_broker_grows_to_a_cluster_by_certificates_which_are_renewed(cluster, 
     assert sorted(ask("consume", "all", "--from", "beginning", "--count", "3", "--isolation", "read_committed").split()) == list("012")
     for number, broker in enumerate(cluster, 1):
         assert registries.Registry(broker).register(f"s{number}", registries.avro(f"R{number}")) == number
+
+
+def test_an_open_broker_joins_no_secured_cluster(cluster):
+    cluster[0].settings |= AUTHORIZER
+    cluster[0].start()
+    with pytest.raises(brokers.StartFailed, match="this cluster is secured at broker 1"):
+        cluster[1].start()
+    cluster[1].settings |= AUTHORIZER
+    cluster[1].start()
+
+
+def test_each_listener_is_advertised_with_its_own_address(tmp_path):
+    broker = Secured(tmp_path, SCRAM, ["SASL_SSL", "SSL", "PLAINTEXT"])
+    broker.settings["advertised.listeners"] = "PLAINTEXT://:1,SSL://other.test:2"
+    with broker:
+        broker.port = broker.ports["PLAINTEXT"]
+        told, = Request("Metadata", 12, topics=[]).done(Peer(broker))["brokers"]
+        assert (told["host"], told["port"]) == (socket.gethostname(), 1)
+    broker.protocols, broker.settings["advertised.listeners"] = ["SASL_SSL", "PLAINTEXT"], "SASL_SSL://other.test:2"
+    with broker:
+        broker.port = broker.ports["PLAINTEXT"]
+        assert Request("Metadata", 12, topics=[]).done(Peer(broker))["brokers"] == []
 
 
 def test_a_broker_without_a_login_stays_alone(tmp_path):

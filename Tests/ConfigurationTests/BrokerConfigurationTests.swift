@@ -224,8 +224,50 @@ import Testing
     @Test func advertisedAddressesMatchTheListeners() throws {
         let advertised = "advertised.listeners"
         #expect(try listeners("PLAINTEXT://:1", [(advertised, "PLAINTEXT://broker:9")]).count == 1)
-        for bad in ["PLAINTEXT://:9", "PLAINTEXT://0.0.0.0:9", "OTHER://broker:9"] {
+        for bad in ["", "PLAINTEXT://0.0.0.0:9", "OTHER://broker:9", "SSL://broker:9"] {
             #expect(throws: ConfigurationProblems.self) { try listeners("PLAINTEXT://:1", [(advertised, bad)]) }
         }
+    }
+
+    private func configuration(_ file: String, listen: String? = nil, advertise: String? = nil) throws
+        -> BrokerConfiguration
+    {
+        var input = ConfigurationInput()
+        input.file = ConfigurationInput.File(path: "server.properties", text: file)
+        (input.listenAddress, input.advertisedAddress) = (listen, advertise)
+        return try BrokerConfiguration(input)
+    }
+
+    @Test func advertisedAddressesAreFoundByNameAndMayBeLeftOut() throws {
+        let file = """
+            listeners=LOCAL://:1,PLAINTEXT://:2,SSL://:3,
+            advertised.listeners=SSL://:30, PLAINTEXT://b:20
+            listener.security.protocol.map=LOCAL : PLAINTEXT, PLAINTEXT: PLAINTEXT,SSL:SSL
+            """
+        let read = try configuration(file)
+        #expect(read.listeners.map { read.advertisedAddress(of: $0)?.port } == [nil, 20, 30])
+        #expect(read.interBrokerListener == "PLAINTEXT")
+        #expect(read.warnings.map(\.message) == ["has no address for LOCAL, whose clients are told of no broker"])
+        #expect(throws: ConfigurationProblems.self) { try configuration(file + "\ninter.broker.listener.name=LOCAL") }
+    }
+
+    @Test func aNameHasOneProtocol() {
+        #expect(throws: ConfigurationProblems.self) {
+            try listeners("A://:1", [("listener.security.protocol.map", "A:SSL,a:PLAINTEXT")])
+        }
+    }
+
+    @Test func theOptionsForAddressesKeepTheProtocol() throws {
+        let read = try configuration("listeners=SSL://:1", listen: "a:2", advertise: "b:3")
+        #expect(read.listeners == [Listener(name: "SSL", securityProtocol: .tls, host: "a", port: 2)])
+        #expect(read.advertisedListeners == [Listener(name: "SSL", securityProtocol: .tls, host: "b", port: 3)])
+        let open = "listeners=A://:1,PLAINTEXT://:2\nlistener.security.protocol.map=A:PLAINTEXT,PLAINTEXT:PLAINTEXT"
+        #expect(try configuration(open, listen: "a:3").listeners.map(\.name) == ["PLAINTEXT"])
+    }
+
+    @Test(arguments: ["listeners=PLAINTEXT://:1,SSL://:2", "listeners=SLL://:1"])
+    func theOptionsForAddressesReplaceNoSecuredListener(_ file: String) {
+        #expect(throws: ConfigurationProblems.self) { try configuration(file, listen: "a:3") }
+        #expect(throws: ConfigurationProblems.self) { try configuration(file, advertise: "a:3") }
     }
 }

@@ -28,7 +28,9 @@ import Testing
             all of these.
 
             An unknown key is a warning in a file or the environment and an error after `--set`. A value that is not
-            allowed is an error wherever it stands, and so is a key that Kafka 4.0 removed.
+            allowed is an error wherever it stands, and so is a key that Kafka 4.0 removed. A value may have placeholders
+            such as `${env:NAME}`: see [security/SECRETS.md](security/SECRETS.md). Keys with the prefix `listener.name.` cannot
+            be set in the environment.
 
             The column *changes* says how a broker's key can be changed. `restart`: only before a start. `live`: also by
             `martlet config set` or `kafka-configs.sh`, for all brokers or for one. `live, one broker`: the same, but only

@@ -76,7 +76,6 @@ import Testing
         ("ssl.provider=Other", "all algorithms are OpenSSL's"),
         ("sasl.kerberos.service.name=kafka", "there is no GSSAPI"),
         ("security.providers=com.example.Provider", "all algorithms are OpenSSL's"),
-        ("config.providers=file", "variables in values are not replaced"),
         ("remote.log.storage.system.enable=true", "records are kept in the log directories only"),
     ])
     func isWarnedOf(_ setting: String, _ why: String) throws {

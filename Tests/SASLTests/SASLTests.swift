@@ -56,11 +56,15 @@ import TextFormats
         #expect(throws: SaslError.self) { try JAASEntry(text) }
     }
 
-    @Test func aTokenForSomebodyElseIsRefusedWhereNoAudienceIsSet() throws {
+    @Test func anyAudienceWillDoOnlyWhereNoneIsExpected() throws {
+        var rules = BearerRules()
         func identity(_ more: String) throws -> SaslIdentity {
-            try BearerRules().identity(signedClaims: JSON(Array(#"{"sub":"a","exp":2\#(more)}"#.utf8)), nowMs: 0)
+            try rules.identity(signedClaims: JSON(Array(#"{"sub":"a","exp":2\#(more)}"#.utf8)), nowMs: 0)
         }
         #expect(try identity("") == SaslIdentity(user: "a", expiryMs: 2_000))
+        #expect(try identity(#","aud":"other""#).user == "a")
+        rules.audiences = ["own"]
+        #expect(throws: SaslError.self) { try identity("") }
         #expect(throws: SaslError.self) { try identity(#","aud":"other""#) }
     }
 }

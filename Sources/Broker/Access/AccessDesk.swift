@@ -45,11 +45,9 @@ final class AccessDesk {
         readMode()
     }
 
-    /// Whoever may change settings while the rules are observed must not be able to keep them so.
     private func readMode() {
         let (key, live, wasObserving) = (BrokerKeys.authorizerMode, view.liveSettings, isObserving)
-        let atStart = live.settings.written[key]?.text
-        isObserving = atStart != "enforce" && (live.cluster[key]?.trimmed ?? atStart) == "observe"
+        isObserving = live.settings.observesRules(storedMode: live.cluster[key])
         if !isObserving { (wanted, wantedCount) = ([:], 0) }
         if isObserving, !wasObserving, peers.index == 0 { log.warning("no ACL is enforced: \(key) is observe") }
     }

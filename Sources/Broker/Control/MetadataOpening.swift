@@ -1,5 +1,6 @@
 import Bytes
 import Configuration
+import Controller
 import EmbeddedStore
 import EtcdGateway
 import Files
@@ -135,6 +136,10 @@ struct MetadataOpening {
 
     private func take(_ metadataLog: any MetadataLog, _ follower: MetadataFollower, _ place: Place) {
         do throws(StartupError) {
+            let controller = Controller(configuration: context.configuration, image: follower.image)
+            if let refusal = controller.refusalOfOpenStart(isAlone: place.isAlone) {
+                throw StartupError(.configuration, refusal)
+            }
             try compareDirectories(with: follower.image, isAlone: place.isAlone)
             takeOverDirectories(follower.image, isAlone: place.isAlone) { taken in
                 switch taken {

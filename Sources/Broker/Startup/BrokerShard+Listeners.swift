@@ -14,11 +14,11 @@ extension BrokerShard {
         var bound: [BoundListener] = []
         var endpoints: [BrokerEndpoint] = []
         do throws(StartupError) {
-            for (position, listener) in view.context.configuration.listeners.enumerated() {
+            for listener in view.context.configuration.listeners {
                 if listener.securityProtocol.usesTLS { try startTLS(of: listener) }
                 let port = try open(listener)
                 bound.append(BoundListener(name: listener.name, host: listener.host, port: port))
-                endpoints.append(advertised(position, listener, port: port))
+                if let endpoint = advertised(listener, port: port) { endpoints.append(endpoint) }
             }
         } catch {
             return then(.failure(error))
@@ -72,18 +72,17 @@ extension BrokerShard {
 
     // MARK: Registration
 
-    private func advertised(_ position: Int, _ listener: Configuration.Listener, port: UInt16) -> BrokerEndpoint {
-        let told = view.context.configuration.advertisedListeners.map { $0[position] }
-        var host = told?.host ?? listener.host
-        if told == nil, listener.isWildcard {
+    private func advertised(_ listener: Configuration.Listener, port: UInt16) -> BrokerEndpoint? {
+        guard let told = view.context.configuration.advertisedAddress(of: listener) else { return nil }
+        var host = told.host
+        if told.isWildcard {
             host = ProcessSetup.hostName
             services.log.warning(
                 "clients are told to connect to this machine's name: use --advertise if they need another one",
                 metadata: ["listener": "\(listener.name)", "host": "\(host)"])
         }
-        let toldPort = told?.port ?? 0
         return BrokerEndpoint(
-            listener: listener.name, host: host, port: toldPort == 0 ? port : toldPort,
+            listener: listener.name, host: host, port: told.port == 0 ? port : told.port,
             securityProtocol: listener.securityProtocol.id)
     }
 }

@@ -1,6 +1,7 @@
 import CommandLine
 import Configuration
 import Glibc
+import RegularExpressions
 
 extension BrokerOptions {
     /// The input for the broker's configuration: these options, the environment and the file.
@@ -8,19 +9,28 @@ extension BrokerOptions {
         var input = ConfigurationInput()
         input.environment = environment()
         input.suggest = nearest
+        input.providerSystem = LocalProviderSystem()
         if let config { input.file = ConfigurationInput.File(path: config, text: try readText(config)) }
         input.arguments = settings.map { .init(key: $0.key, value: $0.value) }
-        if let listen {
-            input.arguments.append(.init(key: "listeners", value: "PLAINTEXT://\(listen)", option: "--listen"))
-        }
-        if let advertise {
-            input.arguments.append(
-                .init(key: "advertised.listeners", value: "PLAINTEXT://\(advertise)", option: "--advertise"))
-        }
+        (input.listenAddress, input.advertisedAddress) = (listen, advertise)
         if let data {
             input.arguments.append(.init(key: "log.dirs", value: absolutePaths(data), option: "--data"))
         }
         return input
+    }
+}
+
+private struct LocalProviderSystem: ProviderSystem {
+    func read(_ path: String) throws -> String { try readText(path) }
+
+    func realPath(_ path: String) -> String? {
+        guard let real = realpath(path, nil) else { return nil }
+        defer { free(real) }
+        return String(cString: real)
+    }
+
+    func matches(_ name: String, pattern: String) throws -> Bool {
+        try RegularExpression(pattern, memoryLimit: 1 << 20).matches(name)
     }
 }
 
@@ -35,7 +45,7 @@ private func environment() -> [String: String] {
     var entry = environ
     while let line = entry.pointee {
         let text = String(cString: line)
-        if let equals = text.firstIndex(of: "="), text.hasPrefix("MARTLET_") {
+        if let equals = text.firstIndex(of: "=") {
             variables[String(text[..<equals])] = String(text[text.index(after: equals)...])
         }
         entry += 1

@@ -6,8 +6,8 @@ struct BrokerOptions: ParsableArguments {
     @Option(
         valueName: "HOST:PORT",
         help: """
-            The address to listen on; port 0 chooses a free port. It overrides the setting 'listeners'. (default: all \
-            addresses, port 9092)
+            The address to listen on; port 0 chooses a free port. The protocol stays that of the setting \
+            'listeners'. (default: all addresses, port 9092)
             """)
     var listen: String?
     @Option(valueName: "HOST:PORT", help: "The address at which clients reach the broker, if it differs from --listen.")

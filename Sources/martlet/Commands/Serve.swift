@@ -31,11 +31,7 @@ func serve(_ options: BrokerOptions, logFormat: LogFormat) throws {
 private func run(_ options: BrokerOptions, _ manager: ServiceManager) throws {
     let terminal = Terminal.current()
     let configuration = try BrokerConfiguration(try options.configurationInput())
-    if options.config == nil, !configuration.settings.hasAuthorizer,
-        let folder = configuration.logDirectories.map(SecurityFolder.path).first(where: { access($0, F_OK) == 0 })
-    {
-        throw ForgottenSecurity(folder: folder)
-    }
+    if let refusal = SecurityFolder.refusal(of: configuration) { throw ForgottenSecurity(description: refusal) }
     log.info("starting", metadata: ["version": "\(Version.text)"])
     notify(manager.isOpening)
     let interruption = StartInterruption()
@@ -43,10 +39,8 @@ private func run(_ options: BrokerOptions, _ manager: ServiceManager) throws {
     _ = try Shard.start(name: "signals") { awaitSignal(on: $0, interruption, end) }
     let server = try BrokerServer.start(
         configuration, build: Version.build, interruption: interruption, failed: { _ in kill(getpid(), SIGTERM) })
-    for (endpoint, listener) in zip(server.endpoints, configuration.listeners)
-    where !isLoopback(endpoint) && !configuration.settings.authenticates(on: listener)
-        && !configuration.settings.hasAuthorizer
-    {
+    let open = configuration.openListeners().map(\.name)
+    for endpoint in server.endpoints where open.contains(endpoint.name) && !isLoopback(endpoint) {
         log.warning(
             "every client that can connect may do everything: see 'martlet secure'",
             metadata: ["listener": "\(endpoint)"])
@@ -62,14 +56,7 @@ private func run(_ options: BrokerOptions, _ manager: ServiceManager) throws {
 
 /// The data directory was prepared by `martlet secure`, and the broker was started without those settings.
 private struct ForgottenSecurity: Error, CustomStringConvertible {
-    let folder: String
-
-    var description: String {
-        """
-        this data was secured by 'martlet secure', and would now be open to everybody. Start the broker with \
-        --config \(folder)/broker-HOST/server.properties, or move \(folder) away if it is to be open
-        """
-    }
+    let description: String
 }
 
 /// Why the broker did not start, or ended.

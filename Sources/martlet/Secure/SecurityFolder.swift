@@ -1,3 +1,4 @@
+import Configuration
 import Cryptography
 import Files
 import Glibc
@@ -34,6 +35,15 @@ struct SecurityFolder {
     }
 
     static func path(in data: String) -> String { "\(data)/security" }
+
+    /// Why a broker must not start: a log directory has this folder, and the settings would leave its data open.
+    static func refusal(of configuration: BrokerConfiguration) -> String? {
+        configuration.logDirectories.map(path(in:)).first { access($0, F_OK) == 0 }.flatMap { folder in
+            configuration.refusal(
+                ofDataWith: Protection.allCases,
+                history: "this data was secured by 'martlet secure' (--config \(folder)/broker-HOST/server.properties)")
+        }
+    }
 
     /// The path of a file in the folder.
     subscript(name: String) -> String { "\(path)/\(name)" }

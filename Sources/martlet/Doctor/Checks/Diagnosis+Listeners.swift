@@ -90,7 +90,7 @@ extension Diagnosis {
             find(
                 .warning, "listener.unencrypted", "clients log in at \(listener.address) without TLS",
                 why: "Whoever is on the way can read all records, and take over a connection after its login.",
-                fix: listener.advertised == nil
+                fix: listener.key != "listeners"
                     ? "write https:// before the address"
                     : "give \(listener.name) the protocol SASL_SSL in listener.security.protocol.map")
         }

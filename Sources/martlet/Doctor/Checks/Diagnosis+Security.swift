@@ -7,6 +7,11 @@ extension Diagnosis {
 
     /// - Parameter now: seconds since 1970.
     mutating func examine(_ facts: SecurityFacts, now: Int64) {
+        if let refusal = facts.openData {
+            find(
+                .error, "data.open", refusal, why: "The broker does not start.",
+                fix: "name the server.properties that 'martlet secure' has written by --config")
+        }
         for problem in facts.problems {
             find(
                 .error, "tls.unusable", "\(problem)", why: "The broker does not start.",

@@ -6,17 +6,18 @@ extension ListenerFacts {
     /// Reads the facts about all addresses on which a broker would listen, for Kafka's protocol and for HTTP.
     static func read(_ configuration: BrokerConfiguration) -> [ListenerFacts] {
         var all: [ListenerFacts] = []
-        for (index, listener) in configuration.listeners.enumerated() {
+        for listener in configuration.listeners {
             var facts = ListenerFacts(
                 name: listener.name, key: "listeners", address: HostPort(host: listener.host, port: listener.port))
             facts.probe()
             facts.isEncrypted = listener.securityProtocol.usesTLS
             facts.authenticates = configuration.settings.authenticates(on: listener)
-            let named = configuration.advertisedListeners.map { $0[index] }
-            let host = named?.host ?? (listener.isWildcard ? ProcessSetup.hostName : listener.host)
-            let told = HostPort(host: host, port: named?.port ?? listener.port)
-            facts.advertised = Advertised(
-                address: told, addresses: (try? told.resolve()) ?? [], isNamed: named != nil)
+            facts.advertised = configuration.advertisedAddress(of: listener).map { address in
+                let told = HostPort(host: address.isWildcard ? ProcessSetup.hostName : address.host, port: address.port)
+                return Advertised(
+                    address: told, addresses: (try? told.resolve()) ?? [],
+                    isNamed: configuration.advertisedListeners != nil && !address.isWildcard)
+            }
             all.append(facts)
         }
         for listener in configuration.observability.httpListeners {

@@ -10,6 +10,7 @@ extension SecurityFacts {
     /// Reads the files that the settings name, and asks etcd.
     static func read(_ configuration: BrokerConfiguration) -> SecurityFacts {
         var facts = SecurityFacts()
+        facts.openData = SecurityFolder.refusal(of: configuration)
         for listener in configuration.tlsListeners {
             do {
                 let tls = try ListenerTLS(listener, configuration.settings)

@@ -3,6 +3,8 @@ import TLS
 
 /// The facts about a broker's certificates and ciphers, and about the login at its etcd.
 struct SecurityFacts {
+    /// Why the settings must not serve the data that `martlet secure` has prepared.
+    var openData: String?
     /// Why listeners cannot have TLS.
     var problems: [TLSError] = []
     var weakCipherSuites: [(listener: String, suites: [String])] = []
