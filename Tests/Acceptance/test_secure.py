@@ -77,6 +77,45 @@ def test_the_printed_lines_start_a_broker_and_connect(tmp_path):
         assert password not in broker.printed + broker.log_text() + Path(broker.config).read_text()
 
 
+def test_secured_data_is_not_served_by_other_settings(tmp_path):
+    broker = Secured(tmp_path)
+    place = f"--listen localhost:0 --data {broker.data}"
+    for options in (place, f"{place} --config {brokers.ROOT}/packaging/server.properties"):
+        assert "open to everybody" in shell(f"timeout 60 martlet server {options}").stderr
+        assert findings(options) == ["data.open"]
+    assert "the listeners are CLIENTS, BROKERS" in shell(f"timeout 60 martlet server {place} --config {broker.config}").stderr
+    with broker:
+        shutil.rmtree(broker.data / "security")
+    assert "secured in its last run" in shell(f"timeout 60 martlet server {place}").stderr
+    for settings in ({"martlet.security.accept.open": "true"}, {}):
+        with brokers.Martlet(tmp_path, settings) as opened:
+            output(f"martlet topic list -b {opened.address}")
+
+
+@pytest.mark.parametrize("way", ["With the broker's certificate", "With a password in the settings"])
+def test_the_way_back_for_a_deleted_administrator(tmp_path, way):
+    broker = Secured(tmp_path)
+    (tmp_path / "secured").symlink_to(broker.data)
+    ports = dict(zip(("9092", "9093"), re.findall(r"port (\d+)", broker.secure)))
+    page = re.sub("909[23]", lambda port: ports[port[0]], (brokers.ROOT / "docs/security/LOCKED-OUT.md").read_text())
+    blocks = {
+        section.split("\n")[0]: [f"cd {tmp_path}\n{block}" for block in re.findall(r"```sh\n(.*?)```", section, re.DOTALL)]
+        for section in page.split("\n## ")}
+    *start, add = blocks[way]
+    with broker:
+        output(f"martlet user delete admin --yes {broker.login}")
+        assert shell(f"martlet user list {broker.login}").returncode == 1
+        output(*blocks["A new password"])
+        if start:
+            assert broker.stop() == 0
+            broker.command = lambda: ["env", f"PATH={brokers.BINARY.parent}:/usr/bin", "bash", "-ec", start[0].replace("martlet server", "exec martlet server")]
+            broker.start()
+            del broker.command
+        output(add)
+        broker.restart_after_kill()
+        assert "admin" in output(*blocks["Afterwards"])
+
+
 @contextlib.contextmanager
 def secured_etcd(etcd, broker):
     """Runs etcd with the settings that were printed for the broker. Logins are not turned on yet."""

@@ -1,6 +1,7 @@
 """Martlet's commands as clients of secured listeners."""
 import http.server
 import json
+import os
 import subprocess
 import threading
 from types import SimpleNamespace
@@ -128,6 +129,25 @@ def test_users(broker):
     broker.ask("user", "delete", "alice")
     assert "alice" not in broker.ask("user", "list")
     assert "there is no user alice" in broker.run("user", "delete", "alice").stderr
+
+
+def test_deleting_the_own_user_is_asked_for(broker):
+    broker.add_users("own", client=broker.client())
+    broker.ask("acl", "grant", "own", "admin", "--cluster")
+    command = [brokers.BINARY, "user", "delete", "own", "--command-config", broker.file(broker.client(user="own"))]
+    assert "--yes" in martlet(*command[1:], stdin="y\n").stderr
+    for answer, status in [(b"\n", 1), (b"y\n", 0)]:
+        keyboard, terminal = os.openpty()
+        os.write(keyboard, answer)
+        done = subprocess.run(command, stdin=terminal, capture_output=True, text=True, timeout=120)
+        os.close(keyboard)
+        os.close(terminal)
+        assert done.returncode == status and "Delete it?" in done.stderr
+        assert ("own" in broker.ask("user", "list").split()) == bool(status)
+
+
+def test_a_placeholder_is_not_sent_as_the_password(broker):
+    assert "has a placeholder" in broker.run("topic", "list", client=broker.client() | {"sasl.password": "${env:HOME}"}).stderr
 
 
 def test_profiles(broker, tmp_path):

@@ -1,3 +1,4 @@
+import BrokerLinks
 import CommandLine
 import Cryptography
 import Glibc
@@ -91,16 +92,37 @@ struct UserDeleteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "delete", abstract: "Delete a user",
-            discussion:
-                "The user's ACLs stay. Open connections last until they have to log in again (connections.max.reauth.ms).",
+            discussion: """
+                The user's ACLs stay. Open connections last until they have to log in again (connections.max.reauth.ms). \
+                Before it deletes the user that it logs in as, the command asks, or needs --yes.
+                """,
             examples: [Example("no more logins", "martlet user delete alice")])
     }
 
     @Argument(help: "The name of the user.")
     var user: String
+    @Flag(name: .long(short: "y"), help: "Do not ask before deleting your own user.")
+    var yes = false
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
+    /// Whoever deletes another user keeps the right to add one, so only this can leave a cluster without an administrator.
+    private func confirmOwnDeletion() throws {
+        guard !yes, connection.settings.security.passwordUser == user else { return }
+        let terminal = Terminal.current()
+        let warning = """
+            \(user.printable) is the user that you log in as. If there is no other administrator, nobody can add a user \
+            afterwards (docs/security/LOCKED-OUT.md has the way back)
+            """
+        guard terminal.isInputInteractive else { throw ValidationError("\(warning). Add --yes to delete it") }
+        terminal.writeError("\(warning). Delete it? [y/N] ")
+        guard ["y", "yes"].contains(readLine()?.lowercased() ?? "") else {
+            terminal.writeError("nothing is deleted\n")
+            throw ExitCode.failure
+        }
+    }
+
     func run() throws {
+        try confirmOwnDeletion()
         try ClusterSession.run(connection) { session in
             session.client.describeUsers(
                 completion: session.orFail { users in
