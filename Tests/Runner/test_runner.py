@@ -18,6 +18,8 @@ def run_parts(tmp_path, capsys, monkeypatch):
     """Runs parts as a tier; the exit status and the printed lines."""
     monkeypatch.setenv("MARTLET_SEED", "7")
     monkeypatch.delenv("PYTEST_FLAGS", raising=False)
+    # Else the inner pytest removes the temporary folders of earlier runs, which takes minutes after the nightly tier.
+    monkeypatch.setenv("PYTEST_DEBUG_TEMPROOT", str(tmp_path))
 
     def run_parts(*parts):
         status = run.run_tier(Tier("nightly", int, list(parts)), parts, tmp_path / "results")
