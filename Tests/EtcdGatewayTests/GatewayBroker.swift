@@ -25,6 +25,13 @@ final class GatewayBroker {
         log.follow(follower.take, caughtUp: caughtUp)
     }
 
+    /// Runs `then` when the follower has every entry. An empty proposal is overtaken by the first entry that was missing, not the last.
+    func catchUp(then: @escaping () -> Void) {
+        log.propose([], behind: follower.newestEntry, now: 0) { [self] outcome in
+            if outcome == .overtaken { catchUp(then: then) } else { then() }
+        }
+    }
+
     /// Stores these values one after the other. A decision that was overtaken is made again.
     func store(_ values: [String], then: @escaping () -> Void) {
         guard let value = values.first else { return then() }

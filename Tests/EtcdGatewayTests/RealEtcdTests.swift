@@ -38,11 +38,10 @@ import Testing
                     }
                 }
             }
-            /// A proposal without records ends when everything before it is delivered.
             func compare() {
                 var confirmed = 0
                 for broker in brokers {
-                    broker.log.propose([], behind: broker.follower.newestEntry, now: 0) { _ in
+                    broker.catchUp {
                         #expect(broker.follower.image.position.offset == 59)
                         #expect(broker.follower.failure == nil && broker.stored.count == 20)
                         confirmed += 1
