@@ -139,8 +139,7 @@ import Testing
             ["consume", "cli-head", "--from", "beginning", "--bootstrap", kafka.bootstrap])
         #expect(running.awaitOutput("1\n"))
         try running.output.close()
-        let complaints = running.errors.readDataToEndOfFile()
-        running.process.waitUntilExit()
+        let complaints = running.awaitErrors()
         #expect(running.process.terminationStatus == 0)
         #expect(complaints.isEmpty)
     }

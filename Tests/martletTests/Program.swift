@@ -36,7 +36,8 @@ enum Program {
             .merging(environment) { $1 }
         process.executableURL = URL(fileURLWithPath: path)
         process.arguments = arguments
-        let (input, output, errors) = (Pipe(), Pipe(), Pipe())
+        let (input, output) = (Pipe(), Pipe())
+        let errors = try unnamedFile()
         process.standardInput = input
         process.standardOutput = output
         process.standardError = errors
@@ -46,8 +47,15 @@ enum Program {
         }
         try process.run()
         return Running(
-            process: process, input: input.fileHandleForWriting, output: output.fileHandleForReading,
-            errors: errors.fileHandleForReading)
+            process: process, input: input.fileHandleForWriting, output: output.fileHandleForReading, errors: errors)
+    }
+
+    /// A pipe that nobody reads would block the program at a long report, such as one of a sanitizer.
+    private static func unnamedFile() throws -> FileHandle {
+        let url = FileManager.default.temporaryDirectory.appendingPathComponent("martlet-\(UUID()).errors")
+        try Data().write(to: url)
+        defer { unlink(url.path) }
+        return try FileHandle(forUpdating: url)
     }
 
     struct Running {
@@ -56,15 +64,19 @@ enum Program {
         let output: FileHandle
         let errors: FileHandle
 
-        /// Reads the output until the program ends. Standard error is read afterwards: it is short enough to fit into
-        /// the pipe.
+        /// Reads the output until the program ends.
         func wait() -> Outcome {
             let written = output.readDataToEndOfFile()
-            let complaints = errors.readDataToEndOfFile()
-            process.waitUntilExit()
+            let complaints = awaitErrors()
             return Outcome(
-                status: process.terminationStatus, output: String(decoding: written, as: UTF8.self),
-                errors: String(decoding: complaints, as: UTF8.self))
+                status: process.terminationStatus, output: String(decoding: written, as: UTF8.self), errors: complaints)
+        }
+
+        /// Waits until the program ends, and returns what it wrote to standard error.
+        func awaitErrors() -> String {
+            process.waitUntilExit()
+            errors.seek(toFileOffset: 0)
+            return String(decoding: errors.readDataToEndOfFile(), as: UTF8.self)
         }
 
         /// Waits for a line of output that contains `text`.

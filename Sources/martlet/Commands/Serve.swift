@@ -36,7 +36,11 @@ private func run(_ options: BrokerOptions, _ manager: ServiceManager) throws {
     notify(manager.isOpening)
     let interruption = StartInterruption()
     let end = try Rendezvous<Bool>()
-    _ = try Shard.start(name: "signals") { awaitSignal(on: $0, interruption, end) }
+    let signals = try Shard.start(name: "signals") { awaitSignal(on: $0, interruption, end) }
+    defer {
+        signals.stop()
+        signals.join()
+    }
     let server = try BrokerServer.start(
         configuration, build: Version.build, interruption: interruption, failed: { _ in kill(getpid(), SIGTERM) })
     let open = configuration.openListeners().map(\.name)
