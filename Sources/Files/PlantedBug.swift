@@ -30,6 +30,7 @@ public enum PlantedBug: CaseIterable, Sendable {
     // Compaction
     case cleanedSegmentNotSynced
     case compactionForgetsProducers
+    case compactionOvertakesRoll
     // The leader, and the sync rounds
     case highWatermarkAheadOfSync
     case failedRoundForgotten
@@ -62,6 +63,7 @@ public enum PlantedBug: CaseIterable, Sendable {
     case offsetCountedBeforeComparison
     case emptiedDirectoryKept
     case uncleanElection
+    case returningReplicaKeepsLog
     // Transactions
     case markerWrittenTwice
     case lastStableOffsetPastOpenTransaction

@@ -38,6 +38,8 @@ public struct SimulatedFaults: Sendable {
     public var syncErrors = 0.0
     public var shortWrites = 0.0
     public var coldReads = 0.0
+    /// Is given the path before each write, and may let time pass.
+    public var beforeWrite: (@Sendable (String) -> Void)?
     private var scripts: [Script] = []
 
     public init() {}

@@ -48,6 +48,7 @@ final class SimulatedFile: File {
     func write(_ pieces: [UnsafeRawBufferPointer], at position: Int64) throws(FileError) -> Int {
         guard isWritable else { throw FileError("write", path, code: EBADF) }
         let position = try index(position, "write")
+        machine.state.withLock { $0.faults.beforeWrite }?(path)
         let wanted = pieces.reduce(0) { $0 + $1.count }
         return try machine.call(.write, path) { state, effect throws(ErrorNumber) in
             try state.countChange()

@@ -2,7 +2,7 @@ import Bytes
 import Records
 
 /// A record with a key, as the tests of compaction write and read it. Without a value it is a tombstone.
-package struct Keyed: Equatable {
+package struct Keyed: Equatable, Sendable {
     package var key: String?
     package var value: String?
 
@@ -13,7 +13,7 @@ package struct Keyed: Equatable {
 }
 
 /// A record as it stands in a log.
-package struct Stored: Equatable, CustomStringConvertible {
+package struct Stored: Equatable, Sendable, CustomStringConvertible {
     package var offset: Int64
     package var key: String?
     package var value: String?
@@ -30,7 +30,7 @@ package struct Stored: Equatable, CustomStringConvertible {
 }
 
 /// A batch as it stands in a log.
-package struct StoredBatch {
+package struct StoredBatch: Sendable {
     package var header: RecordBatchHeader
     package var records: [Stored]
 }

@@ -65,9 +65,9 @@ extension Log {
         let (newest, overflow) = now.subtractingReportingOverflow(configuration.minCompactionLagMs)
         let firstDirty = firstDirtyOffset
         let end = segments.segments.dropLast().firstIndex { segment in
-            if segment.nextOffset > bound || segment.needsSealing || segment.isDirty || !segment.damage.isEmpty {
-                return true
-            }
+            let isSealed = segment.isSealed || PlantedBug.compactionOvertakesRoll.isOn
+            let isComplete = isSealed && !segment.needsSealing && !segment.isDirty
+            if !isComplete || segment.nextOffset > bound || !segment.damage.isEmpty { return true }
             return configuration.minCompactionLagMs > 0 && segment.nextOffset > firstDirty
                 && (overflow || segment.retentionTimestamp > newest)
         }

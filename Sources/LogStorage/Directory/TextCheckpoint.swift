@@ -65,7 +65,7 @@ extension FileSystem {
 
     /// As `replace`; false, with the old content in place, where the disk has no room for the new one, or the process no
     /// descriptor.
-    func replaceIfRoom(_ path: String, with bytes: [UInt8], sync: Bool) throws(FileError) -> Bool {
+    package func replaceIfRoom(_ path: String, with bytes: [UInt8], sync: Bool) throws(FileError) -> Bool {
         do {
             try replace(path, with: bytes, sync: sync)
             return true

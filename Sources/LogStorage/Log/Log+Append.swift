@@ -139,11 +139,9 @@ extension Log {
         return Int64(hash % UInt64(most))
     }
 
-    /// Begins a new segment in memory. Its file is created by the first write to it; the segment before is sealed after
-    /// that. Returns the producers at the beginning of the new segment.
+    /// Begins a new segment in memory. Its file is created by the first write to it; the segment before does not change
+    /// until that has succeeded. Returns the producers at the beginning of the new segment.
     private func beginSegment(now: Int64) -> WaitingSnapshot {
-        segments.active.addTimeIndexEntry()
-        segments.active.isSealed = true
         let snapshot = WaitingSnapshot(
             offset: logEndOffset, bytes: ProducerSnapshot.encode(producers), beginsSegment: true)
         segments.segments.append(Segment(baseOffset: logEndOffset, createdAt: now))
@@ -156,8 +154,10 @@ extension Log {
         sealed(segments.segments.count - 1, with: beginSegment(now: now))
     }
 
-    /// Called when every batch of a rolled segment is written: the next sync completes its files.
+    /// Called when the roll behind a segment cannot be reverted any more: the next sync completes its files.
     func sealed(_ index: Int, with snapshot: WaitingSnapshot) {
+        segments.segments[index].addTimeIndexEntry()
+        segments.segments[index].isSealed = true
         segments.segments[index].needsSealing = true
         waitingSnapshots.append(snapshot)
         bytesSinceSnapshot = 0
@@ -167,16 +167,14 @@ extension Log {
 // MARK: - Taking back
 
 extension Log {
-    /// Reverts everything that is staged, the newest batch first.
-    func revertStaged() {
-        guard let oldest = staged.first else { return }
-        for group in staged.reversed() {
+    /// Reverts the staged writes from the one at index `first` on, the newest batch first.
+    func revertStaged(from first: Int = 0) {
+        guard first < staged.count else { return }
+        let oldest = staged[first]
+        for group in staged[first...].reversed() {
             for (id, entry) in group.replacedProducers.reversed()
             where !PlantedBug.failedWriteKeepsProducers.isOn { producers.revert(producerID: id, to: entry) }
-            if group.snapshot != nil {
-                segments.segments.removeLast()
-                segments.active.isSealed = false
-            }
+            if group.snapshot != nil { segments.segments.removeLast() }
             segments.active.revert(to: group.before.tail)
         }
         logEndOffset = oldest.before.logEndOffset
@@ -185,7 +183,7 @@ extension Log {
         // The savepoint may be older than the last deletion of records and the last write of the epochs' file.
         epochs.truncate(before: logStartOffset)
         areEpochsDirty = true
-        staged.removeAll(keepingCapacity: true)
+        staged.removeSubrange(first...)
         generation += 1
     }
 }

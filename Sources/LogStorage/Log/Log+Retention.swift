@@ -126,11 +126,14 @@ extension Log {
         return consult { (segments, mode) throws(ReadFailure) in try segments.confirmTimes(before: limit, mode) }
     }
 
+    /// Whether `enforceRetention` has to wait for the end of a sync, a compaction or a truncation.
+    public var postponesRetention: Bool { isSyncInFlight || isCompacting || isTruncating }
+
     /// Removes the segments that `cleanup.policy`, `retention.ms`, `retention.bytes` and the log's start allow to
     /// delete: whole segments, the oldest first, with all records below the high watermark. nil if there are none.
     ///
-    /// The log's start moves at once; the returned value then deletes the files. To be called only between two ticks.
-    /// While the log is compacted nothing is removed.
+    /// The log's start moves at once; the returned value then deletes the files. Nothing is removed while
+    /// `postponesRetention` is true, and no segment that a staged write adds to or rolls.
     ///
     /// - Parameters:
     ///   - now: milliseconds since 1970.
@@ -138,13 +141,14 @@ extension Log {
     public func enforceRetention(
         now: Int64, highWatermark: Int64, scope: RetentionScope = .all
     ) -> SegmentDeletion? {
-        guard failure == nil, staged.isEmpty, !isSyncInFlight, !isCompacting, !isTruncating,
-            !segments.segments.contains(where: \.isBeingNamed)
-        else { return nil }
+        guard failure == nil, !postponesRetention, !segments.segments.contains(where: \.isBeingNamed) else {
+            return nil
+        }
         var excess = size - configuration.retentionBytes
         var deleted: [DeletedSegment] = []
         for segment in segments.segments {
-            guard segment.size > 0 || segment.isSealed, segment.nextOffset <= highWatermark, !segment.needsSealing,
+            guard segment.isSealed || segment.size > 0 && staged.isEmpty, !segment.needsSealing,
+                segment.nextOffset <= highWatermark,
                 let reason = reason(toDelete: segment, excess: excess, now: now, scope)
             else { break }
             excess -= segment.size
@@ -186,13 +190,12 @@ extension Log {
         let first = segments.segments[0].baseOffset
         let obsolete = snapshotOffsets.filter { $0 < first }
         snapshotOffsets.removeAll { $0 < first }
-        let active = segments.active
         let newSnapshot = waitingSnapshots.first { $0.offset == first }
         if newSnapshot != nil { snapshotOffsets.append(first) }
         waitingSnapshots.removeAll { $0.offset <= first }
         return SegmentDeletion(
             segments: deleted, delayMs: configuration.fileDeleteDelayMs, snapshots: obsolete,
-            newSnapshot: newSnapshot, firstSegment: first, emptySegment: active.exists ? nil : active.baseOffset,
+            newSnapshot: newSnapshot, firstSegment: first, emptySegment: segments.segments[0].exists ? nil : first,
             place: place)
     }
 

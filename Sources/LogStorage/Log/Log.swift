@@ -92,6 +92,9 @@ public final class Log {
 
     public var segmentCount: Int { segments.segments.count }
 
+    /// Whether compaction removes records from this log, or has done so here or on the replica that it was copied from.
+    public var isCompacted: Bool { configuration.cleanupPolicy.contains(.compact) || cleanedOffset > 0 || hasGaps }
+
     /// Offsets whose records are lost to damage on the disk, as far as reads have met it since the log was opened.
     public var corruptOffsets: [Range<Int64>] {
         segments.segments.flatMap { segment in
@@ -116,7 +119,7 @@ public final class Log {
     public func retire() {
         isRetired = true
         fence(FileError("write", directory, code: 2))
-        if isWriteInFlight { staged.removeLast(staged.count - 1) } else { staged.removeAll() }
+        revertStaged(from: isWriteInFlight ? 1 : 0)
     }
 
     /// Stops all writes: a write or sync in the log's directory has failed, and only recovery can tell what is on the disk.

@@ -144,7 +144,8 @@ public struct LogCopy: Sendable {
 extension Log {
     /// The end of the written batches, for a `LogCopy`.
     public var copyPosition: LogCopy.Position {
-        LogCopy.Position(activeSegment: segments.active.baseOffset, activeBytes: Int64(segments.active.writtenSize))
+        let growing = segments.segments.first { !$0.isSealed } ?? segments.active
+        return LogCopy.Position(activeSegment: growing.baseOffset, activeBytes: growing.writtenSize)
     }
 
     /// Whether nothing is staged, being written or synced, and every append was acknowledged: the log may be closed.

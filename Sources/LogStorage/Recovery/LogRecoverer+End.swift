@@ -115,7 +115,8 @@ extension LogRecoverer {
                 try disk { () throws(FileError) in try segments[index].storeIndexes(place) }
                 segments[index].hasBadIndexes = false
             }
-            if !isClean, segments[index].nextOffset > recoveryPoint || hasChanged {
+            // The last process may have cut the last segment at the recovery point, and ended before it synced that.
+            if !isClean, segments[index].nextOffset > recoveryPoint || hasChanged || index == segments.count - 1 {
                 let log = try segments[index].openLog(place)
                 try disk { () throws(FileError) in try log.truncate(to: segments[index].writtenSize) }
                 try rewrite(log, from: segments[index].verified.end, to: segments[index].writtenSize)

@@ -32,7 +32,8 @@ struct Segment: Sendable {
     var verified = VerifiedBlocks()
     var damage: [DamagedRange] = []
 
-    /// Whether another segment follows, so that nothing is appended any more.
+    /// Whether nothing is appended any more: another segment follows, and that roll cannot be reverted. While the first write to
+    /// the next segment is only staged this is false, because the segment becomes the active one again if that write fails.
     var isSealed = false
     /// Whether the file exists under its name.
     var exists = false

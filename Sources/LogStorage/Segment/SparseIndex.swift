@@ -76,7 +76,9 @@ struct SparseIndex<Key: FixedWidthInteger & Sendable>: Sendable {
 
     /// The bytes of the first `count` entries that are not in the file yet.
     func encodePending(_ count: Int) -> [UInt8] {
-        [UInt8](unsafeUninitializedCapacity: count * Entry.size) { bytes, filled in
+        // With a capacity of 0 the initializer writes to the empty array that all threads share.
+        guard count > 0 else { return [] }
+        return [UInt8](unsafeUninitializedCapacity: count * Entry.size) { bytes, filled in
             guard let start = bytes.baseAddress else { return }
             for index in 0..<count { pending[index].store(at: start + index * Entry.size) }
             filled = count * Entry.size

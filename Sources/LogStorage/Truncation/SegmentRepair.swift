@@ -29,7 +29,7 @@ public struct SegmentRepair: Sendable {
         guard let damage = segment.damage.first(where: { $0.offsets.overlaps(offsets) }) else { return nil }
         self.damage = damage
         (place, epochs, generation) = (log.place, log.epochs, log.generation)
-        mayHaveGaps = log.hasGaps || log.cleanedOffset > 0 || log.configuration.cleanupPolicy.contains(.compact)
+        mayHaveGaps = log.isCompacted
         (baseOffset, knownSize) = (segment.baseOffset, segment.writtenSize)
         (position, nextOffset) = (damage.positions.lowerBound, offsets.lowerBound)
     }

@@ -109,6 +109,17 @@ public final class Simulation {
         }
     }
 
+    /// Has the current step take this long, as a call to a slow disk does. While a job of a pool waits the others go on; a loop holds
+    /// up everything. Does nothing outside of a simulation.
+    public static func block(for time: Interval) {
+        guard let simulation = onThisThread else { return }
+        if simulation.stepping is PoolWorkers {
+            simulation.wait(until: simulation.now + time) { false }
+        } else {
+            simulation.pass(time)
+        }
+    }
+
     private func pass(_ time: Interval) {
         now = now + time
         network.pass(to: now)
@@ -131,8 +142,12 @@ public final class Simulation {
         martlet_set_simulation(Unmanaged.passUnretained(self).toOpaque(), now.nanoseconds, wallClock(of: current))
     }
 
+    /// Milliseconds since 1970, by a clock without an error.
+    public var wallClockMs: Int64 { (Simulation.wallClockBase + now.nanoseconds) / 1_000_000 }
+    private static let wallClockBase: Int64 = 1_800_000_000_000_000_000
+
     private func wallClock(of process: SimulatedProcess) -> Int64 {
-        1_800_000_000_000_000_000 + now.nanoseconds + process.clockError.nanoseconds
+        Simulation.wallClockBase + now.nanoseconds + process.clockError.nanoseconds
     }
 
     // MARK: What the code of a process asks for
