@@ -10,7 +10,7 @@ public struct FollowerProgress: Sendable, Equatable {
     public private(set) var durableOffset: Int64 = -1
     /// When the follower last had all records that the leader had, in milliseconds of the leader's monotonic clock.
     public private(set) var caughtUpAt: Int64
-    /// Where the follower's log starts.
+    /// Where the follower's log starts, also after a restart.
     private(set) var logStartOffset: Int64 = 0
     private var lastFetchAt: Int64 = -1
     /// The end of the leader's log at the time of the last fetch.
@@ -41,6 +41,8 @@ public struct FollowerProgress: Sendable, Equatable {
         lastFetchAt = now
         endAtLastFetch = logEndOffset
     }
+
+    mutating func revert(to endOffset: Int64) { durableOffset = min(durableOffset, endOffset) }
 
     /// A follower that has everything is caught up, although it need not fetch while nothing is appended.
     mutating func look(logEndOffset: Int64, now: Int64) { if durableOffset >= logEndOffset { caughtUpAt = now } }

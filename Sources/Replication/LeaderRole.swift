@@ -10,7 +10,10 @@ public struct LeaderRole: Sendable {
     public private(set) var followers: [FollowerProgress]
     public private(set) var inSyncReplicas: [NodeID]
     /// Where the log ended when the leader epoch began. A follower joins when it has the records before this offset.
-    public let startOffset: Int64
+    public private(set) var startOffset: Int64
+    /// Where the leader's log starts. A follower joins when it has deleted the records before this offset as well.
+    var logStartOffset: Int64
+    private var eligibleLeaderReplicas: [NodeID]
     private let node: NodeID
     private let leaderEpoch: LeaderEpoch
     private var partitionEpoch: Int32
@@ -28,11 +31,13 @@ public struct LeaderRole: Sendable {
     /// - Parameters:
     ///   - node: the leader itself.
     ///   - now: milliseconds of a monotonic clock.
-    init(_ assignment: ReplicaAssignment, node: NodeID, logEndOffset: Int64, now: Int64) {
+    init(_ assignment: ReplicaAssignment, node: NodeID, logStartOffset: Int64 = 0, logEndOffset: Int64, now: Int64) {
         self.node = node
+        self.logStartOffset = logStartOffset
         leaderEpoch = assignment.leaderEpoch
         partitionEpoch = assignment.partitionEpoch
         inSyncReplicas = assignment.inSyncReplicas
+        eligibleLeaderReplicas = assignment.eligibleLeaderReplicas
         establishedCount = assignment.replicas.count - assignment.addingReplicas.count
         startOffset = logEndOffset
         followers = assignment.replicas.filter { $0 != node }.map { FollowerProgress($0, now: now) }
@@ -43,11 +48,19 @@ public struct LeaderRole: Sendable {
         guard assignment.partitionEpoch > partitionEpoch else { return }
         partitionEpoch = assignment.partitionEpoch
         inSyncReplicas = assignment.inSyncReplicas
+        eligibleLeaderReplicas = assignment.eligibleLeaderReplicas
         establishedCount = assignment.replicas.count - assignment.addingReplicas.count
         (joining, isUncertain) = ([], false)
         followers = assignment.replicas.filter { $0 != node }.map { node in
             followers.first { $0.node == node } ?? FollowerProgress(node, now: now)
         }
+    }
+
+    /// A failed write has cut the leader's log back to `endOffset`. The batches may be some that this broker took as a follower, and
+    /// that other replicas have: what these have from there on is not what the leader will append.
+    mutating func revert(to endOffset: Int64) {
+        startOffset = min(startOffset, endOffset)
+        for place in followers.indices { followers[place].revert(to: endOffset) }
     }
 
     // MARK: The high watermark
@@ -104,15 +117,19 @@ public struct LeaderRole: Sendable {
         }?.node
     }
 
-    /// Whether the logs of all in-sync followers start at this offset, or behind it.
+    /// Whether the logs of all followers that may be elected start at this offset, or behind it.
     public func haveFollowersDeleted(before offset: Int64) -> Bool {
-        followers.allSatisfy { $0.logStartOffset >= offset || !inSyncReplicas.contains($0.node) }
+        followers.allSatisfy { follower in
+            let isCandidate = holdsBackHighWatermark(follower.node) || eligibleLeaderReplicas.contains(follower.node)
+            return follower.logStartOffset >= offset || !isCandidate
+        }
     }
 
     /// Whether a follower has what it needs to join the in-sync replicas.
     private func canJoin(_ follower: FollowerProgress, highWatermark: Int64) -> Bool {
         let startOffset = PlantedBug.joinedAtHighWatermark.isOn ? 0 : startOffset
         return !inSyncReplicas.contains(follower.node) && follower.durableOffset >= max(highWatermark, startOffset)
+            && follower.logStartOffset >= logStartOffset
     }
 
     /// Whether a follower that is not in sync could join.

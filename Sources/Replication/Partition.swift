@@ -30,6 +30,8 @@ public final class Partition {
     public private(set) var leadership: LeaderRole?
     /// The high watermark that the leader told this follower.
     private var leaderHighWatermark: Int64 = 0
+    /// Where the leader's log starts, as it told this follower.
+    private var leaderLogStartOffset: Int64 = 0
     private var waiters = CommitWaiters()
     /// Consumers, which read up to the high watermark.
     public let consumers = PartitionFeed()
@@ -75,9 +77,11 @@ public final class Partition {
         let change = assignment.role == role ? RoleChange.epoch : .role
         role = assignment.role
         leaderEpoch = assignment.leaderEpoch
-        leaderHighWatermark = 0
-        leadership =
-            role == .leader ? LeaderRole(assignment, node: node, logEndOffset: log.logEndOffset, now: now) : nil
+        (leaderHighWatermark, leaderLogStartOffset, leadership) = (0, 0, nil)
+        if role == .leader {
+            leadership = LeaderRole(
+                assignment, node: node, logStartOffset: log.logStartOffset, logEndOffset: log.logEndOffset, now: now)
+        }
         if wasLeader, !isLeader { waiters.failAll(.deposed, into: &acknowledgements) }
         consumers.endAll()
         followers.endAll()
@@ -159,11 +163,17 @@ public final class Partition {
 
     // MARK: The follower
 
-    /// The leader has told its high watermark.
-    public func leaderTold(highWatermark: Int64, into acknowledgements: inout [Acknowledgement]) {
+    /// The leader has told its high watermark, and where its log starts.
+    public func leaderTold(highWatermark: Int64, logStartOffset: Int64, into acknowledgements: inout [Acknowledgement])
+    {
         leaderHighWatermark = max(leaderHighWatermark, highWatermark)
+        leaderLogStartOffset = max(leaderLogStartOffset, logStartOffset)
         advance(into: &acknowledgements)
     }
+
+    /// The offset before which this follower has to delete its records. It reaches the start of the leader's log when the high
+    /// watermark does, which may be long after the leader has told both.
+    public var followedLogStartOffset: Int64 { min(leaderLogStartOffset, highWatermark) }
 
     /// Whether the leader has committed records that this follower lacks.
     public var lacksCommittedRecords: Bool { leaderHighWatermark > log.logEndOffset }
@@ -171,6 +181,7 @@ public final class Partition {
     /// The log was cut, or begun anew.
     public func logWasCut() {
         waiters.removeAll()
+        leadership?.logStartOffset = log.logStartOffset
         highWatermark = min(max(highWatermark, log.logStartOffset), log.logEndOffset)
         consumers.end = highWatermark
         followers.end = log.writtenOffset
@@ -209,6 +220,7 @@ public final class Partition {
     public func revert(
         to endOffset: Int64, because failure: StorageFailure, into acknowledgements: inout [Acknowledgement]
     ) {
+        leadership?.revert(to: endOffset)
         waiters.revert(to: endOffset, because: failure, into: &acknowledgements)
     }
 
@@ -227,6 +239,7 @@ public final class Partition {
     }
 
     public func logStartMoved() {
+        leadership?.logStartOffset = log.logStartOffset
         consumers.moved(to: highWatermark, bytes: 0)
         followers.moved(to: log.writtenOffset, bytes: 0)
     }

@@ -11,10 +11,12 @@ public struct ReplicaAssignment: Sendable, Equatable {
     public var inSyncReplicas: [NodeID]
     /// Replicas that a reassignment adds. Until it is complete the topic cannot demand them.
     public var addingReplicas: [NodeID]
+    /// Replicas that are not in sync, and may still be elected (KIP-966).
+    public var eligibleLeaderReplicas: [NodeID]
 
     public init(
         role: ReplicaRole, leaderEpoch: LeaderEpoch, partitionEpoch: Int32 = 0, replicas: [NodeID] = [],
-        inSyncReplicas: [NodeID] = [], addingReplicas: [NodeID] = []
+        inSyncReplicas: [NodeID] = [], addingReplicas: [NodeID] = [], eligibleLeaderReplicas: [NodeID] = []
     ) {
         self.role = role
         self.leaderEpoch = leaderEpoch
@@ -22,6 +24,7 @@ public struct ReplicaAssignment: Sendable, Equatable {
         self.replicas = replicas
         self.inSyncReplicas = inSyncReplicas
         self.addingReplicas = addingReplicas
+        self.eligibleLeaderReplicas = eligibleLeaderReplicas
     }
 }
 

@@ -3,7 +3,9 @@ import Bytes
 import KafkaProtocol
 import KafkaProtocolMore
 import Metadata
+import Records
 import Runtime
+import Simulator
 import Synchronization
 import Testing
 
@@ -120,13 +122,7 @@ final class ClusterClient {
     /// - Returns: how many milliseconds it took.
     @discardableResult
     func move(to replicas: [Int32]) throws -> Int64 {
-        var partition = AlterPartitionReassignmentsRequest.ReassignablePartition()
-        partition.replicas = replicas
-        var topic = AlterPartitionReassignmentsRequest.ReassignableTopic()
-        (topic.name, topic.partitions) = ("t", [partition])
-        var request = AlterPartitionReassignmentsRequest()
-        request.topics = [topic]
-        #expect(try ask(1, request, 0...0).responses.flatMap(\.partitions).map(\.errorCode) == [0])
+        try beginMove(to: replicas)
         let wanted = replicas.map { NodeID($0) }
         return cluster.wait {
             guard let state = cluster.partition("t"), !state.isReassigning else { return false }
@@ -134,10 +130,23 @@ final class ClusterClient {
         }
     }
 
+    func beginMove(to replicas: [Int32]) throws {
+        var partition = AlterPartitionReassignmentsRequest.ReassignablePartition()
+        partition.replicas = replicas
+        var topic = AlterPartitionReassignmentsRequest.ReassignableTopic()
+        (topic.name, topic.partitions) = ("t", [partition])
+        var request = AlterPartitionReassignmentsRequest()
+        request.topics = [topic]
+        #expect(try ask(1, request, 0...0).responses.flatMap(\.partitions).map(\.errorCode) == [0])
+    }
+
     /// Sends one record to the topic `t`. By default all in-sync replicas have it when this returns.
     func produce(_ value: [UInt8] = [1, 2, 3], to broker: Int, acks: Int16 = -1) throws -> ErrorCode {
-        let batch = WireClient.batch(value)
-        return try ask(broker, .produce, 9...12) { (writer, version) throws(EncodeError) in
+        try produce(batch: WireClient.batch(value), to: broker, acks: acks)
+    }
+
+    func produce(batch: [UInt8], to broker: Int, acks: Int16 = -1) throws -> ErrorCode {
+        try ask(broker, .produce, 9...12) { (writer, version) throws(EncodeError) in
             var request = try ProduceRequestWriter(
                 version: version, acks: acks, timeoutMs: 10_000, topicCount: 1, into: &writer)
             try request.beginTopic(name: "t", topicId: .zero, partitionCount: 1, into: &writer)
@@ -152,10 +161,36 @@ final class ClusterClient {
         }
     }
 
+    /// The keys of all records of the topic `t` that a broker serves.
+    func keys(of broker: Int) throws -> Set<String> {
+        var (keys, offset) = (Set<String>(), Int64(0))
+        while true {
+            let batches = try fetch(from: offset, of: broker) { partition in
+                var (views, found) = (RecordBatches(partition.records ?? .init(start: nil, count: 0)), [StoredBatch]())
+                while let batch = try views.next() { found.append(try StoredBatch(batch)) }
+                return found
+            }
+            guard let last = batches.last else { return keys }
+            keys.formUnion(batches.flatMap(\.records).compactMap(\.key))
+            offset = last.header.nextOffset
+        }
+    }
+
     /// - Parameter wait: how long the fetch waits for a record, in milliseconds.
     func fetch(
         from offset: Int64, of broker: Int, rack: String = "", version: Int16 = 12, wait: Int32 = 0
     ) throws -> Fetched {
+        try fetch(from: offset, of: broker, rack: rack, version: version, wait: wait) { partition in
+            Fetched(
+                error: partition.header.errorCode, preferredReplica: partition.header.preferredReadReplica,
+                highWatermark: partition.header.highWatermark, recordBytes: partition.records?.count ?? 0)
+        }
+    }
+
+    private func fetch<Answer: Sendable>(
+        from offset: Int64, of broker: Int, rack: String = "", version: Int16 = 12, wait: Int32 = 0,
+        _ read: @escaping @Sendable (FetchResponseView.Partition) throws -> Answer
+    ) throws -> Answer {
         try ask(broker, .fetch, version...version) { (writer, version) throws(EncodeError) in
             var parameters = FetchParameters()
             (parameters.maxWaitMs, parameters.minBytes, parameters.maxBytes) = (wait, 1, 1 << 20)
@@ -168,12 +203,7 @@ final class ClusterClient {
             try request.end(rackId: rack, into: &writer)
         } decode: { received in
             for topic in try FetchResponseView(received.body, version: received.version).topics {
-                for partition in topic.partitions {
-                    let header = partition.header
-                    return Fetched(
-                        error: header.errorCode, preferredReplica: header.preferredReadReplica,
-                        highWatermark: header.highWatermark, recordBytes: partition.records?.count ?? 0)
-                }
+                for partition in topic.partitions { return try read(partition) }
             }
             throw Unanswered()
         }

@@ -161,6 +161,44 @@ import Testing
         #expect(try client.produce(to: 1, acks: -1) == .none)
     }
 
+    /// Its log directory notes each start, so that the next one knows that the directory was not emptied.
+    @Test func brokersWithFullDisksStartAndLead() throws {
+        let cluster = try SimulatedCluster(seed: 11, brokers: 2) { _ in ["min.insync.replicas": "2"] }
+        let client = try ClusterClient(of: cluster)
+        try client.createTopic(on: [1, 2])
+        #expect(try client.produce(to: 1) == .none)
+        for id in [2, 1] { cluster.stop(id) }
+        cluster.withDisk(1) { $0.script(.open, on: "broker-incarnations.tmp", .full, times: .max) }
+        for _ in 1...3 {
+            try cluster.start(1)
+            cluster.wait { cluster.partition("t")?.leader == 1 }
+            #expect(try ClusterClient(of: cluster).fetch(from: 0, of: 1).recordBytes > 0)
+            cluster.stop(1)
+        }
+    }
+
+    /// A producer keeps the log busy: whenever retention looks at it, a sync is under way.
+    @Test func retentionIsEnforcedWhenASyncHasEnded() throws {
+        let settings = [
+            "log.retention.check.interval.ms": "10000", "log.initial.task.delay.ms": "10000",
+            "martlet.disk.timeout.ms": "60000",
+        ]
+        let cluster = try SimulatedCluster(seed: 12, brokers: 1) { _ in settings }
+        let client = try ClusterClient(of: cluster)
+        try client.createTopic(on: [1], settings: ["segment.ms": "1", "retention.bytes": "1"])
+        for timestamp in [10, 20] as [Int64] {
+            let options = KeyedOptions(timestamp: cluster.simulation.wallClockMs + timestamp)
+            #expect(try client.produce(batch: keyedBatch([Keyed("a", "1")], options), to: 1) == .none)
+        }
+        cluster.brokers[1]?.setSyncsHanging(true)
+        #expect(try client.produce(to: 1) == .requestTimedOut)
+        cluster.pass(.seconds(1))
+        #expect(try client.fetch(from: 0, of: 1).error == .none)
+        cluster.brokers[1]?.setSyncsHanging(false)
+        cluster.pass(.seconds(1))
+        #expect(try client.fetch(from: 0, of: 1).error == .offsetOutOfRange)
+    }
+
     /// The leader's disk fails. Others lead, and it does not come back into the in-sync replicas before a restart.
     @Test func aFailedDiskIsLeftToOthers() throws {
         let cluster = try SimulatedCluster(seed: 10, brokers: 3)

@@ -14,7 +14,10 @@ import Testing
     private func claim(_ topicID: UUID) throws -> DirectoryNames.Claim {
         let made = try Rendezvous<Mailbox<ClaimAnswer>>()
         let handle = try Shard.start(name: "claimant") { made.put($0.makeMailbox { _ in }) }
-        defer { handle.stop() }
+        defer {
+            handle.stop()
+            handle.join()
+        }
         return DirectoryNames.Claim(name: NameClaim(id: id, topicID: topicID), claimant: made.wait())
     }
 

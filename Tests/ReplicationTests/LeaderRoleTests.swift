@@ -27,6 +27,38 @@ import Testing
         #expect(proposal(&role, registered: 7) == [1, 2])
     }
 
+    @Test func aFollowerJoinsWhenItHasDeletedWhatTheLeaderHas() {
+        var role = leader()
+        role.logStartOffset = 3
+        #expect(proposal(&role, registered: 7) == nil)
+        role.fetched(2, BrokerEpoch(7), from: 10, logStartOffset: 3, logEndOffset: 10, now: 0)
+        #expect(proposal(&role, registered: 7) == [1, 2])
+    }
+
+    @Test func aDeletionWaitsForEveryReplicaThatMayBeElected() {
+        var role = leader()
+        #expect(role.haveFollowersDeleted(before: 3))
+        _ = proposal(&role, registered: 7)
+        #expect(!role.haveFollowersDeleted(before: 3), "the metadata may have it in sync")
+        var eligible = assignment(1)
+        eligible.eligibleLeaderReplicas = [2]
+        role.take(eligible, now: 0)
+        #expect(!role.haveFollowersDeleted(before: 3))
+        role.take(assignment(2), now: 0)
+        #expect(role.haveFollowersDeleted(before: 3))
+    }
+
+    /// Broker 1 was elected while it wrote the records from 6 on as a follower, and that write fails.
+    @Test func whatAFollowerHasBehindAFailedWriteDoesNotCount() {
+        var role = leader()
+        var inSync = assignment(1)
+        inSync.inSyncReplicas = [1, 2]
+        role.take(inSync, now: 0)
+        role.revert(to: 6)
+        #expect(role.committedOffset(durable: 9, minimumInSyncReplicas: 2) == 6)
+        #expect(role.startOffset == 6)
+    }
+
     @Test func aFollowerThatMayHaveJoinedCountsUntilTheMetadataTells() {
         var role = leader()
         #expect(proposal(&role, registered: 7) == [1, 2])

@@ -44,10 +44,29 @@ struct KeptReplicas: Sendable {
             // If this start ends before it is registered, the next one still has to find the registered run.
             let next = (isKept ? registered.map { [$0] } ?? [] : []) + [incarnationID]
             let text = (next.map { "\($0)\n" } + kept.lost.map { "\($0.topic) \($0.partition)\n" }).joined()
-            try fileSystem.replace(path, with: CheckedText.encode(text), sync: true)
-            try fileSystem.syncDirectory(directory.path)
+            if try fileSystem.replaceIfRoom(path, with: CheckedText.encode(text), sync: true) {
+                try fileSystem.syncDirectory(directory.path)
+            } else {
+                try overwrite(path, with: text, fileSystem)
+            }
         }
         return kept
+    }
+
+    /// Writes into the block that the file has already, so that a broker with a full disk starts. If even that finds no space, or is
+    /// torn, the next start takes the directory for an emptied one, which is safe.
+    private static func overwrite(_ path: String, with text: String, _ fileSystem: any FileSystem) throws(FileError) {
+        do throws(FileError) {
+            let file = try fileSystem.open(path, .readWrite)
+            let padding = max(Int(try file.size()) - CheckedText.encode(text).count, 0)
+            try file.writeAll(CheckedText.encode(text + String(repeating: "\n", count: padding)), at: 0)
+            try file.sync()
+        } catch {
+            guard error.isOutOfSpace || error.isMissing else { throw error }
+            Logger(label: "cluster").warning(
+                "a log directory is full, and cannot note this start: after the next one its replicas have to catch up before they lead",
+                metadata: ["file": "\(path)"])
+        }
     }
 
     /// The partitions that the metadata would let this broker lead, although their files are not there. For the blocking pool.

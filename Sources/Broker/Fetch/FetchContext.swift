@@ -1,5 +1,6 @@
 import Bytes
 import Collections
+import KafkaProtocol
 import Metadata
 import Partitions
 
@@ -50,6 +51,10 @@ final class FetchContext {
         }
         for target in targets {
             if let known = partitions[target.key] {
+                // In a new leader epoch a follower has forgotten what it was told.
+                if known.target.wanted.currentLeaderEpoch != target.wanted.currentLeaderEpoch {
+                    known.toldHighWatermark = -1
+                }
                 known.target = target
                 markDirty(known)
             } else {

@@ -43,6 +43,7 @@ struct ClusterMembers {
         }
         return ReplicaAssignment(
             role: role, leaderEpoch: state.leaderEpoch, partitionEpoch: state.partitionEpoch, replicas: state.replicas,
-            inSyncReplicas: state.inSyncReplicas, addingReplicas: state.addingReplicas)
+            inSyncReplicas: state.inSyncReplicas, addingReplicas: state.addingReplicas,
+            eligibleLeaderReplicas: state.eligibleLeaderReplicas)
     }
 }

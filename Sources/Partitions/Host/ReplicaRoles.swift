@@ -1,5 +1,6 @@
 public import Bytes
 import Configuration
+import Files
 import LogStorage
 import Logging
 import Metadata
@@ -40,12 +41,40 @@ public final class ReplicaRoles {
 
     /// Has a partition that this broker does not lead copied from its leader, as long as its disk can be used.
     func follow(_ hosted: HostedPartition) {
-        if case .follower(let leader) = hosted.replica.role, !unusable.contains(hosted.directory),
-            hosted.interruptions.repair != .replacing
-        {
-            events?.becameFollower(hosted, of: leader)
-        } else {
+        guard case .follower(let leader) = hosted.replica.role, !unusable.contains(hosted.directory),
+            hosted.interruptions.repair != .replacing, !hosted.interruptions.isBeingEmptied
+        else {
             events?.becameFollower(hosted, of: .none)
+            return
+        }
+        if mayHaveMissedDeletions(hosted) { return emptyAndFollow(hosted) }
+        topics[hosted.topicID]?.partitions[Int(hosted.id.partition)].followedEpoch = hosted.replica.leaderEpoch
+        events?.becameFollower(hosted, of: leader)
+    }
+
+    /// Compaction keeps tombstones and transaction markers only while a replica is assigned and out of sync. So a replica that is being
+    /// added cannot trust what it copied in an earlier leader epoch: it may have been unassigned in between, and another leader may
+    /// have removed more than the one that it copied from.
+    ///
+    /// The answer is true only before the first fetch of an epoch, when no leader can have proposed the replica as in sync.
+    private func mayHaveMissedDeletions(_ hosted: HostedPartition) -> Bool {
+        guard hosted.log.isCompacted, hosted.log.logEndOffset > 0, !PlantedBug.returningReplicaKeepsLog.isOn,
+            let route = topics[hosted.topicID]?.route(hosted.id.partition)
+        else { return false }
+        let (state, node) = (route.state, resources.environment.nodeID)
+        return route.followedEpoch != hosted.replica.leaderEpoch && state.addingReplicas.contains(node)
+            && !state.inSyncReplicas.contains(node) && !state.eligibleLeaderReplicas.contains(node)
+    }
+
+    private func emptyAndFollow(_ hosted: HostedPartition) {
+        resources.log.info(
+            "a replica of a compacted topic that is being added is copied from its beginning: it may have missed deletions",
+            metadata: ["topic": "\(hosted.id.topic)", "partition": .init(hosted.id.partition)])
+        hosted.interruptions.isBeingEmptied = true
+        events?.becameFollower(hosted, of: .none)
+        hosted.follower.restart(at: 0) { [self] hasSucceeded in
+            hosted.interruptions.isBeingEmptied = false
+            if hasSucceeded, !hosted.replica.isLeader { follow(hosted) }
         }
     }
 

@@ -84,12 +84,6 @@ public final class HostedPartition {
         return change
     }
 
-    /// Records at the beginning of the log were deleted.
-    func logStartMoved() {
-        replica.logStartMoved()
-        resources.host.logStartMoved(self)
-    }
-
     /// Ends the partition: whatever waits for it is told, and nothing of it is kept. Its files stay as they are.
     func close() {
         replica.close(into: &resources.outcomes.acknowledgements)
@@ -145,10 +139,14 @@ extension HostedPartition: DiskClient {
         scheduleFlush()
     }
 
-    public func diskSynced() { advance() }
+    public func diskSynced() {
+        advance()
+        retention.logIsFree()
+    }
 
     private func advance() {
         replica.advance(into: &resources.outcomes.acknowledgements)
+        retention.followLeaderStart()
         following.stored(upTo: log.followedOffset)
         if !replica.isClosed { resources.outcomes.moved[id] = self }
     }

@@ -6,6 +6,8 @@ struct Interruptions {
     var isIsolated = false
     /// Set if the topic is, or was, a copy from another cluster.
     var copyGate: CopyGate?
+    /// Whether the log is being emptied because it may have missed deletions. It follows no leader meanwhile.
+    var isBeingEmptied = false
     /// How many truncations of the log have begun.
     var truncations = 0
     /// Questions to the log that wait for the end of its truncation.

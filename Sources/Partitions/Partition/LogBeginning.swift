@@ -6,9 +6,11 @@ struct LogBeginning {
     private var deletedSegments: [Int64] = []
     /// The log start that a restart would find; the log's own may be further on, where that could not be stored.
     var keptStart: Int64
+    /// Whether a follower is storing the start that its leader has told.
+    var isStoringLeaderStart = false
     /// Deletions whose files are to be renamed, one after the other; the first is under way.
     private(set) var deletions: [SegmentDeletion] = []
-    /// A look at the retention that had to wait for the end of a compaction.
+    /// A look at the retention that had to wait for the end of a sync, a compaction or a truncation.
     private(set) var postponedLook: RetentionScope?
 
     init(keptStart: Int64) { self.keptStart = keptStart }
@@ -28,7 +30,11 @@ struct LogBeginning {
     /// The first deletion is done; the files have other names now, or not.
     mutating func endFirst(isRenamed: Bool) {
         let deletion = deletions.removeFirst()
-        if isRenamed { deletedSegments.removeAll { $0 == deletion.firstOffset } }
+        guard isRenamed else { return }
+        deletedSegments.removeAll { $0 == deletion.firstOffset }
+        if firstDeletedSegment ?? .max > deletion.firstOffset {
+            keptStart = max(keptStart, deletion.segments.last?.nextOffset ?? 0)
+        }
     }
 
     mutating func postpone(_ scope: RetentionScope) { if postponedLook != .all { postponedLook = scope } }

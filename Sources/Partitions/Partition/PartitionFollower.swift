@@ -15,6 +15,7 @@ public struct FollowPosition: Sendable, Equatable {
     public let lastEpoch: LeaderEpoch
     /// The leader epoch in which the follower knows its leader.
     public let leaderEpoch: LeaderEpoch
+    /// Where the log starts, also after a restart.
     public let logStartOffset: Int64
     public let highWatermark: Int64
 }
@@ -47,7 +48,7 @@ public struct PartitionFollower {
         let lastEpoch = offset > 0 ? log.leaderEpoch(at: offset - 1) : nil
         return FollowPosition(
             offset: offset, lastEpoch: lastEpoch ?? .unknown, leaderEpoch: replica.leaderEpoch,
-            logStartOffset: log.logStartOffset, highWatermark: replica.highWatermark)
+            logStartOffset: hosted.beginning.keptStart, highWatermark: replica.highWatermark)
     }
 
     /// Appends batches as the leader has them.
@@ -102,9 +103,9 @@ public struct PartitionFollower {
 
     /// Takes up where the leader's log starts and what is committed.
     public func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64) {
-        replica.leaderTold(highWatermark: highWatermark, into: &resources.outcomes.acknowledgements)
-        let start = min(logStartOffset, replica.highWatermark)
-        if start > log.logStartOffset { hosted.retention.raiseStart(to: start) { _ in } }
+        replica.leaderTold(
+            highWatermark: highWatermark, logStartOffset: logStartOffset, into: &resources.outcomes.acknowledgements)
+        hosted.retention.followLeaderStart()
     }
 
     /// Cuts the log so that it ends at `offset`, while it stays open: waits until nothing is written, synced or compacted, does the

@@ -71,8 +71,8 @@ struct HostActions {
     var enforceRetention: (DirectoryIndex) -> Void = { _ in }
     /// Ends the compaction of a partition's log, then runs the action.
     var endCompaction: (HostedPartition, @escaping () -> Void) -> Void = { _, action in action() }
-    /// Tells the floors above that records at the beginning of a log were deleted.
-    var logStartMoved: (HostedPartition) -> Void = { _ in }
+    /// Tells the floors above that records at the beginning of a log were deleted, also for a restart.
+    var keptStartMoved: (HostedPartition) -> Void = { _ in }
     /// Has other replicas asked for records that are damaged here.
     var foundDamage: (HostedPartition) -> Void = { _ in }
     /// Leaves a partition to other brokers while its log is being repaired, or follows them again.

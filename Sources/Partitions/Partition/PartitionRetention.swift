@@ -22,17 +22,19 @@ public struct PartitionRetention {
     private var resources: PartitionResources { hosted.resources }
 
     /// Drops segments that are too old or too many; their files are removed after `file.delete.delay.ms`. Waits for the end of a
-    /// compaction or a truncation.
+    /// sync, a compaction or a truncation: a busy log is hardly ever without a sync.
     func enforce(_ scope: RetentionScope = .all) {
-        if log.isCompacting || log.isTruncating { return hosted.beginning.postpone(scope) }
+        if log.postponesRetention { return hosted.beginning.postpone(scope) }
         guard scope == .all else { return deleteSegments(scope) }
         hosted.consult(log.confirmTimes(now: resources.loop.expiryClockMs)) { _ in deleteSegments(scope) }
     }
 
-    /// The log is not compacted or truncated any more.
+    /// A sync, a compaction or a truncation of the log has ended.
     func logIsFree() { if let scope = hosted.beginning.takePostponedLook() { enforce(scope) } }
 
     private func deleteSegments(_ scope: RetentionScope) {
+        guard !resources.disk.isClosed else { return }
+        if log.postponesRetention { return hosted.beginning.postpone(scope) }
         let (now, replica) = (resources.loop.expiryClockMs, hosted.replica)
         guard let deletion = log.enforceRetention(now: now, highWatermark: replica.highWatermark, scope: scope) else {
             return
@@ -46,7 +48,7 @@ public struct PartitionRetention {
                 ])
         }
         resources.outcomes.moved[hosted.id] = hosted
-        hosted.logStartMoved()
+        hosted.replica.logStartMoved()
         if hosted.beginning.add(deletion) { renameNext() }
     }
 
@@ -71,6 +73,7 @@ public struct PartitionRetention {
                 metadata: ["partition": "\(hosted.id)", "error": "\(error)"])
         }
         hosted.beginning.endFirst(isRenamed: error == nil)
+        resources.host.keptStartMoved(hosted)
         resources.outcomes.moved[hosted.id] = hosted
         resources.keeper(of: hosted.directory).mailbox.post(
             .removeLater(.milliseconds(deletion.delayMs)) { deletion.removed() })
@@ -84,7 +87,8 @@ public struct PartitionRetention {
         public let error: ErrorCode
     }
 
-    /// DeleteRecords: raises the log start. `then` runs when a restart would find it, and all in-sync replicas have it.
+    /// DeleteRecords: raises the log start. `then` runs when a restart would find it, and so would all replicas
+    /// that may be elected.
     ///
     /// - Parameter offset: the new start; -1 stands for the high watermark.
     public func deleteRecords(before offset: Int64, timeout: Interval, then: @escaping (Result<Int64, Refusal>) -> Void)
@@ -103,10 +107,23 @@ public struct PartitionRetention {
         }
     }
 
+    /// Has a follower delete what its leader has deleted, as far as its own high watermark allows now.
+    func followLeaderStart() {
+        let start = hosted.replica.followedLogStartOffset
+        guard start > hosted.beginning.keptStart, !hosted.beginning.isStoringLeaderStart, !log.isTruncating,
+            !hosted.replica.isClosed, !resources.disk.isClosed
+        else { return }
+        hosted.beginning.isStoringLeaderStart = true
+        raiseStart(to: start) { _ in
+            hosted.beginning.isStoringLeaderStart = false
+            followLeaderStart()
+        }
+    }
+
     /// `then` runs when a restart would find the new start.
     func raiseStart(to offset: Int64, then: @escaping (Result<Int64, Refusal>) -> Void) {
         if log.deleteRecords(before: offset) {
-            hosted.logStartMoved()
+            hosted.replica.logStartMoved()
             enforce(.deletedRecords)
             resources.disk.requestSync(hosted)
         } else if offset <= hosted.beginning.keptStart {
@@ -131,9 +148,15 @@ public struct PartitionRetention {
 
     private func storeStart(_ start: Int64, attempts: Int, _ then: @escaping (Result<Int64, Refusal>) -> Void) {
         guard !hosted.replica.isClosed else { return then(.failure(Refusal(error: .notLeaderOrFollower))) }
-        resources.keep(hosted.checkpoint) { isKept in
+        let checkpoint = hosted.checkpoint
+        let truncations = hosted.interruptions.truncations
+        resources.keep(checkpoint) { isKept in
             if isKept {
-                hosted.beginning.keptStart = max(hosted.beginning.keptStart, start)
+                // A log that has begun anew meanwhile may start lower.
+                if truncations == hosted.interruptions.truncations {
+                    hosted.beginning.keptStart = max(hosted.beginning.keptStart, checkpoint.logStartOffset)
+                    resources.host.keptStartMoved(hosted)
+                }
                 return then(.success(start))
             }
             guard attempts > 1 else { return then(.failure(Refusal(error: .kafkaStorageError))) }

@@ -63,6 +63,8 @@ public struct PartitionRoute {
     }
     /// Whether this shard has the partition and could not open its log; it tries again where that may help.
     var isOffline = false
+    /// The newest leader epoch in which this run of the broker has begun to follow the leader.
+    var followedEpoch = LeaderEpoch.unknown
     /// From which offset on a copy from another cluster takes this cluster's records; see `MirrorsImage.firstOwnOffset`.
     public internal(set) var firstOwnOffset: Int64? { didSet { hosted?.copier.take(firstOwnOffset: firstOwnOffset) } }
     /// What the metadata has of the partition.
