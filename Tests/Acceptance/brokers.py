@@ -144,7 +144,8 @@ class Martlet(Broker):
             command += ["--listen", self.address]
         if "log.dirs" not in self.settings:
             command += ["--data", str(self.data)]
-        for key, value in self.settings.items():
+        # A server has several shards, whatever the machine of the tests has.
+        for key, value in ({"martlet.shards": 3} | self.settings).items():
             command += ["--set", f"{key}={value}"]
         return command
 
