@@ -200,9 +200,10 @@ let package = Package(
         .target(
             name: "Simulator",
             dependencies: [
-                "Broker", "Bytes", "Configuration", "Coordination", "DiskScheduler", "EmbeddedStore", "EtcdStore",
-                "Files", "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Metadata", "Records",
-                "Replication", "Runtime", "TransactionCoordinator",
+                "Broker", "BrokerLinks", "Bytes", "Configuration", "Coordination", "DiskScheduler", "EmbeddedStore",
+                "EtcdStore", "Files", "KafkaClientCore", "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging",
+                "Metadata", "Mirroring", "Records", "Replication", "Runtime", "SchemaRegistry",
+                "TransactionCoordinator",
             ],
             path: "Tests/Simulator", exclude: ["README.md"], swiftSettings: strict),
         .executableTarget(

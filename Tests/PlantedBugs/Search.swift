@@ -62,6 +62,7 @@ extension PlantedBug {
             .staleEndTxnAccepted, .abortForgottenAfterRestart:
             [.transactions]
         case .markersBeforeDecisionIsStored: [.crashPoints]
+        case .compactionOvertakesRoll, .returningReplicaKeepsLog: [.combined]
         }
     }
 }

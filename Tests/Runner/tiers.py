@@ -21,7 +21,7 @@ SOME_WAITING, MUCH_WAITING = PROCESSORS * 3 // 2, PROCESSORS * 2
 # Patterns of Swift suites: those of the part `damage`; those whose models the part `simulations` runs with far more seeds, in an
 # optimized build; and those that are long and have one thread.
 DAMAGE = "Damage|TornTailTests"
-LONG_SIMULATIONS = r"^BrokerTests\.(Cluster|Transaction)ModelTests|\.(Log|Compaction)ModelTests|EtcdLogRunTests"
+LONG_SIMULATIONS = r"^BrokerTests\.(Cluster|Combined|Transaction)ModelTests|\.(Log|Compaction)ModelTests|EtcdLogRunTests"
 SINGLE_THREADED = (
     r"ModelTests|DamageTests|CrashTests|ProducerLossTests|LogCommandTests|"
     r"^(AvroSchemas|Controller|EtcdStore|Fuzz|GroupCoordinator|JSONSchemas|KafkaProtocolMore|LogStorage|Metadata|Records|Tidy)Tests\.")
@@ -29,6 +29,7 @@ ADDRESS_SANITIZER = {"ASAN_OPTIONS": "detect_leaks=0"}
 # The nightly acceptance tests by part. The part `acceptance` has those of all other files.
 ACCEPTANCE_FILES = {
     "kills": ["test_*kill*.py", "test_cluster_losses.py"],
+    "mixed": ["test_mixed.py"],
     "ecosystem": ["test_*ecosystem.py"],
     "migration": ["test_migration.py", "test_import.py", "test_mirrors_export.py", "test_mirrors_sources.py"],
     "bounds": ["test_*bounds.py", "test_fuzz.py"],

@@ -15,6 +15,7 @@ package enum Model: String, CaseIterable {
     case transactions
     case clusterTransactions
     case crashPoints
+    case combined
 
     /// The first failure of the run with this seed, after how many lives it was met, and what had been done.
     package func failure(of seed: UInt64) throws -> Failure? { try outcome(of: seed).failure }
@@ -34,6 +35,7 @@ package enum Model: String, CaseIterable {
         case .transactions: try outcome(in: BrokerModelRun(seed: seed, etcd: nil, hasTransactions: true))
         case .clusterTransactions: try outcome(in: ClusterModelRun.withTransactions(seed: seed))
         case .crashPoints: try outcome(in: CrashPointRun(seed: seed))
+        case .combined: try outcome(in: CombinedModelRun(seed: seed))
         }
     }
 

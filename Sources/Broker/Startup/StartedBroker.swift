@@ -7,6 +7,7 @@ import Logging
 import Partitions
 import Replication
 package import Runtime
+import SchemaRegistry
 
 /// The threads of a broker and what they share. The threads start and stop the broker by sending each other messages,
 /// and call back when that is done; none of them blocks. `BrokerServer` blocks its caller until the callback; a
@@ -41,6 +42,11 @@ package struct StartedBroker: Sendable {
         try BrokerStartup(
             configuration, fileSystem: fileSystem, build: build, etcd: etcd, interruption: interruption, failed: failed
         ).run(then: then)
+    }
+
+    /// Has the registry answer a request without a check of rights. For the simulation, which has no HTTP.
+    package func serveRegistry(_ operation: RegistryOperation, then: @escaping @Sendable (RegistryResponse) -> Void) {
+        shards[0].post(.call { $0.schemas.registry.serve(operation, changed: { _, _ in }, then: then) })
     }
 
     /// Shows each open replica to `observer` at the end of every tick of its shard, before anything of that tick is sent. For the

@@ -3,6 +3,7 @@ import Configuration
 import Files
 import Replication
 import Runtime
+import SchemaRegistry
 import Synchronization
 
 /// One life of a broker: a process of the simulation, from its start to its end.
@@ -60,13 +61,17 @@ package struct SimulatedBroker {
     package func setPaused(_ isPaused: Bool) { process.isPaused = isPaused }
 
     /// Has the syncs of its first log directory hang, or go on.
-    func setSyncsHanging(_ isHanging: Bool) { process.setHanging(isHanging, thread: "sync-0") }
+    package func setSyncsHanging(_ isHanging: Bool) { process.setHanging(isHanging, thread: "sync-0") }
 
     /// Sets how far its wall clock is ahead.
     func setClockError(_ error: Interval) { process.clockError = error }
 
     func observeReplicas(_ observer: @escaping @Sendable (Partition) -> Void) {
         simulation.run(in: process) { broker.observeReplicas(observer) }
+    }
+
+    func serveRegistry(_ operation: RegistryOperation, then: @escaping @Sendable (RegistryResponse) -> Void) {
+        simulation.run(in: process) { broker.serveRegistry(operation, then: then) }
     }
 
     /// Begins a clean stop.

@@ -1,6 +1,7 @@
 import Bytes
 import Configuration
 import Files
+import Replication
 import Runtime
 
 /// A machine of a simulated cluster: its disk, and the broker that runs on it now.
@@ -12,26 +13,29 @@ final class ClusterMember {
     private var input = ConfigurationInput()
     private let simulation: Simulation
     private let etcd: SimulatedEtcd
-    private let audit: ReplicaAudit
+    private let observe: @Sendable (Partition) -> Void
     private(set) var disk: SimulatedFileSystem
     private(set) var broker: SimulatedBroker?
 
+    /// - Parameters:
+    ///   - isAlone: whether the broker begins without etcd.
+    ///   - observe: is shown each replica at the end of every tick.
     init(
-        _ id: Int, settings: [(String, String)], in simulation: Simulation, _ etcd: SimulatedEtcd,
-        _ audit: ReplicaAudit,
-        using generator: inout SeededGenerator
+        _ id: Int, settings: [(String, String)], isAlone: Bool = false, in simulation: Simulation,
+        _ etcd: SimulatedEtcd, using generator: inout SeededGenerator, observe: @escaping @Sendable (Partition) -> Void
     ) throws {
         self.id = id
         self.simulation = simulation
         self.etcd = etcd
-        self.audit = audit
+        self.observe = observe
         address = try ClusterMember.address(id)
         disk = SimulatedFileSystem(seed: generator.next())
         let own = [
             ("node.id", "\(id)"), ("listeners", "PLAINTEXT://\(address.hostText):9092"),
-            ("log.dirs", ClusterMember.directory), ("martlet.metadata.store", "etcd://etcd:2379/test"),
+            ("log.dirs", ClusterMember.directory),
         ]
-        input.arguments = (own + settings).map { .init(key: $0.0, value: $0.1) }
+        let store = isAlone ? [] : [("martlet.metadata.store", GrowthMachine.store)]
+        input.arguments = (own + store + settings).map { .init(key: $0.0, value: $0.1) }
     }
 
     static func address(_ machine: Int) throws -> SocketAddress {
@@ -46,7 +50,7 @@ final class ClusterMember {
         simulation.withNetworkFaults { $0.join(address) }
         do {
             broker = try SimulatedBroker(BrokerConfiguration(input), at: address, on: disk, in: simulation, etcd: etcd)
-            broker?.observeReplicas(audit.observe)
+            broker?.observeReplicas(observe)
             (diskTrouble, hadDiskTrouble) = (nil, false)
         } catch {
             throw ModelFailure("start: broker \(id) does not start: \(error)")
@@ -102,8 +106,12 @@ final class ClusterMember {
     var node: NodeID { NodeID(Int32(id)) }
     var hasStarted: Bool { if case .success? = broker?.started { true } else { false } }
 
-    enum DiskTrouble {
+    enum DiskTrouble: Equatable {
         case full, hanging, failing
+        /// Each write to a log takes this long.
+        case slow(Interval)
+        /// Writes to logs are slow, and some of them find no space.
+        case brieflyFull(seed: UInt64)
     }
 
     /// Whether this run of the broker had any. Its stop need not be a clean one then.
@@ -116,10 +124,32 @@ final class ClusterMember {
             broker?.setSyncsHanging(diskTrouble == .hanging)
             disk.withFaults { [diskTrouble] faults in
                 faults = SimulatedFaults()
-                if diskTrouble == .full { faults.script(.write, .full, times: .max) }
-                if diskTrouble == .failing { faults.syncErrors = 0.5 }
+                switch diskTrouble {
+                case .full?: faults.script(.write, .full, times: .max)
+                case .failing?: faults.syncErrors = 0.5
+                case .slow(let time)?: faults.delayLogWrites(by: time)
+                case .brieflyFull(let seed)?:
+                    var generator = SeededGenerator(seed: seed)
+                    faults.delayLogWrites(by: .milliseconds(30))
+                    for _ in 0..<20 {
+                        faults.script(.write, on: ".log", .full, skipping: Int.random(in: 0..<100, using: &generator))
+                    }
+                case .hanging?, nil: break
+                }
             }
         }
+    }
+
+    /// Ends all faults of this machine, and starts its broker if that has ended.
+    func repair() throws {
+        setCutOff(false)
+        setSlow(false)
+        isPaused = false
+        // Only a restart makes a broker trust such a disk again.
+        if diskTrouble == .failing { kill() }
+        diskTrouble = nil
+        simulation.withNetworkFaults { $0.join(address) }
+        if broker == nil { try start() }
     }
 
     var isPaused = false {
@@ -137,5 +167,11 @@ final class ClusterMember {
         broker?.close(isClean: isClean)
         broker = nil
         disk = disk.kill()
+    }
+}
+
+extension SimulatedFaults {
+    fileprivate mutating func delayLogWrites(by time: Interval) {
+        beforeWrite = { path in if path.hasSuffix(".log") { Simulation.block(for: time) } }
     }
 }

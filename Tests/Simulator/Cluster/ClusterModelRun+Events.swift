@@ -167,16 +167,7 @@ extension ClusterModelRun {
     func mend() throws {
         etcd.setAway(false)
         simulation.withNetworkFaults { $0.mendLinks() }
-        for member in members {
-            member.setCutOff(false)
-            member.setSlow(false)
-            member.isPaused = false
-            // Only a restart makes a broker trust such a disk again.
-            if member.diskTrouble == .failing { member.kill() }
-            member.diskTrouble = nil
-            simulation.withNetworkFaults { $0.join(member.address) }
-            if member.broker == nil { try member.start() }
-        }
+        for member in members { try member.repair() }
         note("all is mended")
     }
 }

@@ -54,7 +54,8 @@ package struct ClusterModelRun: ModelRun {
             ("unclean.leader.election.enable", PlantedBug.uncleanElection.isOn ? "true" : "false"),
         ]
         members = try (1...(size ?? (generator.chance(0.2) ? 5 : 3))).map { [simulation, etcd, audit] id in
-            try ClusterMember(id, settings: settings + moreSettings, in: simulation, etcd, audit, using: &generator)
+            try ClusterMember(
+                id, settings: settings + moreSettings, in: simulation, etcd, using: &generator, observe: audit.observe)
         }
         // Each run has its own mixture, so that what is frequent does not hide what needs peace.
         let mixture = Disturbance.allCases.filter { _ in generator.chance(0.4) }

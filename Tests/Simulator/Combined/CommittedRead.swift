@@ -1,0 +1,105 @@
+import BrokerLinks
+import Bytes
+import KafkaClientCore
+import KafkaProtocol
+import Records
+import Runtime
+
+/// What one replica serves to a reader of committed records, from its start to its end.
+struct CommittedRead: Sendable {
+    /// The number of each record in the `RecordHistory`, by rising offset.
+    private(set) var records: [(offset: Int64, number: Int)] = []
+    private(set) var logStartOffset: Int64
+
+    /// - Parameter offsets: the bounds of the leader's log. The replica has to be stable up to their end.
+    /// - Throws: `NotYet` if the replica does not serve them now.
+    init(of partition: TopicPartition, _ offsets: Range<Int64>, on broker: Int32, _ client: SiteClient) throws {
+        var next = offsets.lowerBound
+        logStartOffset = next
+        repeat {
+            let page: Page = try client.call { [next] links, done in
+                Page.fetch(partition, from: next, links.connection(to: broker), now: links.loop.now, then: done)
+            }
+            let place = "\(partition) on broker \(broker)"
+            guard page.error == .none else { throw NotYet("\(place), from \(next) on: \(page.error)") }
+            guard page.lastStableOffset >= offsets.upperBound else {
+                throw NotYet("\(place) is stable up to \(page.lastStableOffset) of \(offsets.upperBound)")
+            }
+            if let problem = page.problem { throw ModelFailure("contents: \(place): \(problem)") }
+            logStartOffset = page.logStartOffset
+            if offsets.isEmpty { return }
+            guard page.nextOffset > next else { throw NotYet("\(place) has nothing at \(next)") }
+            records += page.records.filter { $0.offset >= next }
+            next = page.nextOffset
+        } while next < offsets.upperBound
+    }
+}
+
+/// One fetch response without the records of aborted transactions.
+private struct Page: Sendable {
+    var error = ErrorCode.unknownTopicOrPartition
+    var problem: String?
+    var (logStartOffset, lastStableOffset, nextOffset): (Int64, Int64, Int64) = (-1, -1, -1)
+    var records: [(offset: Int64, number: Int)] = []
+
+    static func fetch(
+        _ partition: TopicPartition, from offset: Int64, _ connection: BrokerConnection, now: MonotonicTime,
+        then: @escaping (Result<Page, ClientError>) -> Void
+    ) {
+        let request = OutgoingRequest(apiKey: .fetch, versions: 12...12, deadline: now + .seconds(3)) {
+            (writer, version) throws(EncodeError) in
+            var parameters = FetchParameters()
+            (parameters.maxWaitMs, parameters.maxBytes, parameters.isolationLevel) = (0, 1 << 20, 1)
+            var request = try FetchRequestWriter(version: version, parameters: parameters, topicCount: 1, into: &writer)
+            try request.beginTopic(name: partition.topic, topicId: .zero, partitionCount: 1, into: &writer)
+            let wanted = FetchPartition(index: partition.partition, fetchOffset: offset, partitionMaxBytes: 1 << 20)
+            request.partition(wanted, into: &writer)
+            request.endTopic(into: &writer)
+            try request.beginForgottenTopics(count: 0, into: &writer)
+            try request.end(rackId: "", into: &writer)
+        } complete: { received in
+            then(received.mapError { ClientError(.disconnected, "\($0)") }.map(Page.init))
+        }
+        connection.send(request)
+    }
+
+    private init(_ received: ReceivedResponse) {
+        do {
+            for topic in try FetchResponseView(received.body, version: received.version).topics {
+                for partition in topic.partitions { try take(partition) }
+            }
+        } catch {
+            problem = "\(error)"
+        }
+    }
+
+    private mutating func take(_ partition: FetchResponseView.Partition) throws {
+        let header = partition.header
+        (error, logStartOffset, lastStableOffset) = (header.errorCode, header.logStartOffset, header.lastStableOffset)
+        guard let bytes = partition.records else { return }
+        var (batches, aborted) = (RecordBatches(bytes), header.abortedTransactions ?? [])
+        while let batch = try batches.next() {
+            let header = batch.header
+            guard batch.isChecksumValid else { throw ModelFailure("the batch at \(header.baseOffset) is damaged") }
+            nextOffset = header.nextOffset
+            let isBegun = { (transaction: FetchResponsePartition.AbortedTransaction) in
+                transaction.producerId == header.producerId && transaction.firstOffset <= header.lastOffset
+            }
+            if header.attributes.isControl {
+                if EndTransactionMarker(controlBatch: batch)?.outcome == .abort { aborted.removeAll(where: isBegun) }
+            } else if !header.attributes.isTransactional || !aborted.contains(where: isBegun) {
+                try take(batch)
+            }
+        }
+    }
+
+    private mutating func take(_ batch: RecordBatchView) throws {
+        var iterator = RecordIterator(batch.storedRecords, count: batch.header.recordCount)
+        while let record = try iterator.next() {
+            let offset = batch.header.offset(of: record)
+            guard let text = Array(record.headers).first?.value, let number = Int(String(decoding: text, as: UTF8.self))
+            else { throw ModelFailure("nobody wrote the record at \(offset)") }
+            records.append((offset, number))
+        }
+    }
+}

@@ -1,0 +1,114 @@
+import Bytes
+
+/// Every record that the writers have sent, what became of it, and what was deleted on purpose.
+struct RecordHistory: Sendable {
+    enum Outcome {
+        /// Not decided yet, or the writer was not told.
+        case unknown
+        case committed
+        case aborted
+    }
+
+    struct Record {
+        let partition: TopicPartition
+        let key: String
+        let isTombstone: Bool
+        /// An index into `outcomes`. A record outside of a transaction has one of its own.
+        let transaction: Int
+        /// nil until it is acknowledged or read.
+        var offset: Int64?
+    }
+
+    /// What may have removed the oldest records of a partition.
+    struct Deletions {
+        var acknowledgedStart: Int64 = 0
+        /// The highest start that anybody has asked for; the largest offset once retention is on.
+        var allowedStart: Int64 = 0
+    }
+
+    private(set) var records: [Record] = []
+    var outcomes: [Outcome] = []
+    var deletions: [TopicPartition: Deletions] = [:]
+    /// While this is set, writers end their transactions and begin no others.
+    var isPaused = true
+    var busyWriters = 0
+    var failure: ModelFailure?
+
+    mutating func beginTransaction() -> Int {
+        outcomes.append(.unknown)
+        return outcomes.count - 1
+    }
+
+    /// - Returns: the record's number, which goes into its header.
+    mutating func add(_ record: Record) -> Int {
+        records.append(record)
+        return records.count - 1
+    }
+
+    mutating func place(_ number: Int, at offset: Int64) {
+        if let known = records[number].offset, known != offset {
+            failure = failure ?? ModelFailure("contents: \(describe(number)) is at offset \(offset) as well")
+        }
+        records[number].offset = offset
+    }
+
+    private func describe(_ number: Int) -> String {
+        let record = records[number]
+        let offset = record.offset.map { "\($0)" } ?? "?"
+        return
+            "\(record.isTombstone ? "the tombstone" : "record") \(number) (\(record.key)) at \(record.partition):\(offset)"
+    }
+}
+
+// MARK: - Checks
+
+extension RecordHistory {
+    /// Nothing is read that was aborted, that nobody wrote there, or that is elsewhere too. What is read is committed from now on.
+    mutating func take(_ read: CommittedRead, of partition: TopicPartition, from place: String) throws {
+        for (offset, number) in read.records {
+            guard records.indices.contains(number), records[number].partition == partition else {
+                throw ModelFailure("contents: \(place) has record \(number), which nobody wrote there, at \(offset)")
+            }
+            self.place(number, at: offset)
+            guard outcomes[records[number].transaction] != .aborted else {
+                throw ModelFailure("contents: \(place) serves \(describe(number)), which was aborted")
+            }
+            outcomes[records[number].transaction] = .committed
+        }
+        if let failure { throw failure }
+    }
+
+    /// Every committed record from `start` on is read, unless compaction may have found a newer one with its key.
+    func checkNothingIsLost(
+        _ read: CommittedRead, of partition: TopicPartition, from start: Int64, isCompacted: Bool, in place: String
+    ) throws {
+        let seen = Set(read.records.map(\.number))
+        var newest: [String: Int64] = [:]
+        for record in records where record.partition == partition && outcomes[record.transaction] != .aborted {
+            newest[record.key] = max(newest[record.key] ?? -1, record.offset ?? .max)
+        }
+        for (number, record) in records.enumerated() where record.partition == partition && !seen.contains(number) {
+            guard outcomes[record.transaction] == .committed, let offset = record.offset, offset >= start else {
+                continue
+            }
+            if isCompacted, record.isTombstone || newest[record.key] != offset { continue }
+            throw ModelFailure("contents: \(place) has lost \(describe(number))")
+        }
+    }
+
+    /// The last record that is read for a key is not older than a committed tombstone, and DeleteRecords has its effect and no other.
+    func checkDeletions(_ read: CommittedRead, of partition: TopicPartition, in place: String) throws {
+        let known = deletions[partition] ?? Deletions()
+        guard (known.acknowledgedStart...known.allowedStart).contains(read.logStartOffset) else {
+            throw ModelFailure("deletions: \(place) starts at \(read.logStartOffset), against \(known)")
+        }
+        var last: [String: (offset: Int64, number: Int)] = [:]
+        for found in read.records { last[records[found.number].key] = found }
+        for (number, record) in records.enumerated() where record.partition == partition && record.isTombstone {
+            guard outcomes[record.transaction] == .committed, let offset = record.offset, let found = last[record.key],
+                found.offset < offset, !records[found.number].isTombstone
+            else { continue }
+            throw ModelFailure("deletions: \(place) serves \(describe(found.number)), but not \(describe(number))")
+        }
+    }
+}

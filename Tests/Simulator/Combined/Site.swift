@@ -1,0 +1,149 @@
+import Bytes
+import Configuration
+import KafkaClientCore
+import KafkaProtocol
+import KafkaProtocolMore
+import Metadata
+import Runtime
+
+/// One of the two Kafka clusters of a `CombinedModelRun`: its brokers, its etcd, its topics, and a client for administration.
+final class Site {
+    let name: String
+    let etcd = SimulatedEtcd()
+    private(set) var members: [ClusterMember] = []
+    let client: SiteClient
+    /// nil while the first broker is alone, or about to be.
+    private var metadata: CurrentMetadata?
+    private let audit = Shared(DurabilityAudit())
+    private let driver: SimulationDriver
+    private var generator: SeededGenerator
+    private var nextID: Int
+
+    var isCluster: Bool { metadata != nil }
+    var brokers: [Int32] { members.map(\.node.rawValue) }
+    /// A compacted topic with two partitions, and one with retention.
+    var topics: (compacted: String, retained: String) { ("\(name).state", "\(name).events") }
+    var partitions: [TopicPartition] {
+        [(topics.compacted, 0), (topics.compacted, 1), (topics.retained, 0)].map(TopicPartition.init)
+    }
+
+    /// - Parameter size: the number of brokers. A single one runs without etcd.
+    init(_ name: String, firstID: Int, size: Int, _ driver: SimulationDriver, seed: UInt64) throws {
+        (self.name, self.driver, nextID) = (name, driver, firstID)
+        generator = SeededGenerator(seed: seed)
+        client = try SiteClient(
+            on: firstID + 100, bootstrap: Array(firstID..<firstID + size), driver, seed: generator.next())
+        if size > 1 { metadata = CurrentMetadata(of: "test", in: etcd) }
+        for _ in 0..<size { try addMember() }
+    }
+
+    private func addMember() throws {
+        let backoff = [20, 100, 1_000].randomElement(using: &generator) ?? 0
+        let settings = [
+            ("martlet.shards", "\(Int.random(in: 1...4, using: &generator))"), ("min.insync.replicas", "2"),
+            ("offsets.topic.num.partitions", "1"), ("transaction.state.log.num.partitions", "2"),
+            ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"),
+            ("log.cleaner.backoff.ms", "\(backoff)"), ("log.retention.check.interval.ms", "1000"),
+            ("log.initial.task.delay.ms", "1000"), ("log.segment.delete.delay.ms", "1000"),
+            ("replica.lag.time.max.ms", "3000"), ("auto.create.topics.enable", "false"),
+            ("authorizer.class.name", BrokerKeys.standardAuthorizer), ("super.users", "User:ANONYMOUS"),
+        ]
+        let member = try ClusterMember(
+            nextID, settings: settings, isAlone: !isCluster, in: driver.simulation, etcd, using: &generator
+        ) { [audit] replica in audit.change { $0.observe(replica) } }
+        nextID += 1
+        members.append(member)
+        try member.start()
+    }
+
+    func createTopics() throws {
+        let common = [("segment.ms", "\(1 << Int.random(in: 6...10, using: &generator))")]
+        let compaction = [
+            ("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.01"), ("delete.retention.ms", "1000"),
+        ]
+        let factor = Int16(min(members.count, 3))
+        try awaitHealth()
+        for (topic, count, settings) in [(topics.compacted, 2, common + compaction), (topics.retained, 1, common)] {
+            try client.createTopic(
+                NewTopic(name: topic, partitionCount: Int32(count), replicationFactor: factor, configuration: settings))
+        }
+    }
+
+    /// Throws if a broker has given up, or if one may lead that lacks committed records.
+    func check() throws {
+        for member in members { try member.check() }
+        guard let metadata else { return }
+        let hasChanged = metadata.update()
+        try audit.change { if hasChanged || $0.hasNews { try $0.check(metadata.image) } }
+    }
+
+    /// Ends all faults.
+    func repair() throws {
+        etcd.setAway(false)
+        for member in members { try member.repair() }
+    }
+
+    /// Waits until every broker serves, and every replica is in sync. Internal topics of a cluster have three of them.
+    func awaitHealth() throws {
+        try driver.eventually("healing: \(name)") {
+            for member in members where !member.hasStarted || metadata?.image.brokers[member.node]?.isFenced == true {
+                throw NotYet("broker \(member.id) does not serve")
+            }
+            for (partition, state) in try client.partitions() {
+                let wanted = partition.topic.hasPrefix("_") && isCluster ? 3 : 1
+                guard state.leaderId < 0 || state.isrNodes.count < max(state.replicaNodes.count, wanted) else {
+                    continue
+                }
+                throw NotYet(
+                    "\(partition): leader \(state.leaderId), in sync \(state.isrNodes) of \(state.replicaNodes)")
+            }
+        }
+    }
+
+    func stop(_ member: ClusterMember) throws {
+        guard member.hasStarted, !member.isPaused, member.diskTrouble == nil,
+            let isClean = member.broker?.stop(within: .seconds(5))
+        else { return member.kill() }
+        guard try driver.wait(atMost: .seconds(60), until: { isClean() != nil }) else {
+            throw ModelFailure("stop: broker \(member.id) does not stop")
+        }
+        member.close(isClean: isClean() == true)
+    }
+}
+
+// MARK: - Growing and shrinking
+
+extension Site {
+    /// Does what `martlet cluster grow` does, starts two more brokers, and gives every topic three replicas.
+    func grow() throws {
+        driver.note("\(name) grows")
+        try driver.eventually("growing") {
+            try client.set("martlet.metadata.store", GrowthMachine.store, of: .broker(brokers[0]))
+        }
+        metadata = CurrentMetadata(of: "test", in: etcd)
+        for _ in 0..<2 { try addMember() }
+        try driver.eventually("growing") {
+            for partition in try client.partitions().keys.sorted() where !partition.topic.hasPrefix("_") {
+                try client.move(partition, to: brokers.shuffled(using: &generator))
+            }
+        }
+    }
+
+    /// Does what `martlet cluster shrink` does.
+    func shrink() throws {
+        driver.note("\(name) shrinks")
+        let (first, others) = (brokers[0], members.dropFirst())
+        try driver.eventually("shrinking") {
+            let elsewhere = try client.partitions().filter { $0.value.replicaNodes != [first] }.keys.sorted()
+            for partition in elsewhere { try client.move(partition, to: [first]) }
+            guard elsewhere.isEmpty else { throw NotYet("\(elsewhere) are on other brokers") }
+        }
+        for member in others { try stop(member) }
+        members.removeLast(others.count)
+        for id in others.map(\.node.rawValue) {
+            try driver.eventually("shrinking") { try client.call { $0.client.unregisterBroker(id, completion: $1) } }
+        }
+        metadata = nil
+        try driver.eventually("shrinking") { try client.set("martlet.metadata.store", nil, of: .broker(first)) }
+    }
+}

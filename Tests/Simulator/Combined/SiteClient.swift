@@ -1,0 +1,142 @@
+import BrokerLinks
+import Bytes
+import KafkaClientCore
+import KafkaProtocol
+import KafkaProtocolMore
+import Runtime
+import Synchronization
+
+/// Martlet's own client in a process of the simulation, with calls that step the simulation until they have a result.
+final class SiteClient {
+    /// What lives on the client's thread.
+    final class Links {
+        let loop: any ClientLoop
+        let client: Client
+        private var direct: [Int32: BrokerConnection] = [:]
+
+        init(_ shard: Shard, _ resolvers: BlockingPool, bootstrap: [Int], seed: UInt64) {
+            loop = ShardLoop(shard: shard, resolvers: resolvers, security: .plaintext)
+            var configuration = ClientConfiguration(
+                bootstrapServers: bootstrap.map { Links.address(of: Int32($0)) }, clientId: "workload")
+            (configuration.requestTimeout, configuration.callTimeout) = (.seconds(3), .seconds(5))
+            (configuration.connectTimeout, configuration.allowAutoTopicCreation) = (.seconds(1), false)
+            client = Client(loop: loop, configuration: configuration, seed: seed)
+        }
+
+        func connection(to broker: Int32) -> BrokerConnection {
+            if let known = direct[broker] { return known }
+            let connection = BrokerConnection(
+                endpoint: Links.address(of: broker), loop: loop, configuration: .init(clientId: "reader"), seed: 1)
+            direct[broker] = connection
+            return connection
+        }
+
+        private static func address(of broker: Int32) -> BrokerAddress {
+            BrokerAddress(host: "10.0.0.\(broker)", port: 9092)
+        }
+    }
+
+    typealias Job = @Sendable (Links) -> Void
+    typealias Call<Value> = @Sendable (Links, @escaping (Result<Value, ClientError>) -> Void) -> Void
+
+    private let driver: SimulationDriver
+    private let process: SimulatedProcess
+    private let mailbox: Mailbox<Job>
+
+    init(on machine: Int, bootstrap: [Int], _ driver: SimulationDriver, seed: UInt64) throws {
+        self.driver = driver
+        let process = driver.simulation.makeProcess("client", address: try ClusterMember.address(machine))
+        self.process = process
+        mailbox = try driver.simulation.run(in: process) {
+            let resolvers = try BlockingPool(name: "resolver", threads: 1)
+            return try Shard.start(name: "client", receiving: Job.self) { shard, inbox in
+                let links = Links(shard, resolvers, bootstrap: bootstrap, seed: seed)
+                inbox.open { $0(links) }
+            }
+            .mailbox
+        }
+    }
+
+    func post(_ job: @escaping Job) { driver.simulation.run(in: process) { _ = mailbox.post(job) } }
+
+    func kill() { driver.simulation.kill(process) }
+
+    /// - Throws: `NotYet` if the call fails. It may have had its effect all the same.
+    @discardableResult
+    func call<Value: Sendable>(_ call: @escaping Call<Value>) throws -> Value {
+        let result = Shared<Result<Value, ClientError>?>(nil)
+        post { links in call(links) { outcome in result.change { $0 = outcome } } }
+        guard try driver.wait(atMost: .seconds(60), until: { result.change { $0 != nil } }),
+            let outcome = result.change({ $0 })
+        else { throw ModelFailure("client: a call does not end within its timeout") }
+        return try outcome.mapError { NotYet($0.message) }.get()
+    }
+
+    /// Every partition, as some broker describes it.
+    func partitions() throws -> [TopicPartition: MetadataResponse.MetadataResponsePartition] {
+        let response: MetadataResponse = try call { links, done in
+            var request = MetadataRequest()
+            request.topics = nil
+            links.client.send(request, completion: done)
+        }
+        let all = response.topics.flatMap { topic in
+            topic.partitions.map { (TopicPartition(topic: topic.name ?? "", partition: $0.partitionIndex), $0) }
+        }
+        return Dictionary(uniqueKeysWithValues: all)
+    }
+
+    /// From the log's start to its high watermark.
+    func bounds(of partition: TopicPartition) throws -> Range<Int64> {
+        try call { links, done in
+            links.client.bounds(of: [partition]) { done($0.map { $0[partition] ?? 0..<0 }) }
+        }
+    }
+
+    func createTopic(_ topic: NewTopic) throws {
+        try call { links, done in links.client.createTopics([topic]) { done($0[0].result.map { _ in }) } }
+    }
+
+    func set(_ name: String, _ value: String?, of owner: SettingsOwner) throws {
+        try call { $0.client.alterSettings(of: owner, [SettingOverride(name: name, value: value)], completion: $1) }
+    }
+
+    /// Begins a reassignment.
+    func move(_ partition: TopicPartition, to replicas: [Int32]) throws {
+        try call { links, done in
+            links.client.alterReassignments([partition: replicas]) {
+                done($0.flatMap { $0[partition] ?? .success(()) })
+            }
+        }
+    }
+
+    func deleteRecords(of partition: TopicPartition, before offset: Int64) throws {
+        let response: DeleteRecordsResponse = try call { links, done in
+            var row = DeleteRecordsRequest.DeleteRecordsPartition()
+            (row.partitionIndex, row.offset) = (partition.partition, offset)
+            var topic = DeleteRecordsRequest.DeleteRecordsTopic()
+            (topic.name, topic.partitions) = (partition.topic, [row])
+            var request = DeleteRecordsRequest()
+            (request.topics, request.timeoutMs) = ([topic], 2_000)
+            links.client.send(request, to: .leader(partition), completion: done)
+        }
+        let codes = response.topics.flatMap(\.partitions).map(\.errorCode)
+        guard codes == [0] else { throw NotYet("\(codes.map(ErrorCode.init))") }
+    }
+
+    @discardableResult
+    func send(_ command: EnvelopeRequest.MirrorCommand) throws -> [EnvelopeResponse.MirrorStatus] {
+        try call { $0.client.send(command, doing: "a mirror's command", completion: $1) }
+    }
+}
+
+/// A value that the processes of a simulation share with its workload.
+final class Shared<Value: Sendable>: Sendable {
+    private let value: Mutex<Value>
+
+    init(_ value: Value) { self.value = Mutex(value) }
+
+    @discardableResult
+    func change<Result: Sendable>(_ body: (inout Value) throws -> Result) rethrows -> Result {
+        try value.withLock { try body(&$0) }
+    }
+}
