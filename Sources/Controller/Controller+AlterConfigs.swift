@@ -13,6 +13,7 @@ extension Controller {
         loggers: ([IncrementalAlterConfigsRequest.AlterableConfig]) throws(ControllerError) -> Void
     ) -> ControllerResult<IncrementalAlterConfigsResponse> {
         var result = ControllerResult(reply: IncrementalAlterConfigsResponse())
+        var update = SettingsUpdate(self)
         let repeated = Repetitions(request.resources.map { NamedResource($0.resourceType, $0.resourceName) })
         for resource in request.resources {
             let named = NamedResource(resource.resourceType, resource.resourceName)
@@ -21,7 +22,7 @@ extension Controller {
             }
             let failure = attempt(changes, of: named, repeated) { () throws(ControllerError) in
                 guard named.isLoggers else {
-                    result.records += try alter(named, by: changes, keepingOthers: true)
+                    try alter(named, by: changes, keepingOthers: true, in: &update)
                     return
                 }
                 try named.checkNode(nodeId)
@@ -29,38 +30,25 @@ extension Controller {
             }
             result.reply.responses.append(.init(named, failure))
         }
-        result.records = request.validateOnly ? [] : result.records + elections(after: result.records)
+        result.records = request.validateOnly ? [] : update.records
         return result
     }
 
     /// Replaces all settings of resources. Settings that the request does not name return to their defaults.
     public func alterConfigs(_ request: AlterConfigsRequest) -> ControllerResult<AlterConfigsResponse> {
         var result = ControllerResult(reply: AlterConfigsResponse())
+        var update = SettingsUpdate(self)
         let repeated = Repetitions(request.resources.map { NamedResource($0.resourceType, $0.resourceName) })
         for resource in request.resources {
             let named = NamedResource(resource.resourceType, resource.resourceName)
             let changes = resource.configs.map { SettingChange(name: $0.name, operation: 0, value: $0.value) }
             let failure = attempt(changes, of: named, repeated) { () throws(ControllerError) in
-                result.records += try alter(named, by: changes, keepingOthers: false)
+                try alter(named, by: changes, keepingOthers: false, in: &update)
             }
             result.reply.responses.append(.init(named, failure))
         }
-        result.records = request.validateOnly ? [] : result.records + elections(after: result.records)
+        result.records = request.validateOnly ? [] : update.records
         return result
-    }
-
-    /// The changes of partitions that follow from changed settings. If `min.insync.replicas` falls, the high watermark may
-    /// advance again, and eligible leader replicas no longer have every record below it.
-    private func elections(after records: [MetadataRecord]) -> [MetadataRecord] {
-        var names: Set<String> = []
-        for case .configuration(let record) in records
-        where [TopicKey.minInSyncReplicas.name, TopicKey.uncleanLeaderElectionEnable.name].contains(record.key) {
-            names.insert(record.resource.kind == .topic ? record.resource.name.text : "")
-        }
-        guard !names.isEmpty else { return [] }
-        let next = after(records)
-        let topics = names.contains("") ? Array(image.topics.all) : names.sorted().compactMap { image.topics[$0] }
-        return next.changePartitions(of: topics) { $0.leader == .none || !$0.eligibleLeaderReplicas.isEmpty }
     }
 
     /// Checks and makes the changes of one resource. Returns the error if they were not made.
@@ -78,19 +66,13 @@ extension Controller {
         }
     }
 
-    /// The records that turn the present settings of a resource into the changed ones.
     private func alter(
-        _ named: NamedResource, by changes: [SettingChange], keepingOthers: Bool
-    ) throws(ControllerError) -> [MetadataRecord] {
+        _ named: NamedResource, by changes: [SettingChange], keepingOthers: Bool, in update: inout SettingsUpdate
+    ) throws(ControllerError) {
         let resource = try named.resource(nodeId, image)
-        let before = image.configuration(of: resource)
-        var after = keepingOthers ? before : [:]
+        var after = keepingOthers ? image.configuration(of: resource) : [:]
         for change in changes { try change.apply(to: &after, of: resource.kind) }
-        try ConfigurationRules(self).check(resource, from: before, to: after)
-        return Set(before.keys).union(after.keys).sorted().compactMap { key in
-            if before[key].map({ Name($0) }) == after[key].map({ Name($0) }) { return nil }
-            return .configuration(ConfigurationRecord(resource: resource, key: key, value: after[key]))
-        }
+        try update.replace(resource, by: after)
     }
 }
 

@@ -38,20 +38,33 @@ extension Controller {
 
     private func quotas(of entry: AlterClientQuotasRequest.EntryData) throws(ControllerError) -> [MetadataRecord] {
         let entity = try entity(entry.entity)
-        let keys = entity[.address] == nil ? Controller.clientKeys : Controller.addressKeys
         let present = image.quotas(of: entity)
         var records: [MetadataRecord] = []
         for operation in entry.ops {
-            guard keys.contains(operation.key) else {
-                throw ControllerError(.invalidRequest, "Invalid configuration key \(operation.key)")
-            }
-            if !operation.remove { try check(operation.value, of: operation.key) }
             let value = operation.remove ? nil : operation.value
+            try check(operation.key, value, of: entity)
             guard present[operation.key] != value else { continue }
             records.append(
                 .clientQuota(ClientQuotaRecord(entity: entity, key: operation.key, value: value)))
         }
         return records
+    }
+
+    /// Refuses a quota of another cluster that no request could set here.
+    func checkCopiedQuota(_ key: String, _ value: Double, of copied: ClientQuotaEntity) throws(ControllerError) {
+        let parts = copied.parts.map { part in
+            var named = AlterClientQuotasRequest.EntityData()
+            (named.entityType, named.entityName) = (part.kind.name, part.name?.text)
+            return named
+        }
+        try check(key, value, of: entity(parts))
+    }
+
+    /// - Parameter value: nil for a removal.
+    private func check(_ key: String, _ value: Double?, of entity: ClientQuotaEntity) throws(ControllerError) {
+        let keys = entity[.address] == nil ? Controller.clientKeys : Controller.addressKeys
+        guard keys.contains(key) else { throw ControllerError(.invalidRequest, "Invalid configuration key \(key)") }
+        if let value { try check(value, of: key) }
     }
 
     private func check(_ value: Double, of key: String) throws(ControllerError) {

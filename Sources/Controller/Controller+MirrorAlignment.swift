@@ -18,7 +18,9 @@ extension Controller {
         else { return ControllerResult(reply: []) }
         var alignment = TopicAlignment(mirror: mirror, settings: settings, survey: survey, controller: self)
         for topic in survey.topics { alignment.align(topic, using: &generator) }
-        let changes = RuleAlignment(of: mirror, settings, survey, alignment.controller.image).changes
+        var allowed = survey
+        alignment.remarks += removeInvalidQuotas(from: &allowed)
+        let changes = RuleAlignment(of: mirror, settings, allowed, alignment.controller.image).changes
         if changes.count > Controller.maximumAclsPerRequest {
             alignment.remarks.append("further ACLs follow in the next round")
         }
@@ -26,6 +28,22 @@ extension Controller {
         return ControllerResult(
             records: alignment.records + changes.prefix(Controller.maximumAclsPerRequest).joined(),
             reply: alignment.remarks)
+    }
+
+    /// Returns a line for each quota that it has removed.
+    private func removeInvalidQuotas(from survey: inout SourceSurvey) -> [String] {
+        var remarks: [String] = []
+        for (entity, values) in survey.quotas ?? [:] {
+            for (key, value) in values {
+                do throws(ControllerError) {
+                    try checkCopiedQuota(key, value, of: entity)
+                } catch {
+                    survey.quotas?[entity]?[key] = nil
+                    remarks.append("a quota is not copied: \(error.message ?? key)")
+                }
+            }
+        }
+        return remarks.sorted()
     }
 }
 
@@ -66,6 +84,9 @@ private struct TopicAlignment {
         if settings.topics.closesLoop(source.name, settings: source.settings, targetCluster: survey.targetCluster) {
             throw ControllerError(.policyViolation, "it has come from this cluster")
         }
+        guard controller.configuration.topics.internalTopics[name] == nil else {
+            throw ControllerError(.policyViolation, "\(name) is the name of an internal topic")
+        }
         guard source.partitionCount <= room else {
             throw ControllerError(.policyViolation, "it follows in the next round")
         }
@@ -73,6 +94,12 @@ private struct TopicAlignment {
         var topic = CreateTopicsRequest.CreatableTopic()
         (topic.name, topic.numPartitions) = (name, source.partitionCount)
         topic.replicationFactor = max(min(source.replicationFactor, brokers), controller.defaultReplicationFactor)
+        let wanted = settingsOfCopy(of: source, replicationFactor: topic.replicationFactor)
+        topic.configs = wanted.map { key, value in
+            var config = CreateTopicsRequest.CreatableTopicConfig()
+            (config.name, config.value) = (key, value)
+            return config
+        }
         var request = CreateTopicsRequest()
         request.topics = [topic]
         let result = controller.createTopics(request, using: &generator)
@@ -83,18 +110,12 @@ private struct TopicAlignment {
             result.records + [
                 .mirror(.topic(row.topicId, CopiedTopic(mirror: mirror, sourceName: source.name, sourceID: source.id)))
             ])
-        if let created = image.topics[row.topicId] { try update(created, source, using: &generator) }
     }
 
-    private mutating func update(
-        _ topic: TopicImage, _ source: SourceTopic, using generator: inout some RandomNumberGenerator
-    ) throws(ControllerError) {
-        let (resource, rules) = (ConfigurationResource.topic(topic.name), controller.topicSettings)
-        var wanted = source.settingsOfCopy(
-            replicationFactor: Int16(clamping: topic.partitions.first?.replicas.count ?? 1)
-        ) {
-            rules.effective($0).text
-        }
+    /// The source's settings that mean something here, the mirror's own, and the copy's origins.
+    private mutating func settingsOfCopy(of source: SourceTopic, replicationFactor: Int16) -> [String: String] {
+        let rules = controller.topicSettings
+        var wanted = source.settingsOfCopy(replicationFactor: replicationFactor) { rules.effective($0).text }
         for (key, value) in wanted.sorted(by: { $0.key < $1.key }) {
             guard (try? TopicKey(rawValue: key)?.definition.parse(value)) == nil else { continue }
             wanted[key] = nil
@@ -103,11 +124,30 @@ private struct TopicAlignment {
         wanted.merge(settings.topicOverrides) { $1 }
         let origins = TopicKey.mirrorOrigins.name
         wanted[origins] = [source.settings[origins], survey.sourceCluster].compactMap { $0 }.joined(separator: ",")
+        return wanted
+    }
+
+    private mutating func updateSettings(of topic: TopicImage, _ source: SourceTopic) {
+        let resource = ConfigurationResource.topic(topic.name)
         let present = image.configuration(of: resource)
-        let changed = Set(SourceTopic.copiedKeys.map(\.name)).union(wanted.keys).filter { present[$0] != wanted[$0] }
-        add(
-            changed.sorted().map { .configuration(ConfigurationRecord(resource: resource, key: $0, value: wanted[$0])) }
-        )
+        var wanted = present
+        for key in SourceTopic.copiedKeys { wanted[key.name] = nil }
+        let factor = Int16(clamping: topic.partitions.first?.replicas.count ?? 1)
+        wanted.merge(settingsOfCopy(of: source, replicationFactor: factor)) { $1 }
+        guard wanted != present else { return }
+        var update = SettingsUpdate(controller)
+        do throws(ControllerError) {
+            try update.replace(resource, by: wanted)
+            add(update.records)
+        } catch {
+            remarks.append("the settings of topic \(source.name) are not copied: \(error.message ?? "\(error.code)")")
+        }
+    }
+
+    private mutating func update(
+        _ topic: TopicImage, _ source: SourceTopic, using generator: inout some RandomNumberGenerator
+    ) throws(ControllerError) {
+        updateSettings(of: topic, source)
         guard source.partitionCount > topic.partitions.count else { return }
         var request = CreatePartitionsRequest.CreatePartitionsTopic()
         (request.count, request.assignments) = (source.partitionCount, nil)

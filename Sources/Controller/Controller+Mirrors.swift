@@ -28,6 +28,10 @@ extension Controller {
         case .promote: return try promote(command, texts)
         case .recopy:
             guard !command.topics.isEmpty else { throw ControllerError(.invalidRequest, "Name a topic to copy anew.") }
+            guard configuration.topics.deletes else {
+                throw ControllerError(
+                    .topicDeletionDisabled, "Topic deletion is disabled, and a copy is made anew by deleting it.")
+            }
             return try copies(of: name, named: command.topics).map { topic, copy throws(ControllerError) in
                 if copy.isPromoted {
                     throw ControllerError(.policyViolation, "\(topic.name) is promoted, and no copy any more.")
@@ -79,14 +83,15 @@ extension Controller {
         -> [MetadataRecord]
     {
         var records: [MetadataRecord] = []
+        var update = SettingsUpdate(self)
         for (topic, copy) in try copies(of: command.name, named: command.topics) where !copy.isPromoted {
             var promoted = copy
             promoted.promotedPartitions = Int32(clamping: topic.partitions.count)
-            // The topic is this cluster's own now, and may be copied back to where it came from.
-            let origins = ConfigurationRecord(
-                resource: .topic(topic.name), key: TopicKey.mirrorOrigins.name, value: nil)
-            records += [.mirror(.topic(topic.id, promoted)), .configuration(origins)]
+            records.append(.mirror(.topic(topic.id, promoted)))
+            // The topic and its rules are this cluster's own now, and may be copied back to where they came from.
+            update.set(TopicKey.mirrorOrigins.name, of: .topic(topic.name), to: nil)
         }
+        records += update.records
         guard command.topics.isEmpty else { return records }
         var ended = texts.filter { !MirrorSettings.isSecret($0.key) }
         ended[MirrorSettings.Key.state.rawValue] = MirrorSettings.State.promoted.rawValue

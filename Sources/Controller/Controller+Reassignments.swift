@@ -80,7 +80,9 @@ extension Controller {
         for case .partition(let record) in records where record.topicId == topic.id {
             let count = record.state.replicas.count - record.state.removingReplicas.count
             guard count != topic.partitions[Int(record.partition)].replicas.count else { continue }
-            return [.configuration(ConfigurationRecord(resource: .allBrokers, key: key, value: String(count)))]
+            var update = SettingsUpdate(self)
+            update.set(key, of: .allBrokers, to: String(count))
+            return update.records
         }
         return []
     }

@@ -36,7 +36,7 @@ extension Controller {
         } else if !result.records.isEmpty {
             // Without the feature, eligible replicas have to be in sync, or they could not lead.
             let next = after(result.records)
-            result.records += next.changePartitions(of: image.topics.all) { !$0.eligibleLeaderReplicas.isEmpty }
+            result.records += next.changePartitions(of: next.image.topics.all) { !$0.eligibleLeaderReplicas.isEmpty }
         }
         return result
     }
@@ -79,17 +79,12 @@ extension Controller {
     /// Gives all brokers the same `min.insync.replicas`, which eligible leader replicas need.
     func oneMinInSyncReplicas() -> [MetadataRecord] {
         let key = TopicKey.minInSyncReplicas
-        var records: [MetadataRecord] = []
+        var update = SettingsUpdate(self)
         if image.configuration(of: .allBrokers)[key.name] == nil {
-            let text = topicSettings.effective(key).text
-            records.append(
-                .configuration(ConfigurationRecord(resource: .allBrokers, key: key.name, value: text)))
+            update.set(key.name, of: .allBrokers, to: topicSettings.effective(key).text)
         }
-        for broker in image.brokers.keys.sorted() where image.configuration(of: .broker(broker))[key.name] != nil {
-            records.append(
-                .configuration(ConfigurationRecord(resource: .broker(broker), key: key.name, value: nil)))
-        }
-        return records
+        for broker in image.brokers.keys.sorted() { update.set(key.name, of: .broker(broker), to: nil) }
+        return update.records
     }
 }
 

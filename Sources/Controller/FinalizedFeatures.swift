@@ -41,10 +41,11 @@ extension Controller {
         }
         if isShared, !image.isShared {
             let present = image.configuration(of: .allBrokers)
+            var update = SettingsUpdate(self)
             for (name, text) in ClusterDefaults.values(of: configuration.settings) where present[name] == nil {
-                records.append(
-                    .configuration(ConfigurationRecord(resource: .allBrokers, key: name, value: text)))
+                update.set(name, of: .allBrokers, to: text)
             }
+            records += update.records
         }
         return ControllerResult(records: records, reply: ())
     }

@@ -51,6 +51,69 @@ private func rule(
     AclBinding(permission, .user("ann"), .write, ResourcePattern(type, name, kind))
 }
 
+private let ann = ClientQuotaEntity([.init(kind: .user, name: "ann")])
+
+/// A mirror changes the metadata by the rules, and with the consequences, that a request has.
+struct MirrorChangeTests {
+    @Test(arguments: [true, false]) func aLowerMinimumEndsEligibility(isAtSource: Bool) throws {
+        var cluster = try TestCluster.shared(brokers: 3)
+        try cluster.run(MirrorCommand(.create, "m", settings: ["bootstrap.servers": "a:1", "topics": "*"]))
+        let key = "min.insync.replicas"
+        try cluster.align([source("t", replicas: 3, settings: [key: "2"], own: [key])])
+        try cluster.fence([1, 2])
+        #expect(cluster.image.topics["t"]?.partitions[0].eligibleLeaderReplicas.sorted() == [1, 2])
+        if !isAtSource { try cluster.run(MirrorCommand(.alter, "m", settings: ["topic." + key: "1"])) }
+        try cluster.align([source("t", replicas: 3, settings: [key: isAtSource ? "1" : "2"], own: [key])])
+        #expect(cluster.summary("t") == "leader 3 in sync 3")
+    }
+
+    @Test func allowingUncleanElectionsElectsAtOnce() throws {
+        var cluster = try TestCluster.shared(brokers: 2)
+        try cluster.run(MirrorCommand(.create, "m", settings: ["bootstrap.servers": "a:1", "topics": "*"]))
+        try cluster.align([source("t", replicas: 2)])
+        for id: NodeID in [1, 2] { try cluster.fence([id]) }
+        try cluster.unfence(1)
+        #expect(cluster.summary("t") == "leader -1 eligible 2")
+        try cluster.run(MirrorCommand(.alter, "m", settings: ["topic.unclean.leader.election.enable": "true"]))
+        try cluster.align([source("t", replicas: 2)])
+        #expect(cluster.summary("t") == "leader 1 in sync 1")
+    }
+
+    @Test func settingsThatContradictEachOtherAreNotStored() throws {
+        var cluster = try TestCluster(mirror: [:])
+        let lag = ["max.compaction.lag.ms": "5"]
+        try cluster.align([source("old", settings: lag)])
+        let before = cluster.image.configuration(of: .topic("old"))
+        try cluster.run(MirrorCommand(.alter, "m", settings: ["topic.min.compaction.lag.ms": "9"]))
+        var survey = SourceSurvey(sourceCluster: "there", targetCluster: "here")
+        survey.topics = [source("new", settings: lag), source("old", settings: lag)]
+        let result = cluster.controller.align(mirror: "m", with: survey, using: &cluster.random)
+        #expect(result.records.isEmpty && before["max.compaction.lag.ms"] == "5")
+        #expect(result.reply.count == 2 && result.reply.allSatisfy { $0.contains("min.compaction.lag.ms (9)") })
+    }
+
+    @Test func noCopyGetsTheNameOfAnInternalTopic() throws {
+        var cluster = try TestCluster(mirror: ["prefix": "_"])
+        try cluster.align([source("schemas"), source("_consumer_offsets"), source("t")])
+        #expect(cluster.image.topics.all.map(\.name) == ["_t"])
+    }
+
+    @Test func noCopyIsDeletedWhereDeletionIsDisabled() throws {
+        var cluster = try TestCluster(settings: [("delete.topic.enable", "false")])
+        try cluster.run(MirrorCommand(.create, "m", settings: ["bootstrap.servers": "a:1", "topics": "*"]))
+        try cluster.align([source("t")])
+        #expect(try cluster.run(MirrorCommand(.recopy, "m", topics: ["t"])) == .topicDeletionDisabled)
+    }
+
+    @Test func aQuotaThatNoRequestCouldSetIsNotCopied() throws {
+        var cluster = try TestCluster(mirror: ["rules": "all"])
+        let host = ClientQuotaEntity([.init(kind: .address, name: "example.org")])
+        let values = ["producer_byte_rate": 1e30, "consumer_byte_rate": -1, "unknown": 1, "request_percentage": 1.5]
+        try cluster.align([], quotas: [ann: values, host: ["connection_creation_rate": 1]])
+        #expect(cluster.image.allClientQuotas.map(\.values) == [["request_percentage": 1.5]])
+    }
+}
+
 struct MirrorTests {
     @Test func rulesAreNarrowedToWhatIsCopied() throws {
         var cluster = try TestCluster(mirror: ["prefix": "x.", "groups": "g*"])

@@ -31,6 +31,18 @@ struct BannedWordTests {
         }
     }
 
+    /// A change of a setting may have to change partitions too. A new topic has none yet.
+    @Test func settingsAreChangedInOnePlace() {
+        for file in Repository.sources where ["Controller", "Mirroring"].contains(file.module) {
+            if ["/SettingsUpdate.swift", "/Controller+CreateTopics.swift"].contains(where: file.path.hasSuffix) {
+                continue
+            }
+            for line in file.lines(with: ["ConfigurationRecord", "("]) {
+                Issue.record("\(file):\(line) use SettingsUpdate")
+            }
+        }
+    }
+
     @Test func serverHasNoSwiftConcurrency() {
         for file in Repository.sources {
             for use in file.uses(of: ["async", "await", "actor", "Task"]) {
