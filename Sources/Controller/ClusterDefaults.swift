@@ -18,6 +18,9 @@ enum ClusterDefaults {
         "__transaction_state": "transaction.state.log.replication.factor",
     ]
 
+    /// How many replicas an internal topic gets without a chosen factor, if there are as many brokers.
+    static let automaticFactor = 3
+
     static let names = Set(always).union(internalFactors.values)
 
     /// The values of a broker's own configuration.
@@ -56,6 +59,23 @@ extension Controller {
     func chosenReplicationFactor(ofInternal topic: String) -> Int16? {
         if let factor = ClusterDefaults.internalFactors[topic].flatMap(stored) { return Int16(clamping: factor) }
         return image.isShared ? nil : configuration.topics.internalTopics[topic]?.replicationFactor
+    }
+
+    /// Forgets the factors of internal topics that only tell how many brokers are left after one was removed. Moving the
+    /// replicas off that broker has stored them, and they would keep the topics from growing with the cluster again.
+    ///
+    /// A factor that this broker's own configuration has too stays, if there are enough brokers for it.
+    func releaseInternalFactors() -> [MetadataRecord] {
+        let left = image.brokers.count
+        guard image.isShared, left < ClusterDefaults.automaticFactor else { return [] }
+        let own = ClusterDefaults.values(of: configuration.settings)
+        var update = SettingsUpdate(self)
+        for key in ClusterDefaults.internalFactors.values.sorted() {
+            guard let factor = stored(key), factor == left || left == 1 else { continue }
+            let isConfigured = factor == left && own.contains { $0.name == key && Int($0.text) == factor }
+            if !isConfigured { update.set(key, of: .allBrokers, to: nil) }
+        }
+        return update.records
     }
 
     private func stored(_ name: String) -> Int? {

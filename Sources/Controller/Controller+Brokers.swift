@@ -103,7 +103,8 @@ extension Controller {
                 partition.unreliable = broker.id
                 partition.removeInSync(broker.id)
             })
-        return ControllerResult(records: [.brokerUnregistration(record)] + changes, reply: reply)
+        return ControllerResult(
+            records: [.brokerUnregistration(record)] + changes + next.releaseInternalFactors(), reply: reply)
     }
 }
 

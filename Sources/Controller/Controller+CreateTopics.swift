@@ -67,7 +67,8 @@ extension Controller {
         if let own = configuration.topics.internalTopics[name] {
             topic.numPartitions = own.partitionCount
             topic.replicationFactor =
-                chosenReplicationFactor(ofInternal: name) ?? Int16(clamping: min(max(image.brokers.count, 1), 3))
+                chosenReplicationFactor(ofInternal: name)
+                ?? Int16(clamping: min(max(image.brokers.count, 1), ClusterDefaults.automaticFactor))
             topic.configs = own.settings.sorted { $0.key < $1.key }.map { key, value in
                 var config = CreateTopicsRequest.CreatableTopicConfig()
                 (config.name, config.value) = (key, value)

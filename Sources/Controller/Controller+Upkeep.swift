@@ -35,7 +35,7 @@ extension Controller {
         var records: [MetadataRecord] = []
         for name in ClusterDefaults.internalFactors.keys.sorted() {
             guard let topic = image.topics[name], chosenReplicationFactor(ofInternal: name) == nil else { continue }
-            let wanted = min(active, 3)
+            let wanted = min(active, ClusterDefaults.automaticFactor)
             let brokers = placement ?? ReplicaPlacement(image.brokers.values)
             placement = brokers
             var turn = 0

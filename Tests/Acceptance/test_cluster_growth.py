@@ -62,6 +62,7 @@ def test_a_broker_grows_to_three_and_shrinks_to_one_under_its_clients(tmp_path, 
                 ask(first, "cluster", "brokers", "--wait")
                 everybody_gets_on()
                 assert "broker 1 has all partitions" in ask(first, "cluster", "shrink", "--to", "1")
+                assert "topics with a single replica: __consumer_offsets" in clusters.run(first, "doctor").stdout
                 everybody_gets_on()
                 for broker in others:
                     assert broker.stop() == 0

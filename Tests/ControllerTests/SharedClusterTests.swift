@@ -111,6 +111,36 @@ import Testing
         #expect(try upkeep(&cluster) == 0)
     }
 
+    @Test(arguments: [[1], [1, 2]] as [[NodeID]], [false, true])
+    func internalTopicsGrowAgainAfterBrokersWereRemoved(staying: [NodeID], isConfigured: Bool) throws {
+        let names = ["__consumer_offsets", "__transaction_state", "_schemas"]
+        var settings = [("offsets.topic.num.partitions", "1"), ("transaction.state.log.num.partitions", "1")]
+        if isConfigured { settings.append(("offsets.topic.replication.factor", "\(staying.count)")) }
+        var cluster = try TestCluster.shared(brokers: 3, settings: settings)
+        try cluster.take(cluster.controller.autoCreateTopics(names, using: &cluster.random).records)
+        for name in names {
+            _ = try cluster.reassign(name, to: staying)
+            if let state = cluster.image.topics[name]?.partitions[0], state.isReassigning {
+                _ = try cluster.alterInSync(name, to: state.replicas)
+            }
+        }
+        for id in [2, 3] as [NodeID] where !staying.contains(id) {
+            try cluster.fence([id])
+            var request = UnregisterBrokerRequest()
+            request.brokerId = id.rawValue
+            try cluster.take(cluster.controller.unregisterBroker(request).records)
+            _ = try upkeep(&cluster)
+            #expect(names.allSatisfy { cluster.image.topics[$0]?.partitions[0].replicas == staying })
+        }
+        for id in [4, 5] as [NodeID] {
+            _ = try cluster.start(id)
+            try cluster.unfence(id)
+        }
+        while try upkeep(&cluster) > 0 {}
+        let counts = names.map { cluster.image.topics[$0]?.partitions[0].replicas.count }
+        #expect(counts == [isConfigured ? staying.count : 3, 3, 3])
+    }
+
     /// Other registrations are left from an earlier `node.id`, and nobody fences them.
     @Test func aBrokerThatIsAloneHasNoUpkeep() throws {
         var cluster = try TestCluster(brokers: 2)

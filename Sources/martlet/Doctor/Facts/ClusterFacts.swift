@@ -85,9 +85,11 @@ extension ClusterFacts.Partitions {
                     behind.append(name)
                 }
             }
-            guard !topic.isInternal, let replicas = topic.partitions.map(\.replicas.count).min() else { continue }
+            guard let replicas = topic.partitions.map(\.replicas.count).min() else { continue }
             if replicas == 1, cluster.brokers.count > 1 { single.append(topic.name) }
-            if replicas > 1, let minimum = minimums[topic.name], minimum >= replicas { strict.append(topic.name) }
+            if !topic.isInternal, replicas > 1, let minimum = minimums[topic.name], minimum >= replicas {
+                strict.append(topic.name)
+            }
         }
     }
 }
