@@ -285,6 +285,27 @@ def test_a_transaction_whose_end_the_source_has_compacted_away_halts(make_broker
     assert transactions.read(target, "t") == [[]]
 
 
+@pytest.mark.nightly
+def test_so_does_one_that_a_slow_mirror_reaches_too_late(make_broker, target):
+    source = make_broker("source", settings=mirrors.SETTINGS | {"log.cleaner.backoff.ms": 20}).start()
+    compacted = {"cleanup.policy": "compact", "segment.ms": "1", "delete.retention.ms": "0", "min.cleanable.dirty.ratio": "0"}
+    clients.create_topic(source, "t", **compacted)
+    mirrors.create(source, target, "t", "--throttle", "10K")
+    writer = Confluent(source, "writer")
+    writer.begin()
+    writer.producer.produce("t", bytes(150_000), b"aborted")
+    writer.producer.flush()
+    mirrors.wait_for_end([source], target)
+    writer.abort()
+    while min(batches([source], "t")) <= 1:
+        writer.begin()
+        writer.producer.produce("t", "committed", b"key")
+        writer.commit()
+    end = transactions.settled_ends([source], "t")[0]
+    mirrors.wait_for(target, lambda row: row["state"] == "halted" or row["verifiedOffset"] == end)
+    assert set(transactions.read(target, "t")[0]) <= {"committed"}
+
+
 def test_mirrors_both_ways_make_no_loop(source, target):
     clients.create_topic(target, "t")
     mirrors.create(source, target, "*", "--prefix", "east-")

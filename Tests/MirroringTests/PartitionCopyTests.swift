@@ -11,13 +11,46 @@ private func batch(at offset: Int64, _ values: [String]) -> [UInt8] {
     return bytes
 }
 
+/// The abort marker of a producer. An emptied one has only its header.
+private func marker(at offset: Int64, of producer: Int64, isEmptied: Bool = false) -> [UInt8] {
+    var bytes = EndTransactionMarker(.abort, coordinatorEpoch: 0).batch(
+        producerId: producer, producerEpoch: 0, timestamp: 5
+    ).all.bytes
+    if isEmptied { bytes.removeLast(bytes.count - RecordBatchHeader.size) }
+    bytes.withUnsafeMutableBytes { memory in
+        memory.storeBytes(of: offset.bigEndian, as: Int64.self)
+        guard isEmptied else { return }
+        memory.storeBytes(of: Int32(49).bigEndian, toByteOffset: 8, as: Int32.self)
+        memory.storeBytes(of: 0, toByteOffset: 57, as: Int32.self)
+        let checksum = CRC32C.of(UnsafeRawBufferPointer(rebasing: memory[21...]))
+        memory.storeBytes(of: checksum.bigEndian, toByteOffset: 17, as: UInt32.self)
+    }
+    return bytes
+}
+
 /// A copy and its log.
 private struct Copy {
     var machine = PartitionCopy()
     var log: PartitionCopy.Position
 
-    init(_ offsets: Range<Int64>, open: [Int64] = []) {
-        log = .init(start: offsets.lowerBound, end: offsets.upperBound, open: open)
+    /// - Parameters:
+    ///   - open: the first offsets of the open transactions, which are their producers' ids too.
+    ///   - age: of their last records, in milliseconds. Markers are kept for 1,000.
+    init(_ offsets: Range<Int64>, open: [Int64] = [], age: Int64 = 1_000) {
+        let transactions = open.map {
+            PartitionCopy.OpenTransaction(
+                producerID: $0, firstOffset: $0, lastTimestamp: 9_000 - age, deleteRetentionMs: 1_000, now: 9_000)
+        }
+        log = .init(start: offsets.lowerBound, end: offsets.upperBound, open: transactions)
+    }
+
+    /// A copy of the offsets 0 to 9 that follows its source.
+    static func following(open: [Int64], age: Int64 = 1_000) throws -> Copy {
+        var copy = Copy(0..<10, open: open, age: age)
+        copy.bounds(0..<10)
+        try copy.read(last: batch(at: 9, ["a"]))
+        #expect(copy.answer(batch(at: 9, ["a"]), of: 0..<10) == .append)
+        return copy
     }
 
     var need: PartitionCopy.Need { machine.need(at: log) }
@@ -105,13 +138,53 @@ struct PartitionCopyTests {
         #expect(within.answer(batch(at: 10, ["a", "b"]), of: 11..<12) == .append)
     }
 
-    @Test func anOldTransactionMustStillHaveABatchAtTheSource() {
-        var copy = Copy(0..<10, open: [2, 4])
-        _ = copy.machine.take(sourceStart: 0, end: 20, at: copy.log, old: [2, 4], now: 0)
+    /// A negative age is a producer's clock that is ahead.
+    @Test(arguments: [batch(at: 15, ["later"]), batch(at: 10, ["next"]) + batch(at: 15, ["later"])], [Int64(500), -1])
+    func anOldTransactionMustStillHaveABatchBeforeAGapIsCopied(answer: [UInt8], age: Int64) throws {
+        var copy = try Copy.following(open: [2, 4], age: age)
+        #expect(copy.answer(answer, of: 0..<20) == .goOn)
         #expect(copy.need == .records(from: 2))
         #expect(copy.answer(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
         #expect(copy.need == .records(from: 4))
+        #expect(copy.answer(answer, of: 0..<20).isHalt)
+    }
+
+    @Test func alsoAfterAnInterruption() throws {
+        var copy = Copy(0..<10, open: [9])
+        copy.bounds(0..<20)
+        try copy.read(last: batch(at: 9, ["a"]))
+        #expect(copy.answer(batch(at: 15, ["later"]), of: 0..<20) == .goOn)
+        #expect(copy.need == .records(from: 9))
         #expect(copy.answer(batch(at: 15, ["later"]), of: 0..<20).isHalt)
+    }
+
+    @Test func aProbeCountsOnlyForTheGapsThatWereSeenBeforeIt() throws {
+        var copy = try Copy.following(open: [2])
+        let later = batch(at: 13, ["later"])
+        for answer in [marker(at: 12, of: 2) + later, later] {
+            #expect(copy.answer(answer, of: 0..<20) == .goOn)
+            #expect(copy.need == .records(from: 2))
+            #expect(copy.answer(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
+            #expect(copy.need == .records(from: 10))
+        }
+        #expect(copy.answer(later, of: 0..<20) == .append)
+    }
+
+    @Test func nothingIsProbedWhereNoMarkerCanBeMissing() throws {
+        var (young, ended) = try (Copy.following(open: [2], age: 499), Copy.following(open: [2]))
+        #expect(young.answer(batch(at: 15, ["later"]), of: 0..<20) == .append)
+        #expect(ended.answer(marker(at: 10, of: 2) + batch(at: 15, ["later"]), of: 0..<20) == .append)
+    }
+
+    @Test func aGapHaltsIfRetentionHasTakenTheTransactionsBeginning() throws {
+        var copy = try Copy.following(open: [2])
+        #expect(copy.answer(batch(at: 15, ["later"]), of: 5..<20).isHalt)
+    }
+
+    @Test func aMarkerWithoutItsOutcomeHalts() throws {
+        var copy = try Copy.following(open: [2], age: 0)
+        #expect(copy.answer(marker(at: 10, of: 7, isEmptied: true), of: 0..<20) == .append)
+        #expect(copy.answer(marker(at: 10, of: 2, isEmptied: true), of: 0..<20).isHalt)
     }
 
     @Test func aGapWithoutRoomForTheAbortsHalts() {

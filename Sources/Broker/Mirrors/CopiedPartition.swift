@@ -44,19 +44,17 @@ final class CopiedPartition {
     /// Whether records are still to be fetched.
     var isCopying: Bool { !hasEnded && !topic.isPromoted && notes.halt == nil }
 
-    var position: PartitionCopy.Position {
+    /// - Parameters:
+    ///   - now: milliseconds since 1970.
+    ///   - hasSourceRetention: whether the copy's `delete.retention.ms` is the source's.
+    func position(now: Int64, hasSourceRetention: Bool) -> PartitionCopy.Position {
         let log = hosted.log
-        return .init(
-            start: log.logStartOffset, end: log.logEndOffset,
-            open: log.openTransactions.compactMap(\.transactionStart))
-    }
-
-    /// Where the open transactions begin whose marker the source's compaction may have removed by now.
-    ///
-    /// - Parameter now: milliseconds since 1970.
-    func oldTransactions(now: Int64) -> [Int64] {
-        let limit = now - hosted.log.configuration.deleteRetentionMs
-        return hosted.log.openTransactions.filter { $0.lastTimestamp <= limit }.compactMap(\.transactionStart)
+        let open = log.openTransactions.map {
+            PartitionCopy.OpenTransaction(
+                producerID: $0.id, firstOffset: $0.transactionStart ?? -1, lastTimestamp: $0.lastTimestamp,
+                deleteRetentionMs: hasSourceRetention ? log.configuration.deleteRetentionMs : 0, now: now)
+        }
+        return .init(start: log.logStartOffset, end: log.logEndOffset, open: open)
     }
 
     var openTransactions: [CopyEnd.Transaction] {

@@ -1,5 +1,6 @@
 import BrokerLinks
 import Bytes
+import Configuration
 import Files
 import KafkaClientCore
 import KafkaProtocol
@@ -36,6 +37,7 @@ final class MirrorFetcher {
 
     private let client: Client
     private let environment: Environment
+    private let hasSourceRetention: Bool
     private var busyBrokers: Set<Int32> = []
     private var unstoredBytes = 0
     private var pausedUntil = MonotonicTime(nanoseconds: 0)
@@ -46,12 +48,17 @@ final class MirrorFetcher {
     init(_ settings: MirrorSettings, of mirror: String, node: NodeID, _ environment: Environment) throws(InvalidMirror)
     {
         (self.settings, self.environment) = (settings, environment)
+        hasSourceRetention = settings.topicOverrides[TopicKey.deleteRetentionMs.name] == nil
         client = try Client(source: settings, of: mirror, node: node, patience: .seconds(2), on: environment.links)
         client.observeMetadata { [weak self] in self?.scheduleStep() }
     }
 
     private var loop: Shard { environment.writer.loop }
     private var notebook: CopyNotebook { environment.notebook }
+
+    private func position(of partition: CopiedPartition) -> PartitionCopy.Position {
+        partition.position(now: loop.wallClockMs, hasSourceRetention: hasSourceRetention)
+    }
 
     func shut() {
         isShut = true
@@ -116,7 +123,7 @@ final class MirrorFetcher {
         {
             partition.copy.distrust()
         }
-        return partition.copy.need(at: partition.position)
+        return partition.copy.need(at: position(of: partition))
     }
 
     private func askBounds(of unchecked: [CopiedPartition]) {
@@ -151,8 +158,7 @@ final class MirrorFetcher {
             guard need(of: partition) != nil else { return }
             carryOut(
                 partition.copy.take(
-                    sourceStart: start, end: end, at: partition.position,
-                    old: partition.oldTransactions(now: loop.wallClockMs), now: loop.nowMs), partition)
+                    sourceStart: start, end: end, at: position(of: partition), now: loop.nowMs), partition)
         }
     }
 
@@ -250,7 +256,7 @@ final class MirrorFetcher {
         }
         partition.progress.sourceAnswered(end: header.highWatermark, now: loop.nowMs)
         let verdict = partition.copy.judge(
-            header, UnsafeRawBufferPointer(records), at: partition.position, scratch: environment.scratch)
+            header, UnsafeRawBufferPointer(records), at: position(of: partition), scratch: environment.scratch)
         let isEmpty = partition.hosted.log.logStartOffset == partition.hosted.log.logEndOffset
         if isEmpty || settings.followsDeletions && partition.copy.isFollowing {
             partition.wantedStart = header.logStartOffset

@@ -11,9 +11,11 @@ import Records
 ///     unchecked → reading → comparing → following      the source has the copy's last offset
 ///     unchecked → skipping → following                 the source starts behind the copy's end
 ///     unchecked → following                            nothing can be compared
+///     following → probing → following                  an answer has a gap while an old transaction is open
 ///
-/// *Probing* comes first if the copy has old transactions open. Compaction keeps a marker only while its transaction has a batch, and
-/// then for `delete.retention.ms`. Without that marker the producer's next one would decide the transaction in the copy.
+/// Compaction keeps a marker only while its transaction has a batch, and then for `delete.retention.ms`. Without that marker the
+/// producer's next one would decide the transaction in the copy. So before a gap is copied, *probing* asks for the first batch of each
+/// old transaction that is open there. If the source has that batch after it has shown the gap, the marker was not in the gap.
 public struct PartitionCopy {
     /// What the copy needs next.
     public enum Need: Equatable {
@@ -36,14 +38,32 @@ public struct PartitionCopy {
         case halt(String)
     }
 
+    /// A transaction that is open at the end of the copy.
+    public struct OpenTransaction {
+        let producerID: Int64
+        let firstOffset: Int64
+        /// Whether the source may have removed its marker by now.
+        let isOld: Bool
+
+        /// All times are milliseconds; `lastTimestamp` and `now` since 1970.
+        ///
+        /// - Parameters:
+        ///   - lastTimestamp: that of its last batch. A producer's clock has made it, so half of the retention is a margin.
+        ///   - deleteRetentionMs: the source's `delete.retention.ms`; 0 if that is not known.
+        public init(producerID: Int64, firstOffset: Int64, lastTimestamp: Int64, deleteRetentionMs: Int64, now: Int64) {
+            (self.producerID, self.firstOffset) = (producerID, firstOffset)
+            isOld = lastTimestamp <= now - deleteRetentionMs / 2 || lastTimestamp > now
+        }
+    }
+
     /// The copy's log.
     public struct Position {
         let start: Int64
         let end: Int64
-        /// Where the open transactions begin, the oldest first.
-        let open: [Int64]
+        /// The oldest first.
+        let open: [OpenTransaction]
 
-        public init(start: Int64, end: Int64, open: [Int64] = []) {
+        public init(start: Int64, end: Int64, open: [OpenTransaction] = []) {
             (self.start, self.end, self.open) = (start, end, open)
         }
     }
@@ -62,6 +82,8 @@ public struct PartitionCopy {
 
     private var phase = Phase.unchecked
     private var shortSinceMs: Int64?
+    /// The gaps behind the copy's end for which the source is probed, or was.
+    private var probedGaps: Set<Range<Int64>> = []
 
     public init() {}
 
@@ -79,14 +101,10 @@ public struct PartitionCopy {
     }
 
     /// The source's log, or the copy's, may have changed unseen.
-    public mutating func distrust() { phase = .unchecked }
+    public mutating func distrust() { (phase, probedGaps) = (.unchecked, []) }
 
-    /// - Parameters:
-    ///   - old: where the open transactions begin whose last record is older than `delete.retention.ms`.
-    ///   - now: milliseconds of a monotonic clock.
-    public mutating func take(sourceStart start: Int64, end: Int64, at log: Position, old: [Int64] = [], now: Int64)
-        -> Verdict
-    {
+    /// - Parameter now: milliseconds of a monotonic clock.
+    public mutating func take(sourceStart start: Int64, end: Int64, at log: Position, now: Int64) -> Verdict {
         guard start >= 0, max(start, end) < CopyEnd.offsetLimit else {
             return .retry("the source tells impossible offsets")
         }
@@ -101,7 +119,7 @@ public struct PartitionCopy {
         if start > log.end {
             phase = .skipping(to: start)
         } else if max(start, log.start) < log.end {
-            probe(old.filter { $0 >= start }[...])
+            phase = .reading
         } else {
             phase = .following
         }
@@ -109,7 +127,7 @@ public struct PartitionCopy {
     }
 
     private mutating func probe(_ offsets: ArraySlice<Int64>) {
-        phase = offsets.first.map { .probing($0, rest: offsets.dropFirst()) } ?? .reading
+        phase = offsets.first.map { .probing($0, rest: offsets.dropFirst()) } ?? .following
     }
 
     public mutating func take(lastBatch: BatchFingerprint) { phase = .comparing(lastBatch) }
@@ -118,6 +136,42 @@ public struct PartitionCopy {
     ///
     /// - Parameter records: its batches, all of format 2.
     public mutating func judge(
+        _ answer: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position, scratch: CodecScratch
+    ) -> Verdict {
+        let verdict = judgeFirstBatch(answer, records, at: log, scratch: scratch)
+        return verdict == .append ? judgeGaps(answer, records, at: log) : verdict
+    }
+
+    /// Looks for the places in an answer where the marker of an open transaction may have been.
+    private mutating func judgeGaps(
+        _ answer: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position
+    ) -> Verdict {
+        var (batches, open, next) = (RecordBatches(records), log.open, log.end)
+        var doubted: Set<Int64> = []
+        while !open.isEmpty, let batch = try? batches.next() {
+            let header = batch.header
+            guard header.lastOffset >= next else { continue }
+            if header.baseOffset > next, probedGaps.insert(next..<header.baseOffset).inserted {
+                doubted.formUnion(open.filter(\.isOld).map(\.firstOffset))
+            }
+            next = header.nextOffset
+            guard header.attributes.isControl, batch.isChecksumValid,
+                let ended = open.firstIndex(where: { $0.producerID == header.producerId })
+            else { continue }
+            // Compaction leaves the header of a producer's last marker, which does not tell the outcome.
+            guard header.recordCount > 0 else { return PartitionCopy.lostEnd(ofTransactionAt: open[ended].firstOffset) }
+            open.remove(at: ended)
+        }
+        guard let oldest = doubted.min() else {
+            probedGaps = []
+            return .append
+        }
+        guard oldest >= answer.logStartOffset else { return PartitionCopy.lostEnd(ofTransactionAt: oldest) }
+        probe(doubted.sorted()[...])
+        return .goOn
+    }
+
+    private mutating func judgeFirstBatch(
         _ answer: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position, scratch: CodecScratch
     ) -> Verdict {
         var batches = RecordBatches(records)
@@ -158,7 +212,7 @@ public struct PartitionCopy {
         let resumption = min(start, first?.baseOffset ?? start)
         // Each open transaction is aborted at an offset of the gap.
         if resumption > log.end, resumption - log.end < log.open.count {
-            return PartitionCopy.lostEnd(ofTransactionAt: log.open[0])
+            return PartitionCopy.lostEnd(ofTransactionAt: log.open[0].firstOffset)
         }
         if resumption > log.end { return log.end == 0 ? .begin(at: resumption) : .skip(log.end..<resumption) }
         phase = .following
@@ -168,7 +222,7 @@ public struct PartitionCopy {
     private func follow(_ first: RecordBatchHeader?, _ answer: FetchResponsePartition, _ log: Position) -> Verdict {
         if let first { return first.baseOffset < log.end ? PartitionCopy.diverged(before: log.end) : .append }
         // The source has ended a transaction, and everything was copied without a marker for it.
-        if let open = log.open.first, answer.highWatermark == log.end,
+        if let open = log.open.first?.firstOffset, answer.highWatermark == log.end,
             answer.lastStableOffset > max(open, answer.logStartOffset)
         {
             return PartitionCopy.lostEnd(ofTransactionAt: open)
