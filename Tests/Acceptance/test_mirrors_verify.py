@@ -103,3 +103,30 @@ def test_retention_and_compaction_are_counted_apart(source, target):
     assert verify(target) == (0, [[3, 2, 0, 0], [3, 0, 3, 0]])
     mirrors.delete_records(target, "t", 3)
     assert verify(target, "t") == (0, [[2, 1, 0, 0]])
+
+
+def test_a_deletion_that_the_copy_has_missed_is_a_difference(source, target):
+    compacted = {"cleanup.policy": "compact", "segment.ms": "1", "delete.retention.ms": "0", "min.cleanable.dirty.ratio": "0"}
+    clients.create_topic(source, "t.keys", **compacted)
+    for key in ("deleted", "replaced", "kept"):
+        produce(source, "t.keys", [{"key": key, "value": b"v"}])
+    copy(source, target)
+    ask(target, "mirror", "pause", "m")
+    produce(source, "t.keys", [{"key": "deleted", "value": None}])
+    produce(source, "t.keys", [{"key": "replaced", "value": b"new"}])
+    wait_until(lambda: write(source, "t.keys", "rolls") and not {0, 1, 3} & set(mirrors.batches([source], "t.keys")))
+    assert verify(target, "t.keys") == (1, [[1, 0, 1, 1]])
+    assert "t.keys-0: offset 0 is deleted or aborted at the source" in run(target, "mirror", "verify", "m").stdout
+
+
+def test_so_is_another_outcome_of_a_transaction(source, target):
+    write(source, "t", "plain")
+    writer = Confluent(source, "writer")
+    begin_with(writer, "t", "open")
+    copy(source, target)
+    assert "t-0: the comparison ends at an open transaction, at offset 1" in ask(target, "mirror", "verify", "m")
+    mirrors.promote(target, "--now")
+    writer.commit()
+    transactions.settled_ends([source], "t")
+    done = run(target, "mirror", "verify", "m")
+    assert done.returncode == 1 and "t-0: offset 1 differs in the outcome of its transaction" in done.stdout

@@ -1,7 +1,37 @@
 import Mirroring
 import Testing
 
+/// `k` is a value of the key k, `k-` its tombstone, and `k!` an aborted value.
+private func digest(_ text: String) -> RecordDigest {
+    Array(text.utf8.prefix(1)).withUnsafeBytes {
+        RecordDigest(
+            timestamp: 0, key: $0, value: text.hasSuffix("-") ? nil : $0, headers: nil, isAborted: text.hasSuffix("!"))
+    }
+}
+
 @Suite struct RecordComparisonTests {
+    /// Records stand at their offsets, and `_` where there is none.
+    @Test(
+        arguments: [
+            ("a a", "_ a", "", []), ("a a-", "_ _", "", []), ("a! b", "_ b", "", []), ("a b", "_ b", "a", []),
+            ("a b", "_ b", "a-", []), ("a _", "_ a", "", []), ("a b", "_ b", "", [0]), ("a a", "_ _", "b", [1]),
+            ("a a!", "_ a!", "a!", [0]), ("a b", "a! b", "", [0]),
+        ] as [(String, String, String, [Int64])])
+    func compactionExplainsOnlyWhatALaterRecordReplaces(copy: String, source: String, later: String, different: [Int64])
+    {
+        let log = RecordComparison.Log(start: 0, end: 2, isCompacted: true)
+        var comparison = RecordComparison(source: log, copy: log)
+        for (side, records) in [(RecordComparison.Side.copy, copy), (.source, source)] {
+            for (offset, text) in records.split(separator: " ").enumerated() where text != "_" {
+                comparison.take(digest(String(text)), at: Int64(offset), from: side)
+            }
+            comparison.advance(side, to: .max)
+        }
+        if !later.isEmpty { comparison.takeLater(digest(later)) }
+        comparison.finish()
+        #expect(comparison.outcome.examples.map(\.offset) == different)
+    }
+
     @Test(arguments: [[RecordComparison.Side.source, .copy], [.copy, .source]])
     func theOutcomeIsTheSameWhicheverSideIsAhead(order: [RecordComparison.Side]) {
         var comparison = RecordComparison(

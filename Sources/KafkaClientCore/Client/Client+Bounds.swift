@@ -2,8 +2,10 @@ import Bytes
 
 extension Client {
     /// Asks where logs start, and where their high watermarks are. It fails if one of them is not told.
+    ///
+    /// - Parameter isolationLevel: with `readCommitted` the ends are the last stable offsets.
     public func bounds(
-        of partitions: [TopicPartition],
+        of partitions: [TopicPartition], isolationLevel: IsolationLevel = .readUncommitted,
         completion: @escaping (Result<[TopicPartition: Range<Int64>], ClientError>) -> Void
     ) {
         func all(_ position: StartPosition) -> [TopicPartition: StartPosition] {
@@ -11,7 +13,7 @@ extension Client {
         }
         listOffsets(all(.earliest)) { [weak self] starts in
             for case .failure(let error) in starts.values { return completion(.failure(error)) }
-            self?.listOffsets(all(.latest)) { ends in
+            self?.listOffsets(all(.latest), isolationLevel: isolationLevel) { ends in
                 completion(
                     Result { () throws(ClientError) in
                         var bounds: [TopicPartition: Range<Int64>] = [:]

@@ -12,4 +12,6 @@ public struct ConsumedRecord {
     /// Nil is a tombstone.
     public let value: UnsafeRawBufferPointer?
     public let headers: RecordHeaders
+    /// Whether its transaction was aborted. Only known with `ConsumerConfiguration.deliversAborted`.
+    public let isAborted: Bool
 }

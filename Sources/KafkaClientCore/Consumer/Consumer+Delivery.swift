@@ -29,7 +29,7 @@ extension Consumer {
         do {
             while let batch = try batches.next() {
                 hasAny = true
-                guard try deliver(batch, of: partition, dropsRecords: filter.drops(batch)) else { return }
+                guard try deliver(batch, of: partition, isAborted: filter.drops(batch)) else { return }
             }
         } catch {
             let offset = positions[partition]?.offset ?? -1
@@ -51,33 +51,35 @@ extension Consumer {
     /// Hands over the records of one batch.
     ///
     /// - Returns: false when the delegate changed what is read, after which nothing more of this response is handed over.
-    private func deliver(_ batch: RecordBatchView, of partition: TopicPartition, dropsRecords: Bool) throws -> Bool {
+    private func deliver(_ batch: RecordBatchView, of partition: TopicPartition, isAborted: Bool) throws -> Bool {
         guard let position = positions[partition]?.offset, batch.header.lastOffset >= position else { return true }
         if configuration.checksRecords, !batch.isChecksumValid { throw DamagedBatch() }
-        if !dropsRecords, !batch.header.attributes.isControl {
-            guard try deliverRecords(of: batch, of: partition, from: position) else { return false }
+        if !isAborted || configuration.deliversAborted, !batch.header.attributes.isControl {
+            guard try deliverRecords(of: batch, of: partition, from: position, isAborted: isAborted) else {
+                return false
+            }
         }
         positions[partition]?.offset = batch.header.nextOffset
         return true
     }
 
     private func deliverRecords(
-        of batch: RecordBatchView, of partition: TopicPartition, from position: Int64
+        of batch: RecordBatchView, of partition: TopicPartition, from position: Int64, isAborted: Bool
     ) throws -> Bool {
         guard let compression = batch.header.attributes.compression else { throw DamagedBatch() }
         guard compression != .none else {
             var records = RecordIterator(uncompressed: batch)
-            return try deliver(&records, of: batch.header, of: partition, from: position)
+            return try deliver(&records, of: batch.header, of: partition, from: position, isAborted: isAborted)
         }
         let bytes = try scratch.decompress(
             batch.storedRecords, compression, limit: configuration.maximumDecompressedBytes)
         var records = RecordIterator(bytes, count: batch.header.recordCount)
-        return try deliver(&records, of: batch.header, of: partition, from: position)
+        return try deliver(&records, of: batch.header, of: partition, from: position, isAborted: isAborted)
     }
 
     private func deliver(
         _ records: inout RecordIterator, of header: RecordBatchHeader, of partition: TopicPartition,
-        from position: Int64
+        from position: Int64, isAborted: Bool
     ) throws(DecodeError) -> Bool {
         while let record = try records.next() {
             let offset = header.offset(of: record)
@@ -87,7 +89,7 @@ extension Consumer {
                 received: ConsumedRecord(
                     offset: offset, timestamp: header.timestamp(of: record),
                     timestampType: header.attributes.timestampType, leaderEpoch: header.partitionLeaderEpoch,
-                    key: record.key, value: record.value, headers: record.headers),
+                    key: record.key, value: record.value, headers: record.headers, isAborted: isAborted),
                 from: partition)
             if isInterrupted {
                 // The delegate may have given this partition a new position, which must stay.

@@ -4,6 +4,8 @@ import Runtime
 /// assignment.
 public struct ConsumerConfiguration: Sendable {
     public var isolationLevel = IsolationLevel.readUncommitted
+    /// Whether a reader of committed records gets those of aborted transactions too, marked as such.
+    public var deliversAborted = false
     /// A fetch waits for so many bytes, but no longer than `maximumWait`.
     public var minimumBytes: Int32 = 1
     public var maximumWait = Interval.milliseconds(500)

@@ -6,10 +6,15 @@ public struct RecordDigest {
     let key: Int
     let value: Int
     let headers: Int
+    let isAborted: Bool
+    /// Whether it gives a key a value, which compaction removes only for a later record of that key.
+    let setsKey: Bool
 
     public init(
-        timestamp: Int64, key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?, headers: RecordHeaders?
+        timestamp: Int64, key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?, headers: RecordHeaders?,
+        isAborted: Bool = false
     ) {
+        (self.isAborted, setsKey) = (isAborted, key != nil && value != nil && !isAborted)
         var hashers = (key: Hasher(), value: Hasher(), headers: Hasher())
         hashers.key.combine(field: key)
         hashers.value.combine(field: value)
@@ -29,6 +34,7 @@ public struct RecordDigest {
         if value != other.value { names.append("value") }
         if headers != other.headers { names.append("headers") }
         if timestamp != other.timestamp { names.append("timestamp") }
+        if isAborted != other.isAborted { names.append("the outcome of its transaction") }
         return names
     }
 }
@@ -43,9 +49,14 @@ extension Hasher {
 /// Compares a partition with its copy, record by record, while both are read in their order. All offsets are the source's.
 ///
 /// It keeps only the digests by which one side is ahead of the other; the caller bounds them by `backlog`.
+///
+/// Compaction explains a record that only the copy has if a later record has the same key. Otherwise the copy has missed the key's
+/// tombstone or the record's abort marker, which the source has removed since.
 public struct RecordComparison {
     /// So many differences are kept; all are counted.
     public static let maximumExamples = 10
+    /// So many keys may wait for a later record, at about 30 bytes each.
+    private static let maximumUnexplainedKeys = 1_000_000
 
     public enum Side: CaseIterable, Sendable {
         case source, copy
@@ -75,6 +86,8 @@ public struct RecordComparison {
         public var retention: Int64 = 0
         /// Records that one side has, while the other one is compacted.
         public var compaction: Int64 = 0
+        /// Those among `compaction` for which no later record was looked for, because too many keys were waiting.
+        public var unchecked: Int64 = 0
         public var different: Int64 = 0
         public var examples: [(offset: Int64, finding: String)] = []
     }
@@ -82,6 +95,8 @@ public struct RecordComparison {
     public private(set) var outcome = Outcome()
     private var source: Log
     private var copy: Log
+    /// By key: the offset of a value that only the copy has, and that no later record has replaced yet.
+    private var unexplained: [Int: Int64] = [:]
 
     public init(source: Log, copy: Log) { (self.source, self.copy) = (source, copy) }
 
@@ -110,6 +125,27 @@ public struct RecordComparison {
         while settleNext(of: .source) || settleNext(of: .copy) {}
     }
 
+    /// Whether the source's records behind the compared ones are needed, for `takeLater`.
+    public var hasUnexplainedKeys: Bool { !unexplained.isEmpty }
+
+    /// Takes a record behind all that were compared so far. If it is committed, it replaces its key's value.
+    public mutating func takeLater(_ digest: RecordDigest) {
+        if !digest.isAborted, !unexplained.isEmpty { unexplained[digest.key] = nil }
+    }
+
+    /// Judges the keys for which no later record has come.
+    public mutating func finish() {
+        for offset in unexplained.values.sorted() {
+            outcome.compaction -= 1
+            if offset < source.start {
+                outcome.retention += 1
+            } else {
+                noteDifference(at: offset, "is deleted or aborted at the source, and still its key's value in the copy")
+            }
+        }
+        unexplained = [:]
+    }
+
     public mutating func noteDifference(at offset: Int64, _ finding: @autoclosure () -> String) {
         outcome.different += 1
         if outcome.examples.count < RecordComparison.maximumExamples { outcome.examples.append((offset, finding())) }
@@ -121,6 +157,7 @@ public struct RecordComparison {
         let counterpart = self[side.other].waiting.first
         if let counterpart, counterpart.offset == offset {
             self[side.other].waiting.removeFirst()
+            takeLater(digest)
             let fields = digest.differences(from: counterpart.digest)
             if fields.isEmpty {
                 outcome.equal += 1
@@ -129,18 +166,25 @@ public struct RecordComparison {
             }
         } else {
             guard offset < counterpart?.offset ?? self[side.other].position else { return false }
-            noteAbsence(of: offset, from: side.other)
+            takeLater(digest)
+            noteAbsence(of: digest, at: offset, from: side.other)
         }
         self[side].waiting.removeFirst()
         return true
     }
 
-    private mutating func noteAbsence(of offset: Int64, from side: Side) {
+    private mutating func noteAbsence(of digest: RecordDigest, at offset: Int64, from side: Side) {
         let log = self[side]
         if offset < log.start || log.deleted.contains(where: { $0.contains(offset) }) {
             outcome.retention += 1
         } else if log.isCompacted, offset < log.end {
             outcome.compaction += 1
+            guard side == .source, digest.setsKey else { return }
+            if unexplained.count < RecordComparison.maximumUnexplainedKeys {
+                unexplained[digest.key] = offset
+            } else {
+                outcome.unchecked += 1
+            }
         } else {
             noteDifference(at: offset, side == .copy ? "is missing in the copy" : "is missing at the source")
         }

@@ -5,10 +5,11 @@ struct MirrorVerifyCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "verify", abstract: "Read the source and the copies once more, and compare their records",
             discussion: """
-                Key, value, headers and timestamp are compared by offset, also those of aborted transactions, as far as the copy \
-                is verified, or up to where it was promoted. A record that only one side has counts as 'retention' if the other \
-                side starts behind it, as 'compaction' if the other side is compacted, and else as a difference. The exit code \
-                is 1 if there is a difference, or a partition that cannot be compared.
+                Key, value, headers, timestamp and the outcome of the transaction are compared by offset, as far as the copy is \
+                verified, or up to where it was promoted, or up to an open transaction. A record that only one side has counts as \
+                'retention' if the other side starts behind it, as 'compaction' if the other side is compacted, and else as a \
+                difference. So does a value in the copy whose key the source has no record of any more. The exit code is 1 if \
+                there is a difference, or a partition that cannot be compared.
 
                 Brokers never give out a mirror's secrets, so a secured source needs --from-config. Copies that 'mirror run' \
                 has made in Apache Kafka need --from; of them the committed records are compared.

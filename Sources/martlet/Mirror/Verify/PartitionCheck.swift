@@ -5,20 +5,35 @@ import Mirroring
 /// The comparison of one partition: what is left to read on each side, and the source's offsets of the copy's records.
 final class PartitionCheck {
     typealias Side = RecordComparison.Side
-    typealias Log = (bounds: Range<Int64>, isCompacted: Bool)
+
+    struct Log {
+        var bounds: Range<Int64> = 0..<0
+        var isCompacted = false
+        /// Where its oldest open transaction begins.
+        var openFrom: Int64?
+    }
 
     let copy: VerificationPlan.Copy
     /// The source's offsets that are compared.
     let offsets: Range<Int64>
+    /// Whether they end early, at a transaction whose outcome is not known yet.
+    let endsAtOpenTransaction: Bool
     /// In each side's own offsets; a side that was read is not in it.
     private(set) var rest: [Side: Range<Int64>] = [:]
     private(set) var comparison: RecordComparison
     /// The table's range that was used last.
     private var range: OffsetRange?
+    /// Where the source's records behind the compared ones begin.
+    private let laterStart: Int64
+    private var readsLaterRecords = false
 
     init(_ copy: VerificationPlan.Copy, source: Log, target: Log) {
         self.copy = copy
-        let end = copy.end ?? target.bounds.upperBound
+        let copiedEnd = copy.end ?? target.bounds.upperBound
+        // An export has only committed records.
+        let end = copy.table == nil ? min(copiedEnd, source.openFrom ?? .max, target.openFrom ?? .max) : copiedEnd
+        endsAtOpenTransaction = end < copiedEnd
+        laterStart = max(min(end, source.bounds.upperBound), source.bounds.lowerBound)
         offsets = min(copy.table?.knownFrom ?? 0, end)..<end
         let targetEnd = copy.table?.targetEnd ?? end
         let copied = min(copy.table?.translate(offsets.lowerBound) ?? 0, targetEnd)..<targetEnd
@@ -48,11 +63,27 @@ final class PartitionCheck {
             offset += range.source - range.target
         }
         let digest = RecordDigest(
-            timestamp: record.timestamp, key: record.key, value: record.value, headers: record.headers)
-        comparison.take(digest, at: offset, from: side)
+            timestamp: record.timestamp, key: record.key, value: record.value, headers: record.headers,
+            isAborted: record.isAborted)
+        if readsLaterRecords { comparison.takeLater(digest) } else { comparison.take(digest, at: offset, from: side) }
     }
 
-    func advance(_ side: Side, to position: Int64) {
+    /// Ends the comparison if both sides are read, unless later records of the source may explain what it lacks.
+    ///
+    /// - Returns: the offset from which the source has to be read on for that.
+    func finishOrReadOn() -> Int64? {
+        guard rest.isEmpty else { return nil }
+        guard comparison.hasUnexplainedKeys, !readsLaterRecords else {
+            comparison.finish()
+            return nil
+        }
+        (readsLaterRecords, rest[.source]) = (true, laterStart..<Int64.max)
+        return laterStart
+    }
+
+    /// - Parameter end: how far the side can be read now.
+    func advance(_ side: Side, to position: Int64, end: Int64 = .max) {
+        if readsLaterRecords, position >= end || !comparison.hasUnexplainedKeys { rest[side] = nil }
         guard let left = rest[side]?.clamped(to: position..<Int64.max) else { return }
         rest[side] = left.isEmpty ? nil : left
         comparison.advance(side, to: left.isEmpty ? .max : sourceOffset(left.lowerBound, of: side))

@@ -9,7 +9,7 @@ final class Verification: ConsumerDelegate {
     private typealias Side = RecordComparison.Side
 
     private static let partitionsAtATime = 8
-    /// Records by which one side of a partition may be ahead, at 40 bytes each.
+    /// Records by which one side of a partition may be ahead, at 48 bytes each.
     private static let maximumBacklog = 100_000
     /// For so many seconds without progress the command waits. That is longer than an export's transaction may be open.
     private static let patience = 90
@@ -33,7 +33,8 @@ final class Verification: ConsumerDelegate {
         (self.session, self.rate, upcoming, allowedAt) = (session, rate, checks[...], session.shard.now)
         progress = ProgressLine(session: session, verb: "read from the source")
         var configuration = ConsumerConfiguration()
-        configuration.isolationLevel = checks.contains { $0.copy.table != nil } ? .readCommitted : .readUncommitted
+        configuration.isolationLevel = .readCommitted
+        configuration.deliversAborted = checks.allSatisfy { $0.copy.table == nil }
         configuration.maximumBytes = Int32(min(8 << 20, (rate ?? .max) / 4 + 1))
         clients = [.source: source, .copy: session.client]
         consumers = clients.mapValues { Consumer(client: $0, configuration: configuration) }
@@ -89,7 +90,7 @@ final class Verification: ConsumerDelegate {
         let side = side(of: consumer)
         guard let check = running[side]?[partition] else { return }
         if position != check.rest[side]?.lowerBound { idleSeconds = 0 }
-        check.advance(side, to: position)
+        check.advance(side, to: position, end: end)
         progress.count(records)
         charge()
         moved(check, side)
@@ -119,6 +120,11 @@ final class Verification: ConsumerDelegate {
         guard check.rest[side] == nil else { return }
         running[side]?[check.partition(side)] = nil
         consumers[side]?.unassign(check.partition(side))
+        if let offset = check.finishOrReadOn() {
+            running[.source, default: [:]][check.partition(.source)] = check
+            consumers[.source]?.assign(check.partition(.source), from: .offset(offset))
+            regulate(check)
+        }
         beginNext()
     }
 

@@ -108,26 +108,46 @@ final class VerificationPlan {
         var problems: [TopicPartition: String] = [:]
         for copy in copies { problems[copy.name] = copy.problem(originals[copy.source.topic], topics[copy.name.topic]) }
         let whole = copies.filter { problems[$0.name] == nil }
-        session.client.bounds(
-            of: whole.map(\.name),
-            completion: session.orFail { [self] targets in
-                source.bounds(
-                    of: whole.map(\.source),
-                    completion: orFailAtSource { [self] sources in
-                        let checks = whole.map { copy in
-                            PartitionCheck(
-                                copy,
-                                source: (
-                                    sources[copy.source] ?? 0..<0, originals[copy.source.topic]?.isCompacted == true
-                                ),
-                                target: (targets[copy.name] ?? 0..<0, topics[copy.name.topic]?.isCompacted == true))
-                        }
-                        Verification(checks, source: source, rate: command.rate?.bytesPerSecond, session).run {
-                            [self] in
-                            VerificationReport(checks: checks, problems: problems).show(json: command.json, session)
-                        }
-                    })
-            })
+        measure(whole.map(\.name), topics, by: session.client, failed: { [session] in session.fail($0) }) {
+            [self] targets in
+            let failed = { [session] (error: ClientError) in if error.code != .closed { session.fail(atSource: error) }
+            }
+            measure(whole.map(\.source), originals, by: source, failed: failed) { [self] sources in
+                let checks = whole.map {
+                    PartitionCheck($0, source: sources[$0.source] ?? .init(), target: targets[$0.name] ?? .init())
+                }
+                Verification(checks, source: source, rate: command.rate?.bytesPerSecond, session).run { [self] in
+                    VerificationReport(checks: checks, problems: problems).show(json: command.json, session)
+                }
+            }
+        }
+    }
+
+    /// The last stable offsets are taken last, so that only a transaction that is still open keeps one below its log's end.
+    private func measure(
+        _ partitions: [TopicPartition], _ topics: [String: SourceTopic], by client: Client,
+        failed: @escaping (ClientError) -> Void, then: @escaping ([TopicPartition: PartitionCheck.Log]) -> Void
+    ) {
+        func ask(_ level: IsolationLevel, next: @escaping ([TopicPartition: Range<Int64>]) -> Void) {
+            client.bounds(of: partitions, isolationLevel: level) { result in
+                switch result {
+                case .success(let bounds): next(bounds)
+                case .failure(let error): failed(error)
+                }
+            }
+        }
+        ask(.readUncommitted) { all in
+            ask(.readCommitted) { stable in
+                var logs: [TopicPartition: PartitionCheck.Log] = [:]
+                for (partition, bounds) in all {
+                    let stableEnd = stable[partition]?.upperBound ?? .max
+                    logs[partition] = PartitionCheck.Log(
+                        bounds: bounds, isCompacted: topics[partition.topic]?.isCompacted == true,
+                        openFrom: stableEnd < bounds.upperBound ? stableEnd : nil)
+                }
+                then(logs)
+            }
+        }
     }
 }
 

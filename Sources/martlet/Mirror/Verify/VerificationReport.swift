@@ -31,6 +31,15 @@ struct VerificationReport {
             lines += outcome.examples.map { "\(name): offset \($0.offset) \($0.finding)" }
             let more = outcome.different - Int64(outcome.examples.count)
             if more > 0 { lines.append("\(name): and \(grouped(more)) more") }
+            if check.endsAtOpenTransaction {
+                lines.append(
+                    "\(name): the comparison ends at an open transaction, at offset \(check.offsets.upperBound)")
+            }
+            if outcome.unchecked > 0 {
+                lines.append(
+                    "\(name): \(counted(outcome.unchecked, "compacted record")) not checked for a missed deletion: there are too many keys"
+                )
+            }
             if check.offsets.lowerBound > 0 {
                 lines.append("\(name): the table of offsets begins at \(check.offsets.lowerBound)")
             }
