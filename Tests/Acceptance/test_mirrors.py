@@ -9,6 +9,7 @@ from confluent_kafka import Producer
 import brokers
 import clients
 import mirrors
+import secured
 import transactions
 from clusters import ask, run
 from mirrors import batches, write
@@ -89,6 +90,12 @@ def test_a_copy_is_read_only_and_early_producers_lose_nothing(source, target):
     assert mirrors.delete_records(target, "t", 1) == 0
     ask(target, "topic", "alter", "t", "--partitions", "2")
     assert write(target, "t", "no copy", partition=1) == 0
+
+
+def test_a_producer_that_gives_up_is_told_the_mirror(source, target):
+    copy(source, target)
+    refused = secured.martlet("produce", "t", "--delivery-timeout", "2", "-b", target.address, stdin="early\n")
+    assert refused.returncode == 1 and "takes records after 'martlet mirror promote m'" in refused.stderr
 
 
 def test_a_refused_batch_is_not_overtaken_at_the_switch(source, target):

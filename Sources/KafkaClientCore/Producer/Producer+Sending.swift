@@ -72,7 +72,10 @@ extension Producer {
     private func overdue(_ partition: TopicPartition) -> ClientError {
         let message = "not delivered to \(partition) within \(configuration.deliveryTimeout.milliseconds / 1_000) s"
         guard let last = partitions[partition]?.lastError else { return ClientError(.timedOut, message) }
-        if case .broker(let code) = last.code { return ClientError(last.code, "\(message), last because of \(code)") }
+        // Brokers send NOT_ENOUGH_REPLICAS for several reasons, as every client tries again after it. Their message tells which.
+        if case .broker(let code) = last.code, code != .notEnoughReplicas {
+            return ClientError(last.code, "\(message), last because of \(code)")
+        }
         return ClientError(last.code, "\(message), last because of this: \(last)")
     }
 

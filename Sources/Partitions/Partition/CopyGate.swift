@@ -4,13 +4,21 @@ struct CopyGate {
     private static let patienceMs: Int64 = 10_000
     private static let capacity = 10_000
 
-    /// `max` while the partition is being copied.
-    var firstOwnOffset: Int64
+    /// What the metadata says about the copy.
+    struct Terms {
+        /// From which offset on it takes this cluster's records; `max` while the partition is being copied.
+        let firstOwnOffset: Int64
+        /// What producers are told until then.
+        let refusal: ProduceErrorDetails
+    }
+
+    var terms: Terms
+    var firstOwnOffset: Int64 { terms.firstOwnOffset }
     /// The earliest refused batch of each producer. A log takes any sequence from a producer that it does not know, so a later
     /// batch could overtake that one, which its client would then take for a duplicate.
     private var awaited: [Int64: (epoch: Int16, sequence: Int32, untilMs: Int64)] = [:]
 
-    init(firstOwnOffset: Int64) { self.firstOwnOffset = firstOwnOffset }
+    init(_ terms: Terms) { self.terms = terms }
 
     /// Whether a client's batch may be appended to a log that ends at `logEndOffset`.
     ///

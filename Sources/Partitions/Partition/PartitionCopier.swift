@@ -22,8 +22,6 @@ public struct PartitionCopier {
     private static let longestStep = Int64(Int32.max)
     /// Each step begins a segment, so a source that lies about its offsets must not cause any number of them.
     private static let mostSteps: Int64 = 1_024
-    private static let readOnly = ProduceErrorDetails(
-        message: "The topic is a copy from another cluster, and takes records after 'martlet mirror promote'.")
 
     let hosted: HostedPartition
 
@@ -34,12 +32,10 @@ public struct PartitionCopier {
     public var obstacle: ErrorCode? { hosted.appender.refusal ?? (log.isTruncating ? .notLeaderOrFollower : nil) }
 
     /// Takes over from the metadata where the copy ends; nil for a partition that was never a copy.
-    func take(firstOwnOffset: Int64?) {
-        guard let firstOwnOffset else { return }
-        if hosted.interruptions.copyGate == nil {
-            hosted.interruptions.copyGate = CopyGate(firstOwnOffset: firstOwnOffset)
-        }
-        hosted.interruptions.copyGate?.firstOwnOffset = firstOwnOffset
+    func take(_ terms: CopyGate.Terms?) {
+        guard let terms else { return }
+        if hosted.interruptions.copyGate == nil { hosted.interruptions.copyGate = CopyGate(terms) }
+        hosted.interruptions.copyGate?.terms = terms
     }
 
     /// What a producer is told whose batch may not be appended yet. Every client sends it again after this error.
@@ -51,7 +47,7 @@ public struct PartitionCopier {
             logEndOffset: log.logEndOffset, now: resources.nowMs)
         guard isAdmitted == false else { return nil }
         var refusal = ProducedPartition(index: hosted.id.partition, error: .notEnoughReplicas)
-        refusal.details = PartitionCopier.readOnly
+        refusal.details = hosted.interruptions.copyGate?.terms.refusal
         return refusal
     }
 

@@ -37,9 +37,15 @@ public final class TopicEntry {
     }
 
     func takeFirstOwnOffsets(from mirrors: MirrorsImage) {
-        guard mirrors.topics[id] != nil else { return }
+        guard let mirror = mirrors.topics[id]?.mirror else { return }
+        let refusal = ProduceErrorDetails(
+            message:
+                "The topic is a copy that the mirror \(mirror) keeps, and takes records after 'martlet mirror promote \(mirror)'."
+        )
         for index in partitions.indices {
-            partitions[index].firstOwnOffset = mirrors.firstOwnOffset(of: id, Int32(index))
+            partitions[index].copy = mirrors.firstOwnOffset(of: id, Int32(index)).map {
+                CopyGate.Terms(firstOwnOffset: $0, refusal: refusal)
+            }
         }
     }
 
@@ -58,15 +64,15 @@ public struct PartitionRoute {
     public internal(set) var hosted: HostedPartition? {
         didSet {
             if hosted != nil { isOffline = false }
-            hosted?.copier.take(firstOwnOffset: firstOwnOffset)
+            hosted?.copier.take(copy)
         }
     }
     /// Whether this shard has the partition and could not open its log; it tries again where that may help.
     var isOffline = false
     /// The newest leader epoch in which this run of the broker has begun to follow the leader.
     var followedEpoch = LeaderEpoch.unknown
-    /// From which offset on a copy from another cluster takes this cluster's records; see `MirrorsImage.firstOwnOffset`.
-    public internal(set) var firstOwnOffset: Int64? { didSet { hosted?.copier.take(firstOwnOffset: firstOwnOffset) } }
+    /// nil unless the partition is, or was, a copy from another cluster.
+    var copy: CopyGate.Terms? { didSet { hosted?.copier.take(copy) } }
     /// What the metadata has of the partition.
     public internal(set) var state: PartitionState
     public var leader: NodeID { state.leader }
