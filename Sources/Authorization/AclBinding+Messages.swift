@@ -46,8 +46,10 @@ extension DeleteAclsResponse.DeleteAclsMatchingAcl {
 }
 
 extension DescribeAclsResponse {
-    /// - Parameter rules: sorted.
-    public init(_ rules: [AclBinding]) {
+    /// - Parameters:
+    ///   - rules: sorted.
+    ///   - mirrors: if it is given, copied rules are described with their origins.
+    public init(_ rules: [AclBinding], origins mirrors: MirrorsImage? = nil) {
         self.init()
         for (place, rule) in rules.enumerated() {
             if place == 0 || rules[place - 1].pattern != rule.pattern {
@@ -57,19 +59,23 @@ extension DescribeAclsResponse {
             }
             var entry = AclDescription()
             (entry.principal, entry.host, entry.operation, entry.permissionType) = rule.entryFields
+            entry.origins = mirrors?.origins(of: .acl(rule)) ?? ""
             resources[resources.count - 1].acls.append(entry)
         }
     }
 
     /// Without those of a later version of Kafka, whose codes are unknown here.
-    public var rules: [AclBinding] {
+    public var rules: [AclBinding] { rulesWithOrigins.map(\.rule) }
+
+    /// The same with the clusters that each has come through; empty unless it is a mirror's copy, and they were asked for.
+    public var rulesWithOrigins: [(rule: AclBinding, origins: String)] {
         resources.flatMap { resource in
-            resource.acls.compactMap { entry in
+            resource.acls.compactMap { entry -> (rule: AclBinding, origins: String)? in
                 var row = CreateAclsRequest.AclCreation()
                 (row.resourceType, row.resourceName) = (resource.resourceType, resource.resourceName)
                 (row.resourcePatternType, row.principal, row.host) = (resource.patternType, entry.principal, entry.host)
                 (row.operation, row.permissionType) = (entry.operation, entry.permissionType)
-                return try? AclBinding(row)
+                return (try? AclBinding(row)).map { ($0, entry.origins) }
             }
         }
     }

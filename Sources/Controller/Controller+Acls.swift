@@ -7,14 +7,14 @@ extension Controller {
     /// The most rules that one request may create or delete.
     public static let maximumAclsPerRequest = 10_000
 
-    /// Adds rules. Each succeeds or fails on its own; one that exists already succeeds.
+    /// Adds rules. Each succeeds or fails on its own; one that exists already succeeds, and is no mirror's copy any more.
     public func createAcls(_ request: CreateAclsRequest) -> ControllerResult<CreateAclsResponse> {
         var result = ControllerResult(reply: CreateAclsResponse())
-        var added: Set<AclBinding> = []
+        var (added, present) = (Set<AclBinding>(), Set<AclBinding>())
         result.reply.results = request.creations.map { creation in
             do throws(InvalidAcl) {
                 let rule = try AclBinding(creation)
-                if !image.acls.contains(rule) { added.insert(rule) }
+                if image.acls.contains(rule) { present.insert(rule) } else { added.insert(rule) }
                 return .init(nil)
             } catch {
                 return .init(ControllerError(.invalidRequest, error.message))
@@ -25,6 +25,7 @@ extension Controller {
             return result
         }
         result.records = added.sorted().map { .acl(AclRecord($0)) }
+        result.records += added.union(present).sorted().flatMap { adopt(.acl($0)) }
         return result
     }
 

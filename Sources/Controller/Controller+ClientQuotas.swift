@@ -43,6 +43,7 @@ extension Controller {
         for operation in entry.ops {
             let value = operation.remove ? nil : operation.value
             try check(operation.key, value, of: entity)
+            records += adopt(.quota(entity, key: operation.key))
             guard present[operation.key] != value else { continue }
             records.append(
                 .clientQuota(ClientQuotaRecord(entity: entity, key: operation.key, value: value)))

@@ -123,7 +123,7 @@ private struct TopicAlignment {
         }
         wanted.merge(settings.topicOverrides) { $1 }
         let origins = TopicKey.mirrorOrigins.name
-        wanted[origins] = [source.settings[origins], survey.sourceCluster].compactMap { $0 }.joined(separator: ",")
+        wanted[origins] = Origins(source.settings[origins]).adding(survey.sourceCluster).text
         return wanted
     }
 

@@ -84,18 +84,38 @@ extension Controller {
     {
         var records: [MetadataRecord] = []
         var update = SettingsUpdate(self)
+        var patterns: Set<ResourcePattern> = []
         for (topic, copy) in try copies(of: command.name, named: command.topics) where !copy.isPromoted {
             var promoted = copy
             promoted.promotedPartitions = Int32(clamping: topic.partitions.count)
             records.append(.mirror(.topic(topic.id, promoted)))
             // The topic and its rules are this cluster's own now, and may be copied back to where they came from.
             update.set(TopicKey.mirrorOrigins.name, of: .topic(topic.name), to: nil)
+            patterns.insert(ResourcePattern(.topic, Name(topic.name)))
         }
-        records += update.records
+        var rules: [AclBinding] = []
+        for case .acl(let rule) in image.mirrors.rules(of: command.name) where patterns.contains(rule.pattern) {
+            rules.append(rule)
+        }
+        records += update.records + rules.sorted().flatMap { adopt(.acl($0)) }
         guard command.topics.isEmpty else { return records }
         var ended = texts.filter { !MirrorSettings.isSecret($0.key) }
         ended[MirrorSettings.Key.state.rawValue] = MirrorSettings.State.promoted.rawValue
         return records + (ended == texts ? [] : [.mirror(.settings(mirror: command.name, ended))])
+    }
+
+    /// Makes a rule this cluster's own, so that no mirror changes or removes it. Empty unless it is a copy.
+    func adopt(_ rule: CopiedRule) -> [MetadataRecord] {
+        let releases = image.mirrors.holders(of: rule).map { MirrorRecord.rule(mirror: $0, rule, isHeld: false) }
+        let origins: [MirrorRecord] = image.mirrors.origins(of: rule) == nil ? [] : [.ruleOrigins(rule, nil)]
+        return (releases + origins).map { .mirror($0) }
+    }
+
+    /// Stores the clusters that the schemas of a mirror have come through, before it copies them as they are.
+    public func note(schemaOrigins origins: Origins, of mirror: String) -> ControllerResult<Void> {
+        let isNew = image.mirrors.settings[mirror] != nil && image.mirrors.schemaOrigins[mirror] != origins.text
+        return ControllerResult(
+            records: isNew ? [.mirror(.schemaOrigins(mirror: mirror, origins.text))] : [], reply: ())
     }
 
     /// The named topics of a mirror; all if there are no names.

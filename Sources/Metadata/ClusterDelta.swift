@@ -125,6 +125,7 @@ public struct ClusterDelta: Sendable {
         case .leaderEpochRise(let record): raiseLeaderEpochs(of: record.brokerId)
         case .acl(let record):
             image.acls.apply(record)
+            if record.isRemoval { image.mirrors.removeOrigins(of: .acl(record.rule)) }
             aclsChanged = true
         case .configuration(let record): apply(record)
         case .producerIds(let record): image.nextProducerId = record.nextId
@@ -204,6 +205,7 @@ extension ClusterDelta {
     private mutating func apply(_ record: ClientQuotaRecord) {
         var quotas = image.clientQuotas[record.entity] ?? [:]
         quotas[record.key] = record.value
+        if record.value == nil { image.mirrors.removeOrigins(of: .quota(record.entity, key: record.key)) }
         image.clientQuotas[record.entity] = quotas.isEmpty ? nil : quotas
         clientQuotasChanged = true
     }

@@ -8,6 +8,10 @@ public enum MirrorRecord: Sendable, Equatable {
     case topic(UUID, CopiedTopic)
     case notes(UUID, partition: Int32, CopyNotes)
     case rule(mirror: String, CopiedRule, isHeld: Bool)
+    /// The ids of the clusters that a rule has come through, with commas between them; nil if it is this cluster's own.
+    case ruleOrigins(CopiedRule, String?)
+    /// The same for the schemas that a mirror copies as they are.
+    case schemaOrigins(mirror: String, String)
 
     /// What a person has changed, without secrets; nil for what brokers note by themselves.
     public func summary(over base: ClusterImage) -> String? {
@@ -21,13 +25,16 @@ public enum MirrorRecord: Sendable, Equatable {
         case .topic(let id, let topic):
             return topic.isPromoted
                 ? "promote topic \(base.topics[id]?.name ?? "\(id)") of mirror \(topic.mirror)" : nil
-        case .notes, .rule: return nil
+        case .notes, .rule, .ruleOrigins, .schemaOrigins: return nil
         }
     }
 }
 
 extension MirrorRecord {
     /// The first byte of the stored record.
+    ///
+    /// Origins have no kind of their own, at which brokers of earlier versions would stop during an upgrade. They are stored as records
+    /// that those ignore: as a `rule` of the mirror `/ORIGINS`, which is no valid name, and as a `topic` with the id zero.
     private enum Kind: UInt8 {
         case settings, removal, topic, notes, rule
     }
@@ -62,6 +69,11 @@ extension MirrorRecord {
             writer.writeField(mirror)
             rule.encode(into: &writer)
             writer.write(isHeld)
+        case .ruleOrigins(let rule, let origins):
+            MirrorRecord.rule(mirror: "/" + (origins ?? ""), rule, isHeld: origins != nil).encode(into: &writer)
+        case .schemaOrigins(let mirror, let origins):
+            MirrorRecord.topic(.zero, CopiedTopic(mirror: mirror, sourceName: origins, sourceID: .zero)).encode(
+                into: &writer)
         }
     }
 
@@ -79,9 +91,15 @@ extension MirrorRecord {
             var topic = try CopiedTopic(mirror: cursor.field(), sourceName: cursor.field(), sourceID: cursor.uuid())
             let count = try cursor.int32()
             topic.promotedPartitions = count < 0 ? nil : count
-            self = .topic(id, topic)
+            self = id.isZero ? .schemaOrigins(mirror: topic.mirror, topic.sourceName) : .topic(id, topic)
         case .notes: self = try .notes(cursor.uuid(), partition: cursor.int32(), CopyNotes(from: &cursor))
-        case .rule: self = try .rule(mirror: cursor.field(), CopiedRule(from: &cursor), isHeld: cursor.bool())
+        case .rule:
+            let (mirror, rule, isHeld) = try (cursor.field(), CopiedRule(from: &cursor), cursor.bool())
+            if mirror.utf8.first == UInt8(ascii: "/") {
+                self = .ruleOrigins(rule, isHeld ? String(decoding: mirror.utf8.dropFirst(), as: UTF8.self) : nil)
+            } else {
+                self = .rule(mirror: mirror, rule, isHeld: isHeld)
+            }
         case nil: throw .unsupportedVersion
         }
     }

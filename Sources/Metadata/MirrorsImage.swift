@@ -73,10 +73,23 @@ public struct MirrorsImage: Sendable, Equatable {
     public private(set) var topics: PersistentMap<UUID, CopiedTopic> = [:]
     private var notes: PersistentMap<UUID, [Int32: CopyNotes]> = [:]
     private var rules: [String: Set<CopiedRule>] = [:]
+    private var ruleOrigins: PersistentMap<CopiedRule, String> = [:]
+    /// By mirror: the ids of the clusters that its schemas have come through, with commas between them.
+    public private(set) var schemaOrigins: [String: String] = [:]
+
+    /// Whether the value of a mirror's setting is never shown again.
+    public static func isSecret(_ key: String) -> Bool { ["ssl.", "sasl.", "schemas."].contains(where: key.hasPrefix) }
 
     public func notes(of topic: UUID, _ partition: Int32) -> CopyNotes { notes[topic]?[partition] ?? CopyNotes() }
 
     public func rules(of mirror: String) -> Set<CopiedRule> { rules[mirror] ?? [] }
+
+    /// The mirrors that remove a rule when their sources do, sorted.
+    public func holders(of rule: CopiedRule) -> [String] { rules.filter { $0.value.contains(rule) }.keys.sorted() }
+
+    /// The ids of the clusters that a rule has come through, with commas between them; nil for a rule of this cluster. They are kept
+    /// for as long as the rule exists, also when its mirror was promoted or deleted.
+    public func origins(of rule: CopiedRule) -> String? { ruleOrigins[rule] }
 
     /// The offset from which on the partition takes this cluster's records: `max` while it is being copied, nil if it never was.
     public func firstOwnOffset(of topic: UUID, _ partition: Int32) -> Int64? {
@@ -88,7 +101,7 @@ public struct MirrorsImage: Sendable, Equatable {
     mutating func apply(_ record: MirrorRecord, _ all: TopicsImage) {
         switch record {
         case .settings(let mirror, let values): settings[mirror] = values
-        case .removal(let mirror): (settings[mirror], rules[mirror]) = (nil, nil)
+        case .removal(let mirror): (settings[mirror], rules[mirror], schemaOrigins[mirror]) = (nil, nil, nil)
         case .topic(let id, let topic): if all[id] != nil { topics[id] = topic }
         case .notes(let id, let partition, let changed):
             guard topics[id] != nil else { return }
@@ -97,7 +110,13 @@ public struct MirrorsImage: Sendable, Equatable {
             guard settings[mirror] != nil else { return }
             if isHeld { rules[mirror, default: []].insert(rule) } else { rules[mirror]?.remove(rule) }
             if rules[mirror]?.isEmpty == true { rules[mirror] = nil }
+        case .ruleOrigins(let rule, let origins): ruleOrigins[rule] = origins
+        case .schemaOrigins(let mirror, let origins): if settings[mirror] != nil { schemaOrigins[mirror] = origins }
         }
+    }
+
+    mutating func removeOrigins(of rule: CopiedRule) {
+        if ruleOrigins[rule] != nil { ruleOrigins[rule] = nil }
     }
 
     /// Returns whether the topic was a copy.
@@ -115,7 +134,10 @@ public struct MirrorsImage: Sendable, Equatable {
                 .sorted { $0.bytes.lexicographicallyPrecedes($1.bytes) }.map {
                     .rule(mirror: mirror, $0.rule, isHeld: true)
                 }
+            if let origins = schemaOrigins[mirror] { records.append(.schemaOrigins(mirror: mirror, origins)) }
         }
+        let origins = ruleOrigins.map { (record: MirrorRecord.ruleOrigins($0.key, $0.value), bytes: $0.key.encoded) }
+        records += origins.sorted { $0.bytes.lexicographicallyPrecedes($1.bytes) }.map(\.record)
         for (id, topic) in topics.sorted(by: { ($0.key.high, $0.key.low) < ($1.key.high, $1.key.low) }) {
             records.append(.topic(id, topic))
             records += (notes[id] ?? [:]).sorted { $0.key < $1.key }.map { .notes(id, partition: $0.key, $0.value) }

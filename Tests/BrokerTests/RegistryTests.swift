@@ -52,6 +52,55 @@ import Testing
         #expect(log.count > 3)
     }
 
+    /// A registry without a broker.
+    private struct Registry {
+        private var log: [Record] = []
+        private(set) var image = RegistryImage()
+
+        @discardableResult
+        mutating func serve(_ request: RegistryRequest) throws -> String {
+            let decision = try RegistryOperation(request).decide(over: image, SchemaParser())
+            log += decision.records
+            if !log.isEmpty { image = try RegistryTests.image(of: log) }
+            return String(decoding: decision.response.body, as: UTF8.self)
+        }
+
+        mutating func register(_ subject: String, _ type: String) throws {
+            try serve(request("POST", "subjects/\(subject)/versions", #"{"schema": "\"\#(type)\""}"#))
+        }
+
+        mutating func copy(_ source: Registry, promoted: [String] = []) throws {
+            let copy = RegistryCopy(of: source.image, into: ".") { $0 }
+            for request in try copy.requests(for: image, topics: ["t", "u"], promoted: promoted) { try serve(request) }
+        }
+    }
+
+    @Test func theSubjectsOfAPromotedTopicKeepTheirChanges() throws {
+        var (source, target) = (Registry(), Registry())
+        for subject in ["t-key", "t-value", "u-value"] { try source.register(subject, "int") }
+        try target.copy(source)
+        for subject in ["t-value", "u-value"] {
+            try target.serve(Self.request("PUT", "config/\(subject)", #"{"compatibility": "FULL"}"#))
+        }
+        try target.serve(Self.request("DELETE", "subjects/t-key"))
+        try source.register("t-value", "long")
+        try target.copy(source, promoted: ["t"])
+        #expect(try target.serve(Self.request("GET", "config/t-value")).contains("FULL"))
+        #expect(try !target.serve(Self.request("GET", "config/u-value")).contains("FULL"))
+        #expect(try target.serve(Self.request("GET", "subjects")) == #"["t-value","u-value"]"#)
+        #expect(try target.serve(Self.request("GET", "subjects/t-value/versions")) == "[1,2]")
+    }
+
+    @Test(arguments: [("DELETE", "subjects/a", ""), ("PUT", "config/a", #"{"compatibility": "FULL"}"#)])
+    func aRegistryWithChangesOfItsOwnIsNotCopiedOver(method: String, path: String, body: String) throws {
+        var (source, target) = (Registry(), Registry())
+        try source.register("a", "int")
+        try target.copy(source)
+        #expect(RegistryCopy.fitsAsItIs(source.image, into: target.image))
+        try target.serve(Self.request(method, path, body))
+        #expect(!RegistryCopy.fitsAsItIs(source.image, into: target.image))
+    }
+
     private static func change(_ random: inout SeededGenerator) -> RegistryRequest {
         func any(_ choices: String...) -> String { choices[Int.random(in: choices.indices, using: &random)] }
         let (subject, version) = (any("a", "a", "b", ":.x:a"), any("1", "2", "3"))

@@ -1,3 +1,4 @@
+import Authorization
 import Bytes
 import Collections
 import KafkaProtocol
@@ -28,6 +29,30 @@ extension TestCluster {
         var restored = ClusterDelta(base: .empty)
         for record in controller.image.snapshotRecords() { try restored.replay(record, at: controller.image.position) }
         #expect(restored.image == controller.image)
+    }
+
+    /// A round of the mirror `m`, whose source is another cluster with the group `g`.
+    fileprivate mutating func copyRules(from other: TestCluster, _ source: String, to target: String) throws {
+        var survey = SourceSurvey(sourceCluster: source, targetCluster: target)
+        let quotas = other.image.allClientQuotas.map { ($0.entity, $0.values) }
+        (survey.groups, survey.acls) = (["g"], Array(other.image.acls.all))
+        survey.quotas = Dictionary(uniqueKeysWithValues: quotas)
+        var rules = other.image.acls.all.map { CopiedRule.acl($0) }
+        for (entity, values) in quotas { rules += values.keys.map { .quota(entity, key: $0) } }
+        for rule in rules { survey.origins[rule] = other.image.mirrors.origins(of: rule).map { Origins($0) } }
+        try take(controller.align(mirror: "m", with: survey, using: &random).records)
+        #expect(controller.align(mirror: "m", with: survey, using: &random).records.isEmpty)
+    }
+
+    fileprivate mutating func setQuota(_ value: Double) throws {
+        var (part, operation) = (AlterClientQuotasRequest.EntityData(), AlterClientQuotasRequest.OpData())
+        (part.entityType, part.entityName, operation.key, operation.value) = (
+            "user", "ann", "producer_byte_rate", value
+        )
+        var request = AlterClientQuotasRequest()
+        request.entries = [.init()]
+        (request.entries[0].entity, request.entries[0].ops) = ([part], [operation])
+        try take(controller.alterClientQuotas(request).records)
     }
 
     fileprivate init(mirror settings: [String: String?], brokers: Int32 = 1) throws {
@@ -111,6 +136,103 @@ struct MirrorChangeTests {
         let values = ["producer_byte_rate": 1e30, "consumer_byte_rate": -1, "unknown": 1, "request_percentage": 1.5]
         try cluster.align([], quotas: [ann: values, host: ["connection_creation_rate": 1]])
         #expect(cluster.image.allClientQuotas.map(\.values) == [["request_percentage": 1.5]])
+    }
+}
+
+struct CopiedRuleTests {
+    private let right = rule(.allow, .group, "g")
+
+    /// Each cluster mirrors the one before it, and the first one the last.
+    private func turn(_ ring: inout [TestCluster], times: Int = 1) throws {
+        for index in (0..<times).flatMap({ _ in ring.indices }) {
+            let before = (index + ring.count - 1) % ring.count
+            let other = ring[before]
+            try ring[index].copyRules(from: other, "c\(before)", to: "c\(index)")
+        }
+    }
+
+    @Test(arguments: [2, 3], ["covering", "all"]) func aRevokedRuleDoesNotComeBack(clusters: Int, rules: String) throws
+    {
+        var ring = try (0..<clusters).map { _ in try TestCluster(mirror: ["rules": rules]) }
+        try ring[0].take([.acl(AclRecord(right))])
+        try ring[0].setQuota(1)
+        try turn(&ring, times: 2)
+        #expect(ring.allSatisfy { $0.image.acls.contains(right) && !$0.image.quotas(of: ann).isEmpty })
+        try ring[0].take([
+            .acl(AclRecord(right, isRemoval: true)),
+            .clientQuota(ClientQuotaRecord(entity: ann, key: "producer_byte_rate", value: nil)),
+        ])
+        try turn(&ring)
+        #expect(ring.allSatisfy { $0.image.acls.count == 0 && $0.image.quotas(of: ann).isEmpty })
+        #expect(ring.allSatisfy { $0.image.mirrors.origins(of: .acl(right)) == nil })
+    }
+
+    @Test func norAfterTheOtherMirrorWasPromotedAndDeleted() throws {
+        var ring = try (0..<2).map { _ in try TestCluster(mirror: [:]) }
+        try ring[0].take([.acl(AclRecord(right))])
+        try turn(&ring)
+        try ring[0].take([.acl(AclRecord(right, isRemoval: true))])
+        for action in [MirrorAction.promote, .delete] {
+            #expect(try ring[1].run(MirrorCommand(action, "m")) == .none)
+            try turn(&ring)
+            #expect(ring.map(\.image.acls.count) == [0, 1])
+        }
+    }
+
+    @Test func copiesOfAnEarlierVersionThatKeepEachOtherAliveGo() throws {
+        var ring = try (0..<2).map { _ in try TestCluster(mirror: [:]) }
+        for index in ring.indices {
+            try ring[index].take([.acl(AclRecord(right)), .mirror(.rule(mirror: "m", .acl(right), isHeld: true))])
+        }
+        try turn(&ring, times: 2)
+        #expect(ring.map(\.image.acls.count) == [0, 0])
+    }
+
+    @Test func aRuleFromHereStillRestrictsACopyWithAnotherName() throws {
+        var cluster = try TestCluster(mirror: ["prefix": "x."])
+        let denial = rule(.deny, .topic, "secret", .prefixed)
+        var survey = SourceSurvey(sourceCluster: "there", targetCluster: "here")
+        (survey.topics, survey.acls, survey.origins) = ([source("secrets")], [denial], [.acl(denial): Origins("here")])
+        try cluster.take(cluster.controller.align(mirror: "m", with: survey, using: &cluster.random).records)
+        #expect(cluster.image.acls.all == [rule(.deny, .topic, "x.secrets")])
+    }
+
+    @Test func whatIsSetHereIsNoCopyAnyMore() throws {
+        var cluster = try TestCluster(mirror: ["rules": "all"])
+        try cluster.align([], acls: [right], quotas: [ann: ["producer_byte_rate": 1]])
+        var request = CreateAclsRequest()
+        request.creations = [.init(right)]
+        try cluster.take(cluster.controller.createAcls(request).records)
+        try cluster.setQuota(2)
+        try cluster.align([], acls: [], quotas: [ann: ["producer_byte_rate": 1]])
+        #expect(cluster.image.acls.all == [right] && cluster.image.mirrors.origins(of: .acl(right)) == nil)
+        #expect(cluster.image.quotas(of: ann) == ["producer_byte_rate": 2])
+    }
+
+    @Test func aPromotedTopicOwnsItsRulesAndItsGroupsKeepTheirs() throws {
+        var cluster = try TestCluster(mirror: [:])
+        let reading = rule(.allow, .topic, "t")
+        try cluster.align([source("t"), source("u")], acls: [reading, right])
+        #expect(cluster.image.mirrors.origins(of: .acl(reading)) == "there")
+        try cluster.run(MirrorCommand(.promote, "m", topics: ["t"]))
+        #expect(cluster.image.mirrors.origins(of: .acl(reading)) == nil)
+        var survey = SourceSurvey(sourceCluster: "there", targetCluster: "here")
+        for (acls, expected) in [([right], [reading, right]), ([], [reading])] {
+            survey.acls = acls
+            try cluster.take(cluster.controller.align(mirror: "m", with: survey, using: &cluster.random).records)
+            #expect(Set(cluster.image.acls.all) == Set(expected))
+        }
+    }
+
+    @Test func aRegistryIsACopyUntilThePromotion() throws {
+        var cluster = try TestCluster(mirror: ["schema.context": "."])
+        try cluster.take(cluster.controller.note(schemaOrigins: Origins("far,there"), of: "m").records)
+        try cluster.align([])
+        #expect(cluster.image.mirrors.registryOrigins.text == "far,there")
+        var apart = cluster
+        try apart.run(MirrorCommand(.alter, "m", settings: ["schema.context": ".m"]))
+        try cluster.run(MirrorCommand(.promote, "m"))
+        #expect([apart, cluster].map(\.image.mirrors.registryOrigins.text) == ["", ""])
     }
 }
 

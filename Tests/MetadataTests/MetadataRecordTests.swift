@@ -68,6 +68,9 @@ import Testing
             .rule(mirror: "m", .acl(AclBinding(.deny, .user("ü"), .all, ResourcePattern(.group, "g"))), isHeld: true)),
         .mirror(
             .rule(mirror: "m", .quota(ClientQuotaEntity([.init(kind: .user, name: nil)]), key: "k"), isHeld: false)),
+        .mirror(.ruleOrigins(copiedRule, "a,b")), .mirror(.ruleOrigins(copiedRule, "")),
+        .mirror(.ruleOrigins(copiedRule, nil)),
+        .mirror(.schemaOrigins(mirror: "m", "a,b")),
         .clientQuota(
             ClientQuotaRecord(
                 entity: ClientQuotaEntity([.init(kind: .clientId, name: nil), .init(kind: .user, name: "ü")]),
@@ -77,6 +80,8 @@ import Testing
                 entity: ClientQuotaEntity([.init(kind: .address, name: "::1")]), key: "connection_creation_rate",
                 value: nil)),
     ]
+
+    private static let copiedRule = CopiedRule.acl(AclBinding(.allow, .user("u"), .read, ResourcePattern(.group, "g")))
 
     private static var fullNotes: CopyNotes {
         var notes = CopyNotes()
@@ -114,6 +119,14 @@ import Testing
 
     @Test(arguments: samples) func comesBackAsItWas(_ record: MetadataRecord) throws {
         #expect(try decode(bytes(record)) == record)
+    }
+
+    /// Brokers of earlier versions ignore records about a mirror or a topic that does not exist.
+    @Test func originsAreStoredAsRecordsThatEarlierVersionsIgnore() {
+        let rule = MetadataRecordTests.copiedRule
+        #expect(bytes(.mirror(.ruleOrigins(rule, "a"))) == bytes(.mirror(.rule(mirror: "/a", rule, isHeld: true))))
+        let nothing = CopiedTopic(mirror: "m", sourceName: "a", sourceID: .zero)
+        #expect(bytes(.mirror(.schemaOrigins(mirror: "m", "a"))) == bytes(.mirror(.topic(.zero, nothing))))
     }
 
     /// The format on disk is for good: these bytes were written by hand from the notation.

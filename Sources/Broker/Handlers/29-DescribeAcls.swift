@@ -6,7 +6,8 @@ import Metadata
 import Runtime
 
 /// DescribeAcls, versions 1 to 3. Version 2 added flexible encoding; 3 users as resources. With a tagged field that Kafka
-/// does not have, a client can ask instead for the rules that would allow what this broker has observed.
+/// does not have, a client can ask instead for the rules that would allow what this broker has observed. With
+/// another one a mirror asks where copied rules have come from.
 enum DescribeAclsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(DescribeAclsRequest.self)
@@ -17,8 +18,11 @@ enum DescribeAclsHandler {
             return context.answer(DescribeAclsResponse(ControllerError(.invalidRequest, message)))
         }
         let answer: (DescribeAclsResponse) -> Void = context.answerLater()
+        let mirrors = body.asksForOrigins ? context.image.mirrors : nil
         func describe(_ acls: @escaping @Sendable () -> AclsImage) {
-            services.loop.run(patientlyOn: pool, job: { DescribeAclsResponse(body.select(from: acls())) }, then: answer)
+            services.loop.run(
+                patientlyOn: pool, job: { DescribeAclsResponse(body.select(from: acls()), origins: mirrors) },
+                then: answer)
         }
         guard body.suggested else { return describe { [acls = context.image.acls] in acls } }
         services.access.suggest { rules in describe { AclsImage(rules) } }

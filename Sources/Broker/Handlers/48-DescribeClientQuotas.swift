@@ -25,6 +25,9 @@ enum DescribeClientQuotasHandler {
                     var shown = DescribeClientQuotasResponse.ValueData()
                     shown.key = key
                     shown.value = value
+                    if body.asksForOrigins {
+                        shown.origins = context.image.mirrors.origins(of: .quota(quotas.entity, key: key)) ?? ""
+                    }
                     return shown
                 }
                 return row

@@ -3,6 +3,7 @@ import Bytes
 import KafkaProtocol
 import KafkaProtocolMore
 import Metadata
+import Mirroring
 
 /// DescribeCluster, versions 0 to 2. Version 1 added the type of endpoint; 2 fenced brokers.
 enum DescribeClusterHandler {
@@ -25,6 +26,7 @@ enum DescribeClusterHandler {
         }
         response.clusterId = context.view.clusterID
         response.hasMirrors = body.asksForMirrors
+        if body.asksForMirrors { response.registryOrigins = context.image.mirrors.registryOrigins.text }
         let view = ClientsView(context)
         response.controllerId = view.controller.rawValue
         response.brokers = view.brokers.map(DescribeClusterResponse.DescribeClusterBroker.init)

@@ -180,13 +180,14 @@ final class MirrorKeeper {
 
     private func surveyRules(_ round: Round, _ client: Client) {
         guard settings.rules != .none else { return copySchemas(round) }
-        client.describeAcls(
-            completion: ifTold(round, "ACLs") { [self] acls in
-                round.survey.acls = acls
+        client.allAcls(
+            completion: ifTold(round, "ACLs") { [self] found in
+                (round.survey.acls, round.survey.origins) = (found?.acls, found?.origins ?? [:])
                 guard settings.rules == .all else { return copySchemas(round) }
                 client.allQuotas(
-                    completion: ifTold(round, "quotas") { [self] quotas in
-                        round.survey.quotas = quotas
+                    completion: ifTold(round, "quotas") { [self] found in
+                        round.survey.quotas = found?.quotas
+                        round.survey.origins.merge(found?.origins ?? [:]) { $1 }
                         copySchemas(round)
                     })
             })

@@ -1,6 +1,7 @@
 import Controller
 import KafkaClientCore
 import KafkaProtocolMore
+import Metadata
 import Mirroring
 import Runtime
 import SchemaRegistry
@@ -19,12 +20,14 @@ final class SchemaCopier {
         let sourceRevision: Int64
         let targetOffset: Int64
         let topics: [String]
+        let promoted: [String]
     }
 
     /// Is told of each change of the registry.
     var changed: RegistryService.Changed = { _, _ in }
     private let name: String
     private let settings: MirrorSettings
+    private let client: Client
     private let source: any SchemaSource
     private unowned let desk: MirrorDesk
     /// The last comparison that left nothing to write.
@@ -40,7 +43,7 @@ final class SchemaCopier {
         case .registry(let url):
             source = SchemasRESTSource(url, settings, on: desk.loop, context.registryWorkers, context.pool)
         }
-        (self.name, self.settings, self.desk) = (name, settings, desk)
+        (self.name, self.settings, self.client, self.desk) = (name, settings, client, desk)
     }
 
     private var workers: RegistryWorkers { desk.view.context.registryWorkers }
@@ -61,18 +64,49 @@ final class SchemaCopier {
             case .read(let image, let revision):
                 let skipped = image.skippedRecords
                 let remark = skipped == 0 ? nil : "damaged records of the source's _schemas were skipped: \(skipped)"
-                compare(image, revision, topics) { problem in
+                let finish = { (problem: String?) in
                     then(
                         Outcome(
                             count: image.schemaCount, remark: remark,
                             problem: problem.map { "schemas cannot be copied: \($0)" }))
                 }
+                checkOrigins(failed: finish) { [self] in
+                    compare(image, revision, topics, isCopyOfThis: $0, then: finish)
+                }
+            }
+        }
+    }
+
+    /// Two registries that copy each other as they are would undo each other's changes. So a mirror stores its origins before its first
+    /// schema, and asks for the source's after it has read the source's schemas.
+    ///
+    /// - Parameter then: is told whether the source's registry is a copy of this cluster's.
+    private func checkOrigins(failed: @escaping (String?) -> Void, then: @escaping (Bool) -> Void) {
+        guard settings.schemaContext ?? "." == "." else { return then(false) }
+        client.registryOrigins { [self] result in
+            guard !hasEnded else { return }
+            let origins: Origins
+            do { origins = try result.get() } catch { return failed("\(error)") }
+            let isCopyOfThis = origins.contains(desk.view.clusterID)
+            guard settings.schemaContext != nil else { return then(isCopyOfThis) }
+            guard !isCopyOfThis else {
+                return failed(
+                    "the source copies this cluster's schemas as they are, and each mirror would undo the other cluster's changes; "
+                        + "--schema-context NAME keeps the source's schemas apart")
+            }
+            guard desk.view.image.mirrors.schemaOrigins[name] != origins.text else { return then(false) }
+            desk.proposals.decide { [name] controller, _ in
+                controller.note(schemaOrigins: origins, of: name)
+            } then: { [self] stored, _ in
+                guard !hasEnded else { return }
+                if stored == nil { failed("the metadata cannot be changed") } else { then(false) }
             }
         }
     }
 
     private func compare(
-        _ image: RegistryImage, _ revision: Int64, _ topics: [String], then: @escaping (String?) -> Void
+        _ image: RegistryImage, _ revision: Int64, _ topics: [String], isCopyOfThis: Bool,
+        then: @escaping (String?) -> Void
     ) {
         let reader = desk.schemas.registry.reader
         reader.catchUp(within: .seconds(8)) { [self] isCurrent in
@@ -80,13 +114,17 @@ final class SchemaCopier {
             guard isCurrent, let target = reader.replay else {
                 return then("this cluster's _schemas cannot be read: \(reader.obstacle ?? "it is being loaded")")
             }
-            guard let context = settings.schemaContext else { return chooseContext(image, target.image, then: then) }
-            let compared = Compared(sourceRevision: revision, targetOffset: target.nextOffset, topics: topics)
+            guard let context = settings.schemaContext else {
+                return chooseContext(image, target.image, isCopyOfThis: isCopyOfThis, then: then)
+            }
+            let promoted = desk.view.image.copies(of: name).filter(\.copy.isPromoted).map(\.topic.name)
+            let compared = Compared(
+                sourceRevision: revision, targetOffset: target.nextOffset, topics: topics, promoted: promoted)
             if let last, last.compared == compared { return then(last.conflict) }
             workers.run(on: desk.loop) { [selection = settings.topics] in
                 Result { () throws(RegistryError) in
                     try RegistryCopy(of: image, into: context, topicName: selection.nameInSubjects)
-                        .requests(for: target.image, topics: topics)
+                        .requests(for: target.image, topics: topics, promoted: promoted)
                 }
             } then: { [self] result in
                 switch result {
@@ -102,9 +140,11 @@ final class SchemaCopier {
     }
 
     /// The choice is stored before the first schema. The changed settings end this keeper, and the next one goes on.
-    private func chooseContext(_ image: RegistryImage, _ target: RegistryImage, then: @escaping (String?) -> Void) {
+    private func chooseContext(
+        _ image: RegistryImage, _ target: RegistryImage, isCopyOfThis: Bool, then: @escaping (String?) -> Void
+    ) {
         workers.run(on: desk.loop) {
-            RegistryCopy.fitsAsItIs(image, into: target)
+            !isCopyOfThis && RegistryCopy.fitsAsItIs(image, into: target)
         } then: { [self] fits in
             guard !hasEnded else { return }
             let choice = MirrorCommand(

@@ -13,14 +13,19 @@ extension Client {
     ) {
         var request = DescribeAclsRequest(allOf: type)
         request.suggested = observer != nil
-        var rules: [AclBinding] = []
-        change(
-            request, to: observer.map(Destination.node) ?? .controller, subject: "the ACLs", doing: "reading the ACLs"
-        ) { response in
-            rules = response.rules
+        describeAcls(request, at: observer.map(Destination.node) ?? .controller) { completion($0.map(\.rules)) }
+    }
+
+    func describeAcls(
+        _ request: DescribeAclsRequest, at destination: Destination,
+        completion: @escaping (Result<DescribeAclsResponse, ClientError>) -> Void
+    ) {
+        var answer = DescribeAclsResponse()
+        change(request, to: destination, subject: "the ACLs", doing: "reading the ACLs") { response in
+            answer = response
             return ChangeAnswer(response.errorCode, response.errorMessage)
         } completion: {
-            completion($0.map { rules })
+            completion($0.map { answer })
         }
     }
 

@@ -17,14 +17,18 @@ public struct DescribedQuotas: Sendable, Equatable {
     public let entity: QuotaEntity
     /// By Kafka's keys: `producer_byte_rate`.
     public let values: [String: Double]
+    /// By key: the clusters that a mirror's copy has come through, if they were asked for.
+    var origins: [String: String] = [:]
 }
 
 extension Client {
     /// Describes the quotas of all entities that have the parts of `entity`, and perhaps others; of all, when it has none.
     public func describeQuotas(
-        of entity: QuotaEntity, completion: @escaping (Result<[DescribedQuotas], ClientError>) -> Void
+        of entity: QuotaEntity, asksForOrigins: Bool = false,
+        completion: @escaping (Result<[DescribedQuotas], ClientError>) -> Void
     ) {
         var request = DescribeClientQuotasRequest()
+        request.asksForOrigins = asksForOrigins
         request.components = entity.map { kind, name in
             var component = DescribeClientQuotasRequest.ComponentData()
             component.entityType = kind.rawValue
@@ -88,5 +92,6 @@ extension DescribedQuotas {
         }
         self.entity = entity
         values = Dictionary(entry.values.map { ($0.key, $0.value) }, uniquingKeysWith: { first, _ in first })
+        for row in entry.values where !row.origins.isEmpty { origins[row.key] = row.origins }
     }
 }

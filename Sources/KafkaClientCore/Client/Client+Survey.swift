@@ -1,5 +1,7 @@
+import Authorization
 import Bytes
 import KafkaProtocol
+import KafkaProtocolMore
 import Metadata
 import Mirroring
 
@@ -80,21 +82,61 @@ extension Client {
         }
     }
 
-    /// All quotas, as Martlet's metadata has them.
-    public func allQuotas(completion: @escaping (Result<[ClientQuotaEntity: [String: Double]], ClientError>) -> Void) {
-        describeQuotas(of: [:]) { result in
+    /// All ACLs of the types that Kafka has, and the origins of those that a mirror of Martlet has copied.
+    public func allAcls(
+        completion: @escaping (Result<(acls: [AclBinding], origins: [CopiedRule: Origins]), ClientError>) -> Void
+    ) {
+        var request = DescribeAclsRequest(allOf: nil)
+        request.asksForOrigins = true
+        describeAcls(request, at: .controller) { result in
+            completion(
+                result.map { response in
+                    let all = response.rulesWithOrigins
+                    var origins: [CopiedRule: Origins] = [:]
+                    for (rule, text) in all where !text.isEmpty { origins[.acl(rule)] = Origins(text) }
+                    return (all.map(\.rule), origins)
+                })
+        }
+    }
+
+    /// All quotas as Martlet's metadata has them, and the origins of those that a mirror of Martlet has copied.
+    public func allQuotas(
+        completion:
+            @escaping (
+                Result<(quotas: [ClientQuotaEntity: [String: Double]], origins: [CopiedRule: Origins]), ClientError>
+            ) -> Void
+    ) {
+        describeQuotas(of: [:], asksForOrigins: true) { result in
             completion(
                 result.map { all in
-                    let pairs = all.filter { !$0.entity.isEmpty }.map { quotas in
-                        let parts = quotas.entity.compactMap { kind, name in
+                    var quotas: [ClientQuotaEntity: [String: Double]] = [:]
+                    var origins: [CopiedRule: Origins] = [:]
+                    for described in all where !described.entity.isEmpty {
+                        let parts = described.entity.compactMap { kind, name in
                             ClientQuotaEntity.Kind(name: kind.rawValue).map {
                                 ClientQuotaEntity.Part(kind: $0, name: name.map { Name($0) })
                             }
                         }
-                        return (ClientQuotaEntity(parts), quotas.values)
+                        let entity = ClientQuotaEntity(parts)
+                        guard quotas[entity] == nil else { continue }
+                        quotas[entity] = described.values
+                        for (key, text) in described.origins { origins[.quota(entity, key: key)] = Origins(text) }
                     }
-                    return Dictionary(pairs) { first, _ in first }
+                    return (quotas, origins)
                 })
+        }
+    }
+
+    /// The origins that a copy of the cluster's registry has: the cluster, and those whose schemas it copies as they are.
+    /// Empty for Apache Kafka before 2.8.
+    public func registryOrigins(completion: @escaping (Result<Origins, ClientError>) -> Void) {
+        var request = DescribeClusterRequest()
+        request.asksForMirrors = true
+        send(request) { result in
+            if case .failure(let error) = result, error.code == .unsupportedVersion {
+                return completion(.success(Origins(nil)))
+            }
+            completion(result.map { Origins($0.registryOrigins).adding($0.clusterId) })
         }
     }
 }

@@ -19,6 +19,7 @@ public struct DescribeAclsRequest: KafkaRequest {
     public var operation: Int8 = 0
     public var permissionType: Int8 = 0
     public var suggested = false
+    public var asksForOrigins = false
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -35,6 +36,7 @@ public struct DescribeAclsRequest: KafkaRequest {
             try cursor.taggedFields { (tag, field) throws(DecodeError) in
                 switch tag {
                 case 10000: suggested = try field.bool()
+                case 10001: asksForOrigins = try field.bool()
                 default: return false
                 }
                 return true
@@ -54,10 +56,16 @@ public struct DescribeAclsRequest: KafkaRequest {
         writer.write(permissionType)
         if compact {
             let hasSuggested = suggested
-            writer.writeTagCount(hasSuggested)
+            let hasAsksForOrigins = asksForOrigins
+            writer.writeTagCount(hasSuggested, hasAsksForOrigins)
             if hasSuggested {
                 let start = writer.beginTaggedField(10000)
                 writer.write(suggested)
+                writer.insertSize(at: start)
+            }
+            if hasAsksForOrigins {
+                let start = writer.beginTaggedField(10001)
+                writer.write(asksForOrigins)
                 writer.insertSize(at: start)
             }
         }
@@ -132,6 +140,7 @@ public struct DescribeAclsResponse: ThrottledResponse {
         public var host = ""
         public var operation: Int8 = 0
         public var permissionType: Int8 = 0
+        public var origins = ""
         public init() {}
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -140,7 +149,15 @@ public struct DescribeAclsResponse: ThrottledResponse {
             host = try cursor.string(compact: compact)
             operation = try cursor.int8()
             permissionType = try cursor.int8()
-            if compact { try cursor.skipTaggedFields() }
+            if compact {
+                try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                    switch tag {
+                    case 10000: origins = try field.string(compact: true)
+                    default: return false
+                    }
+                    return true
+                }
+            }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -149,7 +166,15 @@ public struct DescribeAclsResponse: ThrottledResponse {
             try writer.write(host, compact: compact)
             writer.write(operation)
             writer.write(permissionType)
-            if compact { writer.writeUnsignedVarint(0) }
+            if compact {
+                let hasOrigins = !origins.isEmpty
+                writer.writeTagCount(hasOrigins)
+                if hasOrigins {
+                    let start = writer.beginTaggedField(10000)
+                    try writer.write(origins, compact: true)
+                    writer.insertSize(at: start)
+                }
+            }
         }
 
         package static func minimumSize(version: Int16) -> Int { version >= 2 ? 5 : 6 }

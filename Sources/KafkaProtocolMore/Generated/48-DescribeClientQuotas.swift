@@ -13,6 +13,7 @@ public struct DescribeClientQuotasRequest: KafkaRequest {
 
     public var components: [ComponentData] = []
     public var strict = false
+    public var asksForOrigins = false
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -20,7 +21,15 @@ public struct DescribeClientQuotasRequest: KafkaRequest {
         let compact = version >= 1
         components = try cursor.array(compact: compact, version: version)
         strict = try cursor.bool()
-        if compact { try cursor.skipTaggedFields() }
+        if compact {
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 10000: asksForOrigins = try field.bool()
+                default: return false
+                }
+                return true
+            }
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -28,7 +37,15 @@ public struct DescribeClientQuotasRequest: KafkaRequest {
         let compact = version >= 1
         try writer.writeArray(components, compact: compact, version: version)
         writer.write(strict)
-        if compact { writer.writeUnsignedVarint(0) }
+        if compact {
+            let hasAsksForOrigins = asksForOrigins
+            writer.writeTagCount(hasAsksForOrigins)
+            if hasAsksForOrigins {
+                let start = writer.beginTaggedField(10000)
+                writer.write(asksForOrigins)
+                writer.insertSize(at: start)
+            }
+        }
     }
 
     public struct ComponentData: KafkaStructure {
@@ -139,20 +156,37 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
     public struct ValueData: KafkaStructure {
         public var key = ""
         public var value: Double = 0
+        public var origins = ""
         public init() {}
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             key = try cursor.string(compact: compact)
             value = try cursor.float64()
-            if compact { try cursor.skipTaggedFields() }
+            if compact {
+                try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                    switch tag {
+                    case 10000: origins = try field.string(compact: true)
+                    default: return false
+                    }
+                    return true
+                }
+            }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             try writer.write(key, compact: compact)
             writer.write(value)
-            if compact { writer.writeUnsignedVarint(0) }
+            if compact {
+                let hasOrigins = !origins.isEmpty
+                writer.writeTagCount(hasOrigins)
+                if hasOrigins {
+                    let start = writer.beginTaggedField(10000)
+                    try writer.write(origins, compact: true)
+                    writer.insertSize(at: start)
+                }
+            }
         }
 
         package static func minimumSize(version: Int16) -> Int { 10 }

@@ -60,6 +60,7 @@ public struct DescribeClusterResponse: ThrottledResponse {
     public var brokers: [DescribeClusterBroker] = []
     public var clusterAuthorizedOperations: Int32 = -2147483648
     public var hasMirrors = false
+    public var registryOrigins = ""
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -75,6 +76,7 @@ public struct DescribeClusterResponse: ThrottledResponse {
         try cursor.taggedFields { (tag, field) throws(DecodeError) in
             switch tag {
             case 10000: hasMirrors = try field.bool()
+            case 10001: registryOrigins = try field.string(compact: true)
             default: return false
             }
             return true
@@ -92,10 +94,16 @@ public struct DescribeClusterResponse: ThrottledResponse {
         try writer.writeArray(brokers, compact: true, version: version)
         writer.write(clusterAuthorizedOperations)
         let hasHasMirrors = hasMirrors
-        writer.writeTagCount(hasHasMirrors)
+        let hasRegistryOrigins = !registryOrigins.isEmpty
+        writer.writeTagCount(hasHasMirrors, hasRegistryOrigins)
         if hasHasMirrors {
             let start = writer.beginTaggedField(10000)
             writer.write(hasMirrors)
+            writer.insertSize(at: start)
+        }
+        if hasRegistryOrigins {
+            let start = writer.beginTaggedField(10001)
+            try writer.write(registryOrigins, compact: true)
             writer.insertSize(at: start)
         }
     }

@@ -1,7 +1,8 @@
 import Bytes
 import Metadata
 
-/// Brings ACLs and quotas in line with those of a mirror's source. A rule that this cluster had by itself is never changed.
+/// Brings ACLs and quotas in line with those of a mirror's source. A rule that this cluster had by itself is never changed,
+/// and one that the source has from this cluster is not copied back.
 public struct RuleAlignment {
     private let mirror: String
     private let settings: MirrorSettings
@@ -15,38 +16,76 @@ public struct RuleAlignment {
         held = image.mirrors.rules(of: mirror)
     }
 
-    /// Each change of a rule, followed by the record that says whether the mirror holds the rule.
+    /// Each change of a rule, followed by the records that say whether the mirror holds the rule, and where it has come from.
     public var changes: [[MetadataRecord]] {
         (survey.acls.map(aclChanges) ?? []) + (survey.quotas.map(quotaChanges) ?? [])
     }
 
+    /// The origins that the copy of a source's rule has.
+    private func origins(of rule: CopiedRule) -> Origins {
+        (survey.origins[rule] ?? Origins(nil)).adding(survey.sourceCluster)
+    }
+
+    private func hasComeFromHere(_ rule: CopiedRule) -> Bool {
+        survey.origins[rule]?.contains(survey.targetCluster) ?? false
+    }
+
+    /// - Parameter origins: nil if the rule is removed.
+    private func hold(_ rule: CopiedRule, from origins: Origins?) -> [MetadataRecord] {
+        guard let origins else { return [.mirror(.rule(mirror: mirror, rule, isHeld: false))] }
+        return [.mirror(.rule(mirror: mirror, rule, isHeld: true)), .mirror(.ruleOrigins(rule, origins.text))]
+    }
+
+    /// Whether a rule that stays has other origins than are stored. Of several mirrors that hold it, only one says so.
+    private func isOutdated(_ rule: CopiedRule, _ origins: Origins) -> Bool {
+        image.mirrors.origins(of: rule) != origins.text && image.mirrors.holders(of: rule).first == mirror
+    }
+
     private func aclChanges(_ source: [AclBinding]) -> [[MetadataRecord]] {
         let copies = image.copies(of: mirror)
-        let wanted =
-            settings.rules == .all ? Set(source) : covering(source, copies.map { ($0.copy.sourceName, $0.topic.name) })
         // A promoted topic belongs to this cluster, whatever becomes of its source.
         let promoted = Set(copies.filter(\.copy.isPromoted).map { ResourcePattern(.topic, Name($0.topic.name)) })
+        var wanted: [AclBinding: Origins] = [:]
+        if settings.rules == .all {
+            for rule in source where !hasComeFromHere(.acl(rule)) { wanted[rule] = origins(of: .acl(rule)) }
+        } else {
+            // The source forgets a group when its consumers have moved here with a promoted topic.
+            let groups = Set(survey.groups + (promoted.isEmpty ? [] : heldGroups))
+            wanted = covering(source, copies.map { ($0.copy.sourceName, $0.topic.name) }, groups)
+        }
         var gone: [AclBinding] = []
-        for case .acl(let rule) in held where !wanted.contains(rule) { gone.append(rule) }
-        let new = wanted.filter { !image.acls.contains($0) }
+        for case .acl(let rule) in held where wanted[rule] == nil { gone.append(rule) }
+        let new = Set(wanted.keys.filter { !image.acls.contains($0) })
         // If the changes take several rounds, nobody has more rights meanwhile than before or afterwards.
         let restrictions =
             new.filter { $0.permission == .deny }.sorted() + gone.filter { $0.permission == .allow }.sorted()
         let permissions =
             new.filter { $0.permission == .allow }.sorted() + gone.filter { $0.permission == .deny }.sorted()
-        return (restrictions + permissions).filter { !promoted.contains($0.pattern) }.map { rule in
-            let isNew = new.contains(rule)
-            return [
-                .acl(AclRecord(rule, isRemoval: !isNew)), .mirror(.rule(mirror: mirror, .acl(rule), isHeld: isNew)),
-            ]
+        let outdated = wanted.filter { !new.contains($0.key) && isOutdated(.acl($0.key), $0.value) }
+        return (restrictions + permissions + outdated.keys.sorted()).filter { !promoted.contains($0.pattern) }.map {
+            rule in
+            let change: [MetadataRecord] =
+                outdated[rule] == nil ? [.acl(AclRecord(rule, isRemoval: !new.contains(rule)))] : []
+            return change + hold(.acl(rule), from: wanted[rule])
         }
     }
 
+    /// The selected groups for which the mirror has made rules.
+    private var heldGroups: [String] {
+        var groups: [String] = []
+        for case .acl(let rule) in held where rule.pattern == ResourcePattern(.group, rule.pattern.name) {
+            groups.append(rule.pattern.name.text)
+        }
+        return groups.filter(settings.groups.matches)
+    }
+
     /// A prefix or a wildcard of the source would also cover this cluster's own topics and groups, so each rule is narrowed.
-    private func covering(_ source: [AclBinding], _ topics: [(source: String, copy: String)]) -> Set<AclBinding> {
+    private func covering(
+        _ source: [AclBinding], _ topics: [(source: String, copy: String)], _ groups: Set<String>
+    ) -> [AclBinding: Origins] {
         let (index, byPattern) = (AclsImage(source), Dictionary(grouping: source, by: \.pattern))
-        let resources = topics.map { (ResourceType.topic, $0, $1) } + survey.groups.map { (.group, $0, $0) }
-        var rules: Set<AclBinding> = []
+        let resources = topics.map { (ResourceType.topic, $0, $1) } + groups.map { (.group, $0, $0) }
+        var rules: [AclBinding: Origins] = [:]
         // A rule for a group that is named `*` would be one for all groups.
         for (type, name, copy) in resources where copy != "*" {
             for rule in index.patterns(covering: type, Name(name)).flatMap({ byPattern[$0] ?? [] }) {
@@ -56,10 +95,12 @@ public struct RuleAlignment {
                 {
                     continue
                 }
-                rules.insert(
-                    AclBinding(
-                        rule.permission, rule.principal, rule.operation, ResourcePattern(type, Name(copy)),
-                        host: rule.host))
+                // Under another name it is a new rule, which the original here may not cover.
+                if copy == name, hasComeFromHere(.acl(rule)) { continue }
+                let narrowed = AclBinding(
+                    rule.permission, rule.principal, rule.operation, ResourcePattern(type, Name(copy)), host: rule.host)
+                let way = origins(of: .acl(rule))
+                rules[narrowed] = Origins.shorter(way, rules[narrowed] ?? way)
             }
         }
         return rules
@@ -67,21 +108,25 @@ public struct RuleAlignment {
 
     private func quotaChanges(_ source: [ClientQuotaEntity: [String: Double]]) -> [[MetadataRecord]] {
         var changes: [[MetadataRecord]] = []
-        func set(_ entity: ClientQuotaEntity, _ key: String, _ value: Double?) {
-            changes.append([
-                .clientQuota(ClientQuotaRecord(entity: entity, key: key, value: value)),
-                .mirror(.rule(mirror: mirror, .quota(entity, key: key), isHeld: value != nil)),
-            ])
-        }
+        var wanted: Set<CopiedRule> = []
         for (entity, values) in source {
-            for (key, value) in values where value.isFinite && value > 0 {
-                let present = image.quotas(of: entity)[key]
-                if present == nil || present != value && held.contains(.quota(entity, key: key)) {
-                    set(entity, key, value)
+            for (key, value) in values {
+                let (rule, present) = (CopiedRule.quota(entity, key: key), image.quotas(of: entity)[key])
+                guard !hasComeFromHere(rule) else { continue }
+                wanted.insert(rule)
+                let way = origins(of: rule)
+                if present == nil || present != value && held.contains(rule) {
+                    let record = MetadataRecord.clientQuota(ClientQuotaRecord(entity: entity, key: key, value: value))
+                    changes.append([record] + hold(rule, from: way))
+                } else if isOutdated(rule, way) {
+                    changes.append(hold(rule, from: way))
                 }
             }
         }
-        for case .quota(let entity, let key) in held where source[entity]?[key] == nil { set(entity, key, nil) }
+        for case .quota(let entity, let key) in held.subtracting(wanted) {
+            let record = MetadataRecord.clientQuota(ClientQuotaRecord(entity: entity, key: key, value: nil))
+            changes.append([record] + hold(.quota(entity, key: key), from: nil))
+        }
         return changes
     }
 }

@@ -14,6 +14,8 @@ public struct SourceSurvey: Sendable {
     public var acls: [AclBinding]?
     /// nil if they are not known.
     public var quotas: [ClientQuotaEntity: [String: Double]]?
+    /// For the ACLs and quotas that are copies at the source too.
+    public var origins: [CopiedRule: Origins] = [:]
 
     public init(sourceCluster: String, targetCluster: String) {
         (self.sourceCluster, self.targetCluster) = (sourceCluster, targetCluster)

@@ -121,9 +121,7 @@ public struct MirrorSettings: Sendable, Equatable {
     }
 
     /// Whether the value is never shown again.
-    public static func isSecret(_ key: String) -> Bool {
-        key.hasPrefix("ssl.") || key.hasPrefix("sasl.") || key.hasPrefix(Key.schemas.rawValue + ".")
-    }
+    public static func isSecret(_ key: String) -> Bool { MirrorsImage.isSecret(key) }
 
     public subscript(key: Key) -> String? { texts[key.rawValue] }
 

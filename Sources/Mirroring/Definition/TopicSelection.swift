@@ -40,8 +40,8 @@ public struct TopicSelection: Sendable, Equatable {
     /// Martlet's mirrors note that in the settings of their copies. Other programs leave only the name: there a prefix that ends
     /// with a dot, as MirrorMaker's do, shows that the topic has passed this mirror before.
     public func closesLoop(_ name: String, settings: [String: String], targetCluster: String) -> Bool {
-        let origins = settings[TopicKey.mirrorOrigins.name]?.split(separator: ",") ?? []
+        let origins = Origins(settings[TopicKey.mirrorOrigins.name])
         let hasPassed = prefix.hasSuffix(".") && name.split(separator: ".").dropLast().contains(prefix.dropLast())
-        return hasPassed || origins.contains(targetCluster[...])
+        return hasPassed || origins.contains(targetCluster)
     }
 }

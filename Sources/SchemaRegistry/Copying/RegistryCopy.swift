@@ -16,36 +16,55 @@ public struct RegistryCopy {
         (self.source, self.context, self.topicName) = (source, Name(context), topicName)
     }
 
-    /// Whether the source's schemas can keep their contexts: the target has none, or only some that the source has too.
+    /// Whether the source's schemas can keep their contexts: the target has none, or only some that the source has too,
+    /// and the copy would undo no deletion and no setting of a subject.
     public static func fitsAsItIs(_ source: RegistryImage, into target: RegistryImage) -> Bool {
         // Clients may still have an id of a permanently deleted schema in their caches.
         target.highestIDs.allSatisfy { $1 <= source.highestIDs[$0] ?? 0 }
             && target.subjects.values.allSatisfy { versions in
                 versions.values.allSatisfy { own in
-                    source[own.key].map { $0.id == own.id && $0.content == own.content } ?? false
+                    source[own.key].map {
+                        $0.id == own.id && $0.content == own.content && ($0.isDeleted || !own.isDeleted)
+                    } ?? false
                 }
             }
+            && target.configurations.allSatisfy { target.subjects[$0] == nil || source.configurations[$0] == $1 }
     }
 
     /// The requests that store what `target` lacks, in their order.
     ///
-    /// - Parameter topics: the copies, by their names here.
+    /// - Parameters:
+    ///   - topics: the copies, by their names here.
+    ///   - promoted: the copies that are this cluster's own topics now. So are the subjects of their keys and values: these keep
+    ///     their settings and deletions, and only get the versions that copied records or schemas may need.
     /// - Throws: if an id or a version would mean two things.
-    public func requests(for target: RegistryImage, topics: [String]) throws(RegistryError) -> [RegistryRequest] {
+    public func requests(for target: RegistryImage, topics: [String], promoted: [String]) throws(RegistryError)
+        -> [RegistryRequest]
+    {
         if let key = source.disputed.min() {
             throw RegistryError(.notPermitted, "at the source, \(key) is damaged, or has the id of another schema")
         }
-        let versions = versions
+        let (own, all) = (RegistryCopy.subjectNames(of: promoted), versions)
+        let (referenced, known) = (Set(all.flatMap(\.referenced)), target.highestIDs)
+        let versions = all.filter { version in
+            guard own.contains(version.key.subject.name) else { return true }
+            let isNeeded = version.id.number > known[version.id.context] ?? 0 || referenced.contains(version.key)
+            return target[version.key] == nil && isNeeded
+        }
         try requireClearLookups(of: versions, in: target, topics: topics)
         let contexts = Set(versions.map(\.id.context)).sorted().map { RegistryRecord.context($0, exists: true) }
         let highest = source.highestIDs.compactMap { context, id in place(of: context).map { ($0, id) } }
         let records =
-            [.highestIDs(Dictionary(highest, uniquingKeysWith: max))] + contexts + configurations
+            [.highestIDs(Dictionary(highest, uniquingKeysWith: max))] + contexts + configurations(except: own)
             + versions.map { .schema($0.key, $0) }
         return CopiedRecords.requests(storing: try CopiedRecords(over: target).news(in: records))
     }
 
     // MARK: Names
+
+    private static func subjectNames(of topics: [String]) -> Set<Name> {
+        Set(topics.flatMap { [Name($0 + "-key"), Name($0 + "-value")] })
+    }
 
     /// nil for a context that has passed this mirror before: two clusters that mirror each other would nest theirs for ever.
     private func place(of other: Name) -> Name? {
@@ -100,7 +119,7 @@ public struct RegistryCopy {
             version: reference.version)
     }
 
-    private var configurations: [RegistryRecord] {
+    private func configurations(except own: Set<Name>) -> [RegistryRecord] {
         let contexts = Set(source.subjects.keys.map(\.wholeContext)).sorted().compactMap { scope -> RegistryRecord? in
             let settings = source.configuration(for: scope)
             guard let context = place(of: scope.context), settings != SubjectConfiguration() else { return nil }
@@ -112,14 +131,16 @@ public struct RegistryCopy {
         // If two subjects get one name, they must not overwrite each other's settings in turns.
         var seen: Set<SubjectName> = []
         return contexts
-            + all.filter { seen.insert($0.1).inserted }.map { .configuration($0.1, source.configurations[$0.0]) }
+            + all.filter { !own.contains($0.1.name) && seen.insert($0.1).inserted }.map {
+                .configuration($0.1, source.configurations[$0.0])
+            }
     }
 
     /// A deserializer names its topic's subject, and is answered by the first context in which that subject has the id.
     private func requireClearLookups(of versions: [SchemaVersion], in target: RegistryImage, topics: [String])
         throws(RegistryError)
     {
-        let names = Set(topics.flatMap { [Name($0 + "-key"), Name($0 + "-value")] })
+        let names = RegistryCopy.subjectNames(of: topics)
         let earlier = ([SubjectName.defaultContext] + target.contexts.sorted()).filter { $0 < context }
         for version in versions where version.id.context == context && names.contains(version.key.subject.name) {
             for other in earlier {

@@ -111,7 +111,7 @@ final class ImportExamination {
 
     private func askQuotas(_ next: @escaping () -> Void) {
         source.allQuotas(
-            completion: note(.quotas, next) { self.facts.quotaCount = $0.values.map(\.count).reduce(0, +) })
+            completion: note(.quotas, next) { self.facts.quotaCount = $0.quotas.values.map(\.count).reduce(0, +) })
     }
 
     private func askTransactions(_ next: @escaping () -> Void) {
