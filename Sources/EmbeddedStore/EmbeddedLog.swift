@@ -77,6 +77,12 @@ public final class EmbeddedLog: MetadataLog {
         run({ $0.writeSnapshot(of: image, now: now) }, then: then)
     }
 
+    public func eraseHistory(
+        before offset: Int64, keeping image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void
+    ) {
+        run({ $0.eraseHistory(keeping: image, now: now) }, then: then)
+    }
+
     /// Ends the log after all earlier proposals. It goes on elsewhere from then on.
     public func move(to successor: LogSuccessor, now: Int64, then: @escaping (MoveOutcome) -> Void) {
         run({ $0.move(to: successor, now: now) }, then: then)

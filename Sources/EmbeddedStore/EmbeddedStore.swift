@@ -94,6 +94,22 @@ package struct EmbeddedStore: Sendable {
         removeOldFiles()
     }
 
+    /// Removes all files that the newest snapshot replaces. Until the next one, nothing can be read in its place if it is damaged.
+    func removeFilesBeforeSnapshot() throws(StoreError) {
+        let files = try listFiles()
+        do throws(FileError) {
+            for snapshot in files.snapshots where snapshot.endOffset < snapshotEnd {
+                try fileSystem.removeFile(files.path(snapshot.fileName))
+            }
+            for (journal, next) in zip(files.journals, files.journals.dropFirst()) where next <= snapshotEnd {
+                try fileSystem.removeFile(files.path(StoreFiles.journalName(journal)))
+            }
+            try fileSystem.syncDirectory(directory)
+        } catch {
+            throw .disk(error)
+        }
+    }
+
     /// Ends the journal with an empty frame. Without it, damage to the last record could look like a write that a power
     /// loss has cut short.
     package mutating func close(now: Int64) throws(StoreError) {

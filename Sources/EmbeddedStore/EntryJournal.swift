@@ -178,6 +178,19 @@ struct EntryJournal: Sendable {
         return nil
     }
 
+    /// - Returns: the reason if older files may be left.
+    mutating func eraseHistory(keeping image: ClusterImage, now: Int64) -> String? {
+        guard !isClosed, successor == nil else { return "the metadata log has ended" }
+        guard image.position.offset + 1 == store.endOffset else { return "the snapshot is not one of the newest entry" }
+        do throws(StoreError) {
+            try store.write(Snapshot(of: image, time: now))
+            try store.removeFilesBeforeSnapshot()
+        } catch {
+            return "\(error)"
+        }
+        return nil
+    }
+
     /// - Returns: the reason if the journal could not be ended.
     mutating func close(now: Int64) -> String? {
         isClosed = true

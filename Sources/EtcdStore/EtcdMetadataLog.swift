@@ -125,9 +125,20 @@ public final class EtcdMetadataLog: MetadataLog {
     }
 
     public func writeSnapshot(of image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void) {
+        writeSnapshot(of: image, erasingBefore: nil, then: then)
+    }
+
+    public func eraseHistory(
+        before offset: Int64, keeping image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void
+    ) {
+        writeSnapshot(of: image, erasingBefore: offset, then: then)
+    }
+
+    private func writeSnapshot(of image: ClusterImage, erasingBefore offset: Int64?, then: @escaping (String?) -> Void)
+    {
         if closing != nil || isClosed { return then("the metadata log is closed") }
         if let problem { return then("\(problem)") }
-        snapshots.write(image) { [self] problem in
+        snapshots.write(image, erasingBefore: offset) { [self] problem in
             then(problem)
             closeIfIdle()
         }

@@ -1,6 +1,7 @@
 import Metadata
 
-/// Writes snapshots, and deletes what they make superfluous: the last two snapshots and the entries behind them stay.
+/// Writes snapshots, and deletes what they make superfluous: the last two snapshots and the entries behind them stay. When history is
+/// erased, only the last one does.
 ///
 /// All brokers may write. The conditions of the last transaction make sure that a snapshot is valid only as a whole, and
 /// only if the log in etcd is still the one that the snapshot belongs to.
@@ -50,7 +51,8 @@ final class SnapshotWriter {
 
     // MARK: Writing
 
-    func write(_ image: ClusterImage, then: @escaping (_ problem: String?) -> Void) {
+    /// - Parameter offset: if it is given, no entry or snapshot before it is left.
+    func write(_ image: ClusterImage, erasingBefore offset: Int64?, then: @escaping (_ problem: String?) -> Void) {
         let newest = reader.newest
         guard !isBusy, image.position == newest.position, newest != .none else {
             return then("the snapshot is not one of the newest entry")
@@ -59,55 +61,73 @@ final class SnapshotWriter {
         let names = EtcdTransaction.Operation.read(reader.keys.snapshots, namesOnly: true)
         run(EtcdTransaction([names])) { [self] response in
             let ends = (response.reads.first ?? []).compactMap { reader.keys.snapshotEnd($0.key) }
+            if let offset {
+                // All brokers want the same, and one snapshot is enough.
+                if let end = ends.filter({ $0 >= offset }).min() { return deleteOutdated(by: end) }
+                return store(image, newest, erases: true) { [self] in deleteOutdated(by: newest.endOffset) }
+            }
             guard ends.allSatisfy({ $0 <= uncovered?.firstOffset ?? 0 }) else {
                 // Another broker has written one in the meantime.
                 uncovered = nil
                 return end(nil)
             }
-            store(image, newest, ends)
+            store(image, newest, erases: false) { [self] in
+                guard let oldest = Set(ends + [newest.endOffset]).sorted(by: >).dropFirst().first else {
+                    return end(nil)
+                }
+                deleteOutdated(by: oldest)
+            }
         }
     }
 
-    /// - Parameter ends: the end offsets of the snapshots that exist.
-    private func store(_ image: ClusterImage, _ newest: AppliedEntry, _ ends: [Int64]) {
+    private func store(_ image: ClusterImage, _ newest: AppliedEntry, erases: Bool, then: @escaping () -> Void) {
         let bytes = RecordList.encode(image.snapshotRecords())
         let parts = StoredParts(of: bytes, partSize: client.partSize)
         let snapshot = StoredSnapshot(newest: newest, writer: client.makeID(), parts: parts)
         let prefix = reader.keys.snapshotParts(endingAt: newest.endOffset, writer: snapshot.writer)
         client.store(bytes, as: snapshot.parts, under: prefix) { [self] error in
             if let error { return end("\(error)") }
-            complete(snapshot, attemptsLeft: SnapshotWriter.attempts) { [self] in
+            complete(snapshot, erases: erases, attemptsLeft: SnapshotWriter.attempts) { [self] in
                 uncovered = nil
-                deleteOutdated(Set(ends + [newest.endOffset]))
+                then()
             }
         }
     }
 
     /// Makes a snapshot valid whose parts are stored. The head is compared, because a restored etcd may have another log.
-    private func complete(_ snapshot: StoredSnapshot, attemptsLeft: Int, then: @escaping () -> Void) {
+    ///
+    /// - Parameter erases: whether all before it is deleted in the same step. A broker that starts from the snapshot cannot tell
+    ///   that this is still to be done.
+    private func complete(_ snapshot: StoredSnapshot, erases: Bool, attemptsLeft: Int, then: @escaping () -> Void) {
         guard attemptsLeft > 0 else { return end("the metadata changes too fast") }
         reader.catchUp { [self] in
             let key = reader.keys.snapshot(endingAt: snapshot.newest.endOffset)
             let prefix = reader.keys.snapshotParts(endingAt: snapshot.newest.endOffset, writer: snapshot.writer)
             let transaction = EtcdTransaction(
                 if: [.absent(key: key), reader.keys.headIs(reader.newest)] + snapshot.parts.arePresent(under: prefix),
-                [.put(key: key, value: snapshot.encoded)],
+                (erases ? deletions(by: snapshot.newest.endOffset) : []) + [.put(key: key, value: snapshot.encoded)],
                 otherwise: [.read(EtcdKeys(key))])
             run(transaction) { [self] response in
                 // If it exists, another broker was faster, or an earlier attempt has succeeded without an answer.
                 let exists = response.conditionsHeld || response.reads.first?.isEmpty == false
-                if exists { then() } else { complete(snapshot, attemptsLeft: attemptsLeft - 1, then: then) }
+                if exists {
+                    then()
+                } else {
+                    complete(snapshot, erases: erases, attemptsLeft: attemptsLeft - 1, then: then)
+                }
             }
         }
     }
 
-    /// - Parameter ends: the end offsets of all snapshots.
-    private func deleteOutdated(_ ends: Set<Int64>) {
-        guard let oldest = ends.sorted(by: >).dropFirst().first else { return end(nil) }
-        let deletions = reader.keys.outdated(by: oldest).map { EtcdTransaction.Operation.delete($0) }
+    private func deletions(by oldest: Int64) -> [EtcdTransaction.Operation] {
+        reader.keys.outdated(by: oldest).map { .delete($0) }
+    }
+
+    /// - Parameter oldest: the end offset of the oldest snapshot that stays.
+    private func deleteOutdated(by oldest: Int64) {
         // An etcd that was restored a moment ago may not have the snapshot, but need the entries.
         let exists = EtcdTransaction.Condition.present(key: reader.keys.snapshot(endingAt: oldest))
-        run(EtcdTransaction(if: [exists], deletions)) { [self] response in
+        run(EtcdTransaction(if: [exists], deletions(by: oldest))) { [self] response in
             if compactsHistory, response.conditionsHeld { client.etcd.compact(before: response.revision) }
             end(nil)
         }

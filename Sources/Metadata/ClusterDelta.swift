@@ -45,6 +45,8 @@ public struct ClusterDelta: Sendable {
     public private(set) var featuresChanged = false
     public private(set) var clientQuotasChanged = false
     public private(set) var mirrorsChanged = false
+    /// Whether a replayed record has removed or replaced a mirror's secret, which earlier records still have.
+    private(set) var dropsSecret = false
     /// A copy of the topic to which the last partition records belong. Changing the topic within the image would copy
     /// it for each record.
     private var openTopic: TopicImage?
@@ -132,6 +134,7 @@ public struct ClusterDelta: Sendable {
         case .clientQuota(let record): apply(record)
         case .account(let record): image.accounts.apply(record)
         case .mirror(let record):
+            if image.mirrors.dropsSecret(record) { dropsSecret = true }
             image.mirrors.apply(record, image.topics)
             mirrorsChanged = true
         }

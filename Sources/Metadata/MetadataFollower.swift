@@ -18,6 +18,9 @@ public final class MetadataFollower {
     /// Set by the first delivery that cannot be applied. After that the image stays as it is, and deliveries are
     /// ignored.
     public private(set) var failure: Failure?
+    /// The log's entries and snapshots before this offset may have a secret that was dropped since; nil if none is known. It is
+    /// the end offset of an image. See `MetadataLog.eraseHistory`.
+    public private(set) var droppedSecretsEnd: Int64?
     private var arriving: MetadataSnapshot?
     private var subscribers: [(ClusterDelta) -> Void] = []
 
@@ -52,6 +55,7 @@ public final class MetadataFollower {
             do { try delta.replay(entry.batch) } catch { throw .replay(error) }
             newest = entry.id
         }
+        if delta.dropsSecret { droppedSecretsEnd = last.batch.endOffset }
         publish(delta, last.id)
     }
 

@@ -34,6 +34,14 @@ public protocol MetadataLog: AnyObject {
     /// - Parameter then: gets the reason if no snapshot was written. The log goes on without it.
     func writeSnapshot(of image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void)
 
+    /// Removes all entries and snapshots before an offset, because they have secrets. A snapshot takes their place.
+    ///
+    /// - Parameters:
+    ///   - image: that of the newest entry, which ends at `offset` or later.
+    ///   - then: gets the reason if they may still be there. The call can be repeated.
+    func eraseHistory(
+        before offset: Int64, keeping image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void)
+
     /// Closes the log after all earlier calls have been completed. Later proposals are refused.
     ///
     /// - Parameter then: gets the reason if the log could not be closed cleanly.

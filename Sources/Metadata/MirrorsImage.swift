@@ -115,6 +115,18 @@ public struct MirrorsImage: Sendable, Equatable {
         }
     }
 
+    /// Whether the record removes or replaces a secret setting.
+    func dropsSecret(_ record: MirrorRecord) -> Bool {
+        func drops(_ mirror: String, keeping kept: [String: String]) -> Bool {
+            settings[mirror]?.contains { MirrorsImage.isSecret($0.key) && kept[$0.key] != $0.value } ?? false
+        }
+        return switch record {
+        case .settings(let mirror, let values): drops(mirror, keeping: values)
+        case .removal(let mirror): drops(mirror, keeping: [:])
+        case .topic, .notes, .rule, .ruleOrigins, .schemaOrigins: false
+        }
+    }
+
     mutating func removeOrigins(of rule: CopiedRule) {
         if ruleOrigins[rule] != nil { ruleOrigins[rule] = nil }
     }

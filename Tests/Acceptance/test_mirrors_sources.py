@@ -1,13 +1,17 @@
 """Mirrors of sources that are old, secured, or have had many leaders."""
+import base64
+import json
 import socket
 import struct
 import threading
+import urllib.request
 
 import pytest
 from kafka.record.legacy_records import LegacyRecordBatchBuilder
 
 import brokers
 import clients
+import clusters
 import mirrors
 import secured
 import transactions
@@ -193,3 +197,23 @@ def test_a_secured_source_into_a_secured_target(tmp_path):
         wait_until(lambda: "alice" not in target.ask("acl", "list"))
         told = status() + target.log_text() + audit.read_text()
         assert "create mirror m" in told and "s3cret" not in told and "PRIVATE" not in told
+
+
+def test_a_dropped_password_leaves_etcd(tmp_path):
+    def keys_with_password():
+        url = cluster.etcd.store.replace("etcd://", "http://").replace("/tested", "/v3/kv/range")
+        rows = json.load(urllib.request.urlopen(url, json.dumps({"key": "AA==", "range_end": "AA=="}).encode()))["kvs"]
+        return [row["key"] for row in rows if b"s3cret" in base64.b64decode(row.get("value", ""))]
+
+    settings = {
+        "bootstrap.servers": "127.0.0.1:1", "topics": "t", "state": "paused", "security.protocol": "SASL_PLAINTEXT",
+        "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "copier", "sasl.password": "s3cret"}
+    with clusters.Cluster(tmp_path) as cluster:
+        command = {"action": 1, "name": "m", "settings": [{"name": key, "value": value} for key, value in settings.items()]}
+        assert transactions.ask(cluster.brokers[0], "Envelope", 0, mirror=command)["errorCode"] == 0
+        assert keys_with_password()
+        assert cluster.brokers[2].stop() == 0
+        mirrors.promote(cluster, "--now")
+        wait_until(lambda: not keys_with_password())
+        assert "promoted" in ask(cluster.brokers[2].start(), "mirror", "list")
+        ask(cluster, "topic", "create", "later")

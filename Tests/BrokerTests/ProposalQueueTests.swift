@@ -54,6 +54,26 @@ import Testing
         #expect(queue.follower.image.nextProducerId == 10)
     }
 
+    @Test(
+        arguments: [
+            .removal(mirror: "m"), .settings(mirror: "m", [:]), .settings(mirror: "m", ["sasl.password": "new"]),
+        ] as [MirrorRecord])
+    func historyIsErasedWhenASecretWasDropped(change: MirrorRecord) {
+        func store(_ record: MirrorRecord) {
+            queue.add { _ in Decision(records: [.mirror(record)]) { _ in } }
+            log.store()
+            queue.writeSnapshotIfDue()
+        }
+        store(.settings(mirror: "m", ["sasl.password": "old", "state": "running"]))
+        store(.settings(mirror: "m", ["sasl.password": "old", "state": "paused"]))
+        #expect(log.erasures.isEmpty)
+        log.erasureProblem = "full"
+        store(change)
+        log.erasureProblem = nil
+        for _ in 0..<2 { queue.writeSnapshotIfDue() }
+        #expect(log.erasures == [3, 3], "until it has succeeded")
+    }
+
     @Test func theLogClosesBehindWhatWaits() {
         var lines: [String] = []
         takeTen { _, _ in lines.append("stored") }
@@ -72,6 +92,8 @@ private final class ScriptedLog: MetadataLog {
     private var deliver: (MetadataDelivery) -> Void = { _ in }
     private var position = MetadataPosition.start
     private var count: UInt64 = 0
+    private(set) var erasures: [Int64] = []
+    var erasureProblem: String?
 
     func follow(_ deliver: @escaping (MetadataDelivery) -> Void, caughtUp: @escaping () -> Void) {
         self.deliver = deliver
@@ -110,6 +132,12 @@ private final class ScriptedLog: MetadataLog {
     func overtake(_ records: [MetadataRecord]) {
         append(records)
         answer(.overtaken)
+    }
+
+    func eraseHistory(before offset: Int64, keeping image: ClusterImage, now: Int64, then: @escaping (String?) -> Void)
+    {
+        erasures.append(offset)
+        then(erasureProblem)
     }
 
     func wantsSnapshot(now: Int64) -> Bool { false }

@@ -71,6 +71,25 @@ import Testing
         #expect(try propose([feature(11)], to: next, behind: again.newestEntry) == .stored(position(20, 2)))
     }
 
+    @Test func aDroppedSecretIsErasedFromAllFilesAlsoAfterARestart() throws {
+        let (first, before) = try open()
+        func filesWithSecret() throws -> Int {
+            try disk.storeFiles().values.count { String(decoding: $0, as: UTF8.self).contains("s3cret") }
+        }
+        _ = try propose([.mirror(.settings(mirror: "m", ["sasl.password": "s3cret"]))], to: first, behind: .none)
+        first.writeSnapshot(of: before.image, now: 0) { #expect($0 == nil) }
+        _ = try propose([.mirror(.removal(mirror: "m")), feature(1)], to: first, behind: before.newestEntry)
+        #expect(try filesWithSecret() == 2)
+
+        let (log, follower) = try open()
+        let end = try #require(follower.droppedSecretsEnd)
+        log.eraseHistory(before: end, keeping: follower.image, now: 0) { #expect($0 == nil) }
+        #expect(try filesWithSecret() == 0)
+        _ = try propose([feature(2)], to: log, behind: follower.newestEntry)
+        let (_, again) = try open()
+        #expect(again.image == follower.image && again.droppedSecretsEnd == nil)
+    }
+
     @Test func aFullDiskRefusesAndChangesNothing() throws {
         let (log, follower) = try open()
         _ = try propose([feature(1)], to: log, behind: .none)

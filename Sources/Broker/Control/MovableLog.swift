@@ -62,5 +62,12 @@ final class MovableLog: MetadataLog {
         if isMoving { then("the metadata is moving") } else { log.writeSnapshot(of: image, now: now, then: then) }
     }
 
+    func eraseHistory(
+        before offset: Int64, keeping image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void
+    ) {
+        guard !isMoving else { return then("the metadata is moving") }
+        log.eraseHistory(before: offset, keeping: image, now: now, then: then)
+    }
+
     func close(now: Int64, then: @escaping (_ problem: String?) -> Void) { log.close(now: now, then: then) }
 }

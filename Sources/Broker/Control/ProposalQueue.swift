@@ -35,6 +35,9 @@ final class ProposalQueue {
     private let log = Logger(label: "controller")
     private var waiting = Deque<Step>()
     private var isProposing = false
+    /// The log has no entry or snapshot before this offset, as far as this queue has erased them.
+    private var erasedEnd: Int64 = 0
+    private var isErasing = false
 
     /// - Parameter metadataLog: the log that `follower` follows already.
     init(_ metadataLog: any MetadataLog, _ follower: MetadataFollower, wallClock: @escaping () -> Int64) {
@@ -60,10 +63,29 @@ final class ProposalQueue {
 
     func writeSnapshotIfDue() {
         let now = wallClock()
-        guard follower.failure == nil, metadataLog.wantsSnapshot(now: now) else { return }
+        guard follower.failure == nil, !isErasing else { return }
+        // While a proposal is under way, the image may not be that of the newest entry.
+        if let end = follower.droppedSecretsEnd, end > erasedEnd, !isProposing {
+            return eraseHistory(before: end, now: now)
+        }
+        guard metadataLog.wantsSnapshot(now: now) else { return }
         metadataLog.writeSnapshot(of: follower.image, now: now) { [log] problem in
             guard let problem else { return }
             log.warning("a metadata snapshot could not be written", metadata: ["error": "\(problem)"])
+        }
+    }
+
+    private func eraseHistory(before end: Int64, now: Int64) {
+        isErasing = true
+        metadataLog.eraseHistory(before: end, keeping: follower.image, now: now) { [self] problem in
+            isErasing = false
+            if let problem {
+                log.warning(
+                    "old metadata with a mirror's secrets cannot be erased: trying again",
+                    metadata: ["error": "\(problem)"])
+            } else {
+                erasedEnd = end
+            }
         }
     }
 

@@ -64,7 +64,8 @@ package struct EtcdLogModelRun: ModelRun {
             notes.add("\(now): \(broker.name) starts again")
             broker.kill()
             brokers[index] = start(broker.name, remembering: broker.log.newestEntry)
-        case 312..<400: broker.writeSnapshot()
+        case 312..<395: broker.writeSnapshot()
+        case 395..<400: broker.eraseHistory()
         default: break
         }
         try advance(by: Int64.random(in: 0...(cluster.generator.chance(0.02) ? 2_000 : 8), using: &cluster.generator))

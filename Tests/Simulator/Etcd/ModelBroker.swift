@@ -59,6 +59,21 @@ final class ModelBroker {
         }
     }
 
+    func eraseHistory() {
+        guard follower.newestEntry != .none else { return }
+        let end = follower.image.position.offset + 1
+        log.eraseHistory(before: end, keeping: follower.image, now: cluster.clock.now) { [self] problem in
+            notes.add("\(cluster.clock.now): \(name) erased all before \(end): \(problem ?? "done")")
+            guard problem == nil else { return }
+            let prefix = EtcdModelCluster.logSettings.prefix + "log/"
+            let reading = EtcdTransaction([.read(.under(prefix), limit: 1, namesOnly: true)])
+            let oldest = try? cluster.etcd.run(reading, now: cluster.clock.now).get().reads.first?.first?.key
+            if let left = oldest.flatMap({ Int64($0.dropFirst(prefix.count)) }), left < end {
+                truth.fail("\(name) has erased all before \(end), but not \(left)")
+            }
+        }
+    }
+
     /// Checks that everything is delivered and answered.
     func checkIsCurrent(_ image: ClusterImage) throws {
         if let problem = log.problem { throw ModelFailure("\(name) has stopped: \(problem)") }
