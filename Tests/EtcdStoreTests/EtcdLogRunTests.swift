@@ -39,6 +39,11 @@ import Testing
         #expect(refusals > 0)
     }
 
+    /// A watch is silent at the end of the first life, and only an entry shows that.
+    @Test func aSilentWatchIsOpenedAgain() throws {
+        #expect(try Model.etcdLog.failure(of: 958_412_551)?.description == nil)
+    }
+
     /// Near brokers win every race against a distant one. It gets its turn all the same.
     @Test func aDistantBrokerGetsItsTurn() throws {
         let (distant, near) = try DistantBrokerRun(seed: TestSettings.seed).run()

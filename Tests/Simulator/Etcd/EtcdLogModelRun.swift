@@ -71,10 +71,10 @@ package struct EtcdLogModelRun: ModelRun {
         try advance(by: Int64.random(in: 0...(cluster.generator.chance(0.02) ? 2_000 : 8), using: &cluster.generator))
     }
 
-    private mutating func propose(_ broker: ModelBroker, isSmall: Bool = false) {
+    private mutating func propose(_ broker: ModelBroker, isSmall: Bool = false, mayBeEmpty: Bool = true) {
         guard !broker.isProposing else { return }
         nextValue += 1
-        let isEmpty = !isSmall && cluster.generator.chance(0.1)
+        let isEmpty = !isSmall && cluster.generator.chance(0.1) && mayBeEmpty
         let size = !isSmall && cluster.generator.chance(0.05) ? 900 : 3
         let count = Int.random(in: 1...3, using: &cluster.generator)
         broker.propose(ProposedChange(number: nextValue, count: isEmpty ? 0 : count, size: size))
@@ -92,7 +92,7 @@ package struct EtcdLogModelRun: ModelRun {
         for broker in brokers { (broker.client.pausedUntil, broker.client.isReliable) = (0, true) }
         try advance(by: 60_000)
         for broker in brokers { try broker.checkIsCurrent(truth.image) }
-        propose(brokers[0])
+        propose(brokers[0], mayBeEmpty: false)
         try advance(by: 2_000)
         propose(brokers[0], isSmall: true)
         try advance(by: 200)
