@@ -1,3 +1,4 @@
+import Bytes
 import EtcdStore
 import HTTPClient
 import Metadata
@@ -34,6 +35,9 @@ enum EtcdAnswers {
         if let snapshot = try? StoredSnapshot(value) {
             require(snapshot.encoded == value, "a snapshot's description changed when it was written")
         }
+        // The files of a recovery, with the checksums that a fuzzer does not find.
+        _ = try? MetadataCopy(StoredFile.encode(MetadataCopy.signature) { $0.write(value) })
+        _ = try? BrokerExport(StoredFile.encode(BrokerExport.signature) { $0.write(value) })
         guard let entry = try? StoredEntry(value) else { return }
         let again = requireSuccess("an entry that was written cannot be read") { try StoredEntry(entry.encoded) }
         require(again == entry, "an entry changed when it was written")

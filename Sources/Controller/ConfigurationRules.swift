@@ -57,7 +57,7 @@ struct ConfigurationRules {
         }
         // Eligible leader replicas depend on `min.insync.replicas`, so all brokers must have the same value.
         let key = TopicKey.minInSyncReplicas.name
-        guard (image.features[FinalizedFeatures.eligibleLeaderReplicas] ?? 0) > 0 else { return }
+        guard image.hasEligibleReplicas else { return }
         if !isForAll, after[key] != before[key] {
             throw ControllerError(
                 .invalidConfig, "Broker-level \(key) cannot be altered while ELR is enabled.")

@@ -53,7 +53,7 @@ extension Controller {
         return ElectionRules(
             minimumInSyncReplicas: Int(clamping: value(.minInSyncReplicas)?.integer ?? 1),
             isUncleanAllowed: value(.uncleanLeaderElectionEnable)?.boolean ?? false,
-            hasEligibleReplicas: (image.features[FinalizedFeatures.eligibleLeaderReplicas] ?? 0) > 0,
+            hasEligibleReplicas: image.hasEligibleReplicas,
             brokers: image.brokers)
     }
 

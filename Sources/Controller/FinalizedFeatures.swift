@@ -5,7 +5,7 @@ import Metadata
 public enum FinalizedFeatures {
     static let metadataVersion = "metadata.version"
     static let kraftVersion = "kraft.version"
-    static let eligibleLeaderReplicas = "eligible.leader.replicas.version"
+    static let eligibleLeaderReplicas = ClusterImage.eligibleReplicasFeature
     static let group = "group.version"
     static let transaction = "transaction.version"
 

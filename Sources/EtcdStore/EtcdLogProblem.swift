@@ -13,7 +13,8 @@ extension EtcdLogProblem: CustomStringConvertible {
         switch self {
         case .otherHistory(let evidence):
             "etcd has another metadata log than before: it was restored from a backup or replaced (\(evidence)). "
-                + "Keep the brokers running that still run, and store their metadata in etcd by 'martlet cluster recover'"
+                + "Keep the brokers running that still run, and store their metadata in etcd by 'martlet cluster recover'. "
+                + "If none runs, give that command the files that 'martlet cluster export' writes for each broker"
         case .aheadOfRecovery(let applied, let recovered):
             "this broker has newer metadata (record \(applied)) than was recovered (record \(recovered)), and does not go "
                 + "back. To give up the newer changes, delete metadata-entry-checkpoint in its log directories and start it"

@@ -106,8 +106,16 @@ public final class EtcdMetadataLog: MetadataLog {
     public func recover(
         from image: ClusterImage, clusterID: String, isTrial: Bool, then: @escaping (RecoveryProblem?) -> Void
     ) {
-        guard image.position == reader.newest.position else { return then(.unreadable) }
-        MetadataRecovery(reader, image, clusterID: clusterID, then: then).run(isTrial: isTrial)
+        guard let source = copy(of: image, clusterID: clusterID, time: 0) else { return then(.unreadable) }
+        MetadataRecovery(client, reader.keys, LogReplacement(source), if: .lacks(source.newest), then: then)
+            .run(isTrial: isTrial)
+    }
+
+    /// The copy that a broker keeps on its disk; nil unless `image` ends with the newest entry that was delivered.
+    ///
+    /// - Parameter time: milliseconds since 1970.
+    public func copy(of image: ClusterImage, clusterID: String, time: Int64) -> MetadataCopy? {
+        reader.copy(of: image, clusterID: clusterID, time: time)
     }
 
     /// From now on proposals fail at once while etcd does not answer. To be called when the broker begins to stop.

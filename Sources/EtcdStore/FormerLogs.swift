@@ -2,7 +2,7 @@ import Bytes
 import Metadata
 
 /// The logs that etcd has lost, and how much of each was recovered. Each of them has a controller epoch of its own.
-struct FormerLogs: Equatable {
+struct FormerLogs: Sendable, Equatable {
     private static let capacity = 64
 
     /// The last recovered entry of each log, the oldest log first.
@@ -28,9 +28,12 @@ struct FormerLogs: Equatable {
         return logs
     }
 
+    /// The last recovered entry of the log with this controller epoch.
+    func end(ofGeneration epoch: Int32) -> AppliedEntry? { ends.last { $0.position.controllerEpoch == epoch } }
+
     /// The problem of a broker that has applied `known`, if that entry was not recovered.
     func problem(with known: AppliedEntry) -> EtcdLogProblem? {
-        guard let end = ends.last(where: { $0.position.controllerEpoch == known.position.controllerEpoch }),
+        guard let end = end(ofGeneration: known.position.controllerEpoch),
             known != end, known.endOffset >= end.endOffset
         else { return nil }
         return .aheadOfRecovery(applied: known.position.offset, recovered: end.position.offset)

@@ -27,6 +27,8 @@ final class LogReader {
     private(set) var state = State.idle
     /// The follower has exactly the entries up to this one.
     private(set) var newest = AppliedEntry.none
+    /// The last delivered entries before `newest`, without a gap.
+    private var earlier: [AppliedEntry] = []
     private var history: LogHistory
     /// The logs before the one that `newest` belongs to.
     private(set) var formerLogs = FormerLogs()
@@ -72,6 +74,14 @@ final class LogReader {
         watch.close()
         state = .closed
         (waiting, served) = ([], [])
+    }
+
+    /// The copy of an image; nil unless the image ends with `newest`.
+    func copy(of image: ClusterImage, clusterID: String, time: Int64) -> MetadataCopy? {
+        guard newest != .none, image.position == newest.position else { return nil }
+        return MetadataCopy(
+            clusterID: clusterID, prefix: keys.prefix, image: image, newest: newest, time: time, earlier: earlier,
+            formerLogs: formerLogs)
     }
 
     // MARK: Looking
@@ -233,6 +243,13 @@ final class LogReader {
     private func deliver(_ entries: [MetadataEntry], upTo last: AppliedEntry, size: Int) {
         guard !entries.isEmpty else { return }
         if let problem = history.problem(with: entries, upTo: last) { return stop(problem) }
+        if newest != .none { earlier.append(newest) }
+        earlier += entries.dropLast().map { entry in
+            let position = MetadataPosition(
+                offset: entry.batch.endOffset - 1, controllerEpoch: entry.batch.controllerEpoch)
+            return AppliedEntry(id: entry.id, position: position)
+        }
+        earlier.removeFirst(max(0, earlier.count - MetadataCopy.entryCapacity))
         newest = last
         deliver(.entries(entries))
         onEntries(entries, size)
@@ -265,7 +282,7 @@ final class LogReader {
             if let problem = formerLogs.problem(with: history.remembered ?? newest) { return stop(problem) }
             self.formerLogs = formerLogs
             history.skip(to: last)
-            newest = last
+            (earlier, newest) = ([], last)
             deliver(.snapshot(MetadataSnapshotPart(entry: last.id, content: snapshot)))
         }
         look()

@@ -27,7 +27,7 @@ struct StoredParts: Sendable, Equatable {
 
     func matches(_ bytes: [UInt8]) -> Bool { bytes.count == size && StoredParts.checksum(bytes) == checksum }
 
-    private static func checksum(_ bytes: [UInt8]) -> UInt32 {
+    static func checksum(_ bytes: [UInt8]) -> UInt32 {
         bytes.withUnsafeBytes { martlet_crc32c(0, $0.baseAddress, $0.count) }
     }
 

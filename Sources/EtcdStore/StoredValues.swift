@@ -72,12 +72,16 @@ struct StoredSnapshot: Sendable, Equatable {
     }
 }
 
-/// A value in etcd that cannot be read.
+/// A value in etcd, or a file with metadata, that cannot be read.
 public enum StoredValueError: Error, Equatable {
     /// A later version of Martlet has written it.
     case unknownFormat(UInt8)
     case malformed(DecodeError)
     case record(MetadataRecordError)
+    case otherKindOfFile
+    case wrongChecksum
+    /// Its records do not fit each other.
+    case inconsistent
 }
 
 extension StoredValueError: CustomStringConvertible {
@@ -86,6 +90,9 @@ extension StoredValueError: CustomStringConvertible {
         case .unknownFormat(let format): "it has format \(format), which this version of Martlet cannot read"
         case .malformed(let error): "it is damaged: \(error)"
         case .record(let error): "it has a record that this version of Martlet cannot read: \(error)"
+        case .otherKindOfFile: "it is another kind of file"
+        case .wrongChecksum: "it is damaged or incomplete: its checksum is wrong"
+        case .inconsistent: "its records contradict each other"
         }
     }
 }

@@ -63,6 +63,8 @@ public enum OpenMode: Sendable {
     case readWriteCreate
     /// Created, or emptied if there was one.
     case replace
+    /// Created so that only its owner may read it (mode 0600). The file must not exist.
+    case createPrivate
 }
 
 public struct FileStatus: Sendable, Equatable {

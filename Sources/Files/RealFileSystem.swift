@@ -12,8 +12,10 @@ public struct RealFileSystem: FileSystem {
             case .readWrite: O_RDWR
             case .readWriteCreate: O_RDWR | O_CREAT
             case .replace: O_RDWR | O_CREAT | O_TRUNC
+            case .createPrivate: O_RDWR | O_CREAT | O_EXCL
             }
-        let descriptor = try call("open", path) { Glibc.open(path, flags | O_CLOEXEC, 0o644) }
+        let permissions: mode_t = mode == .createPrivate ? 0o600 : 0o644
+        let descriptor = try call("open", path) { Glibc.open(path, flags | O_CLOEXEC, permissions) }
         return RealFile(path: path, owning: descriptor)
     }
 

@@ -97,6 +97,7 @@ extension SimulatedFileSystem {
         let identifier = try machine.call(.open, path) { state, _ throws(ErrorNumber) in
             if let found = state.disk.find(path) {
                 guard !state.disk.isDirectory(found) else { throw ErrorNumber(EISDIR) }
+                guard mode != .createPrivate else { throw ErrorNumber(EEXIST) }
                 if mode == .replace {
                     try state.countChange()
                     state.disk.withContent(found, modifiedAt: state.now) { $0.truncate(to: 0) }
@@ -104,7 +105,7 @@ extension SimulatedFileSystem {
                 state.disk.retain(found)
                 return found
             }
-            guard mode == .replace || mode == .readWriteCreate else { throw ErrorNumber(ENOENT) }
+            guard mode != .read, mode != .readWrite else { throw ErrorNumber(ENOENT) }
             let (directory, name) = try state.disk.parent(of: path).get()
             try state.countChange()
             let created = state.disk.createFile(in: directory, name: name, now: state.now)

@@ -61,6 +61,11 @@ public struct ClusterImage: Sendable, Equatable {
     /// Whether several brokers may share this metadata. It has the settings then on which their decisions depend.
     public var isShared: Bool { configuration(of: .allBrokers)["num.partitions"] != nil }
 
+    /// The feature by which replicas stay eligible to lead when they leave the in-sync replicas (KIP-966).
+    public static let eligibleReplicasFeature = "eligible.leader.replicas.version"
+
+    public var hasEligibleReplicas: Bool { (features[ClusterImage.eligibleReplicasFeature] ?? 0) > 0 }
+
     /// The broker that does what nobody asks for, and that clients take for the controller: the one with the lowest id among
     /// those that are not fenced. `none` if all are fenced.
     public var caretaker: NodeID { brokers.values.filter { !$0.isFenced }.map(\.id).min() ?? .none }

@@ -66,8 +66,10 @@ def test_a_broker_grows_to_three_and_shrinks_to_one_under_its_clients(tmp_path, 
                 everybody_gets_on()
                 for broker in others:
                     assert broker.stop() == 0
+            assert (first.data / "metadata-copy").exists()
             assert "broker 1 is alone now" in ask(first, "cluster", "shrink", "--to", "1")
             everybody_gets_on()
+            assert not (first.data / "metadata-copy").exists()
 
             # It needs no etcd any more.
             etcd.__exit__()

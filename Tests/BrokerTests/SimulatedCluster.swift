@@ -12,7 +12,7 @@ final class SimulatedCluster {
     let simulation: Simulation
     let etcd = SimulatedEtcd()
     private(set) var brokers: [Int: SimulatedBroker] = [:]
-    private var disks: [Int: SimulatedFileSystem] = [:]
+    private(set) var disks: [Int: SimulatedFileSystem] = [:]
     private let settings: (Int) -> [String: String]
 
     /// - Parameter settings: of the broker with this id, besides those that every broker of the cluster needs.

@@ -50,6 +50,7 @@ final class ClusterMember {
             // As long as this broker kept its lease, nobody else would lead its partitions.
             if case .aheadOfRecovery = problem { context.status.fail(StartupError(.identity, "\(problem)")) }
         }
+        store.copies.update()
     }
 
     /// - Parameter then: gets the reason if the broker cannot join.
@@ -77,6 +78,7 @@ final class ClusterMember {
     func followChange() {
         loop.perform { [self] in
             let image = store.follower.image
+            store.copies.update()
             membership.take(image)
             if membership.isServing { neighbours.update(image) }
         }
@@ -95,9 +97,6 @@ final class ClusterMember {
         }
     }
 
-    /// Keeps the newest entry of the metadata for the next run.
-    func noteNewestEntry() { store.noteNewestEntry() }
-
     /// Lets other brokers lead, as far as they can. To be called before this broker's connections end.
     func beginLeaving(then: @escaping () -> Void) {
         care.end()
@@ -113,7 +112,7 @@ final class ClusterMember {
                 Logger(label: "cluster").warning(
                     "etcd does not answer: this broker stops without telling the others, which notice it by themselves")
             }
-            briefly({ store.noteNewestEntry(then: $0) }, then)
+            briefly(store.copies.finish, then)
         }
     }
 

@@ -21,12 +21,12 @@ struct ClusterOpening {
     ) throws(StartupError) {
         (self.context, self.settings) = (context, settings)
         do {
-            let files = context.directories.map { NewestEntryFile(in: $0, context) }
+            let files = context.directories.map { NewestEntryFile(in: $0.path, context.partitions.fileSystem) }
             // A directory that was missing in the last run has an older entry.
             let remembered = try files.compactMap { try $0.read() }.max { $0.position.offset < $1.position.offset }
             store = ClusterStore(
-                try settings.makeClient(loop), settings, MetadataFollower(), remembered: remembered, files, loop, jobs,
-                context.status)
+                context, try settings.makeClient(loop), settings, MetadataFollower(), remembered: remembered, loop, jobs
+            )
         } catch {
             throw StartupError(.environment, "the metadata in etcd cannot be followed: \(error)")
         }

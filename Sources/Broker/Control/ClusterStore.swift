@@ -1,6 +1,5 @@
 import EtcdGateway
 internal import EtcdStore
-import Files
 import Logging
 import Metadata
 import Runtime
@@ -16,64 +15,40 @@ final class ClusterStore {
     let follower: MetadataFollower
     /// Runs when the log has stopped.
     var onStop: ((EtcdLogProblem) -> Void)?
-    private let jobs: PoolJobs
-    private let files: [NewestEntryFile]
+    let copies: MetadataCopyWriter
     private let notices: ClusterNotices
-    /// The newest entry in the files.
-    private var noted: AppliedEntry?
-    private var isNoting = false
-    private var isClosed = false
 
     /// - Parameters:
     ///   - follower: follows the log as soon as somebody lets it.
     ///   - remembered: the newest entry that an earlier run has followed.
-    ///   - files: where the newest entry is kept for the next run.
     init(
-        _ etcd: any EtcdClient, _ settings: ClusterSettings, _ follower: MetadataFollower, remembered: AppliedEntry?,
-        _ files: [NewestEntryFile], _ loop: Shard, _ jobs: PoolJobs, _ status: BrokerStatus
+        _ context: BrokerContext, _ etcd: any EtcdClient, _ settings: ClusterSettings, _ follower: MetadataFollower,
+        remembered: AppliedEntry?, _ loop: Shard, _ jobs: PoolJobs
     ) {
         self.follower = follower
         self.etcd = etcd
         address = settings.store
         prefix = settings.address.prefix
-        self.jobs = jobs
-        self.files = files
-        noted = remembered
-        let notices = ClusterNotices(status, address: "\(settings.address.name)")
+        let notices = ClusterNotices(context.status, address: "\(settings.address.name)")
         self.notices = notices
         var logSettings = EtcdMetadataLog.Settings(prefix: prefix)
         logSettings.compactsHistory = settings.compactsHistory
         logSettings.remembered = remembered
-        metadataLog = EtcdMetadataLog(
+        let metadataLog = EtcdMetadataLog(
             etcd, timers: ShardTimers(loop), random: ProcessRandomNumberGenerator(), settings: logSettings,
             notify: notices.take)
+        self.metadataLog = metadataLog
+        copies = MetadataCopyWriter(context, loop, jobs) {
+            let copy = metadataLog.copy(of: follower.image, clusterID: context.identity.id, time: loop.wallClockMs)
+            return (metadataLog.newestEntry, copy)
+        }
         notices.onStop = { [unowned self] problem in onStop?(problem) }
     }
 
     /// Follows the log no longer. The next run has nothing to do with it.
     func close(now: Int64) {
-        isClosed = true
+        copies.close()
         metadataLog.close(now: now) { _ in }
-    }
-
-    /// Keeps the newest entry for the next run, if it has changed.
-    ///
-    /// - Parameter then: runs when the files are written. Without it, nothing is done while an earlier entry is being written.
-    func noteNewestEntry(then: (() -> Void)? = nil) {
-        let newest = metadataLog.newestEntry
-        guard !isClosed, !isNoting || then != nil, newest != .none, newest != noted else {
-            then?()
-            return
-        }
-        isNoting = true
-        let files = files
-        jobs.run({
-            Result { for file in files { try file.write(newest) } }
-        }) { [self] result in
-            isNoting = false
-            if case .success = result { noted = newest }
-            then?()
-        }
     }
 }
 

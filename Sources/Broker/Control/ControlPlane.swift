@@ -192,7 +192,6 @@ final class ControlPlane {
     private func scheduleUpkeep() {
         loop.schedule(after: .seconds(1)) { [self] in
             proposals.writeSnapshotIfDue()
-            cluster?.noteNewestEntry()
             news.settle(at: loop.nowMs)
             scheduleUpkeep()
         }

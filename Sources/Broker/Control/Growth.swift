@@ -154,8 +154,7 @@ final class Growth {
         arrival.run(follower.image) { [self] result in
             switch result {
             case .success(let entry):
-                let store = ClusterStore(
-                    etcd, settings, follower, remembered: entry, arrival.files, loop, home.jobs, context.status)
+                let store = ClusterStore(context, etcd, settings, follower, remembered: entry, loop, home.jobs)
                 store.metadataLog.follow(follower.take) { [self] in arrive(store) }
             case .failure(let problem):
                 let error = ControllerError(.invalidRequest, "the metadata cannot change any more: \(problem)")

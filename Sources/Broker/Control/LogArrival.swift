@@ -3,6 +3,7 @@ import EtcdGateway
 internal import EtcdStore
 import Logging
 import Metadata
+import Partitions
 import Runtime
 
 /// Brings the metadata of a broker that was alone into etcd, after its journal has ended. That may be repeated after a crash at
@@ -11,7 +12,7 @@ struct LogArrival {
     private static let pause = Interval.seconds(1)
 
     let founder: LogFounder
-    let files: [NewestEntryFile]
+    private let files: [NewestEntryFile]
     let loop: Shard
     let jobs: PoolJobs
     private let notices: ClusterNotices
@@ -23,7 +24,7 @@ struct LogArrival {
         founder = LogFounder(
             etcd, timers: ShardTimers(loop), random: ProcessRandomNumberGenerator(), prefix: settings.address.prefix,
             clusterID: context.identity.id, id: id)
-        files = context.directories.map { NewestEntryFile(in: $0, context) }
+        files = context.directories.map { NewestEntryFile(in: $0.path, context.partitions.fileSystem) }
         notices = ClusterNotices(context.status, address: "\(settings.address.name)")
         (self.loop, self.jobs) = (loop, jobs)
     }

@@ -214,7 +214,9 @@ extension BrokerContext {
 
     /// A log directory of a broker of a cluster, if there is one.
     func directoryOfCluster() throws(FileError) -> BrokerDirectory? {
-        for directory in directories where try NewestEntryFile(in: directory, self).exists() { return directory }
+        for directory in directories where try NewestEntryFile(in: directory.path, partitions.fileSystem).exists() {
+            return directory
+        }
         return nil
     }
 

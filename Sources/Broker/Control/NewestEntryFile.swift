@@ -1,7 +1,6 @@
 internal import EtcdStore
 import Files
 import LogStorage
-import Partitions
 
 /// The file in a log directory that names the newest entry of a cluster's metadata log that this broker has followed. By
 /// this entry the next start notices that etcd has another log.
@@ -12,10 +11,9 @@ struct NewestEntryFile: Sendable {
     private let directory: String
     private let fileSystem: any FileSystem
 
-    init(in directory: BrokerDirectory, _ context: BrokerContext) {
-        self.directory = directory.path
-        path = "\(directory.path)/\(NewestEntryFile.name)"
-        fileSystem = context.partitions.fileSystem
+    init(in directory: String, _ fileSystem: any FileSystem) {
+        (self.directory, self.fileSystem) = (directory, fileSystem)
+        path = "\(directory)/\(NewestEntryFile.name)"
     }
 
     func exists() throws(FileError) -> Bool { try fileSystem.status(path) != nil }

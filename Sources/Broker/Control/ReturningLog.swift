@@ -16,14 +16,14 @@ struct ReturningLog: Sendable {
     private let directory: String
     /// Where the metadata of a broker that is alone is.
     let metadata: String
-    private let entries: [NewestEntryFile]
+    private let logDirectories: [String]
     private let fileSystem: any FileSystem
 
     /// - Parameter directory: the log directory that gets the metadata.
     init(into directory: BrokerDirectory, _ context: BrokerContext) {
         self.directory = directory.path
         metadata = EmbeddedOpening.path(in: directory)
-        entries = context.directories.map { NewestEntryFile(in: $0, context) }
+        logDirectories = context.directories.map(\.path)
         fileSystem = context.partitions.fileSystem
     }
 
@@ -61,7 +61,10 @@ struct ReturningLog: Sendable {
 
     /// Puts the copy in the place of what an earlier time of the broker has left.
     func settle() throws(FileError) {
-        for entry in entries { try entry.remove() }
+        for path in logDirectories {
+            try MetadataCopyFile(in: path, fileSystem).remove()
+            try NewestEntryFile(in: path, fileSystem).remove()
+        }
         if try fileSystem.status(metadata) != nil { try fileSystem.removeDirectory(metadata) }
         try fileSystem.rename(copy, to: metadata)
         try fileSystem.syncDirectory(directory)

@@ -28,9 +28,10 @@ public struct LogDirectory: Sendable {
     ///
     /// - Parameters:
     ///   - clusterID: nil if any cluster will do.
+    ///   - nodeID: nil if any node will do; only for a directory that is not new.
     ///   - newID: the id for a directory that has none.
     public static func open(
-        _ path: String, _ fileSystem: any FileSystem, clusterID: String?, nodeID: Int32, newID: UUID
+        _ path: String, _ fileSystem: any FileSystem, clusterID: String?, nodeID: Int32?, newID: UUID
     ) throws(LogDirectoryError) -> LogDirectory {
         do {
             try fileSystem.createDirectory(path)
@@ -45,12 +46,13 @@ public struct LogDirectory: Sendable {
                 if let clusterID, clusterID != known.clusterID {
                     throw LogDirectoryError.otherCluster(path: path, found: known.clusterID, expected: clusterID)
                 }
-                guard known.nodeID == nodeID else {
+                if let nodeID, nodeID != known.nodeID {
                     throw LogDirectoryError.otherNode(path: path, found: known.nodeID, expected: nodeID)
                 }
             }
             return LogDirectory(
-                path: path, id: known?.id ?? newID, clusterID: known?.clusterID ?? clusterID, nodeID: nodeID,
+                path: path, id: known?.id ?? newID, clusterID: known?.clusterID ?? clusterID,
+                nodeID: known?.nodeID ?? nodeID ?? -1,
                 wasCleanShutdown: try fileSystem.status("\(path)/\(cleanShutdown)") != nil, isNew: known == nil,
                 fileSystem: fileSystem, lock: lock)
         } catch let error as LogDirectoryError {

@@ -63,6 +63,27 @@ extension FileSystem {
         try rename(temporary, to: path)
     }
 
+    /// As `replace` with a sync, for content that only the owner of the file may read. A failure leaves nothing of it behind.
+    package func replacePrivate(_ path: String, with bytes: [UInt8]) throws(FileError) {
+        let temporary = path + LogFiles.temporarySuffix
+        try removeIfPresent(temporary)
+        do throws(FileError) {
+            let file = try open(temporary, .createPrivate)
+            try file.writeAll(bytes, at: 0)
+            try file.sync()
+            try rename(temporary, to: path)
+        } catch {
+            try? removeIfPresent(temporary)
+            throw error
+        }
+    }
+
+    /// Removes a file of `replacePrivate`, and what a crash has left of its next content.
+    package func removePrivate(_ path: String) throws(FileError) {
+        try removeIfPresent(path + LogFiles.temporarySuffix)
+        try removeIfPresent(path)
+    }
+
     /// As `replace`; false, with the old content in place, where the disk has no room for the new one, or the process no
     /// descriptor.
     package func replaceIfRoom(_ path: String, with bytes: [UInt8], sync: Bool) throws(FileError) -> Bool {

@@ -1,22 +1,31 @@
+import Bytes
 import CommandLine
+import EtcdStore
 import KafkaClientCore
 import Runtime
 
 struct ClusterRecoverCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "recover", abstract: "Store the metadata of a running broker in an etcd that has lost it",
+            commandName: "recover", abstract: "Store the brokers' metadata in an etcd that has lost it",
             discussion: """
-                Use it after etcd was restored from a backup, or has lost its data. Do not stop the brokers before: only \
-                they have the metadata then, in their memory. The broker with the newest metadata stores it in etcd, and the \
-                others take it up while they serve. If the command is interrupted, run it again.
+                Use it after etcd was restored from a backup, or has lost its data. Nothing is changed if etcd has lost \
+                nothing. If the command is interrupted, run it again.
 
-                Nothing is changed if etcd has lost nothing.
+                While brokers run, leave them running, and give no files. The broker with the newest metadata stores it in \
+                etcd, and the others take it up while they serve.
+
+                If no broker runs, give the file that 'martlet cluster export' writes for each broker, and the settings of \
+                one broker, which say where etcd is. The command compares the copies of the metadata, prints its plan, and \
+                stores the newest copy. The replicas with the newest logs lead when the brokers start.
                 """,
             examples: [
-                Example("show which broker has the newest metadata", "martlet cluster recover --dry-run"),
+                Example("show which running broker has the newest metadata", "martlet cluster recover --dry-run"),
                 Example("store that metadata in etcd", "martlet cluster recover"),
-            ], seeAlso: ["martlet cluster brokers"])
+                Example(
+                    "when no broker runs",
+                    "martlet cluster recover broker-*.export --config /etc/martlet/server.properties"),
+            ], seeAlso: ["martlet cluster export", "martlet cluster brokers"])
     }
 
     /// The offset of the newest record in the metadata of each broker that answers.
@@ -25,15 +34,38 @@ struct ClusterRecoverCommand: ParsableCommand {
     /// How long the brokers may take to follow the recovered metadata.
     private static let patience = Interval.seconds(30)
 
+    @Argument(isRequired: false, valueName: "FILE", kind: .file, help: "The exports of stopped brokers.")
+    var files: [String]
     @Option(
-        valueName: "NODE",
-        help: "The broker whose metadata is stored, by its node.id. Brokers with newer metadata stop then.")
-    var from: Int32?
-    @Flag(help: "Only show whose metadata would be stored.")
+        name: .customLong("from"), valueName: "NODE",
+        help: """
+            The broker whose metadata is stored, by its node.id; with files also 'etcd'. Changes that it lacks are given up, \
+            and running brokers that have them stop.
+            """)
+    var source: CopyHolderArgument?
+    @Option(valueName: "NODES", help: "With files: go on although the export or the copy of these brokers is missing.")
+    var acceptMissing: BrokersArgument?
+    @Flag(help: "Only show what would be stored.")
     var dryRun = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options, without files") var connection: ConnectionOptions
+    @OptionGroup(title: "Settings of a broker, with files") var broker: BrokerOptions
+
+    private var from: Int32? { source?.broker }
+
+    func validate() throws {
+        guard files.isEmpty, !broker.isEmpty || acceptMissing != nil || source?.holder == .etcd else { return }
+        throw ValidationError(
+            "the settings of a broker, --accept-missing and --from etcd need the files of stopped brokers",
+            hint: "'martlet cluster export' writes them.")
+    }
 
     func run() throws {
+        guard files.isEmpty else {
+            return try OfflineRecoveryRun(
+                files: files, broker: broker, source: source?.holder,
+                acceptedMissing: Set((acceptMissing?.ids ?? []).map { NodeID($0) }), isDryRun: dryRun
+            ).run()
+        }
         try ClusterSession.run(connection) { session in
             session.ask({ session.client.describeCluster(topics: [], completion: $0) }) { cluster in
                 let brokers = cluster.brokers.keys.sorted()

@@ -1,14 +1,25 @@
 import Bytes
 import Metadata
 
-/// Stores the image of a broker as the new beginning of a log that etcd has lost.
+/// Stores a copy of the metadata as the new beginning of a log that etcd has lost.
 ///
 /// One transaction replaces the log. Until then etcd only gets the parts of a snapshot that nothing names, so a recovery may be
 /// repeated after a crash at any moment.
 final class MetadataRecovery {
-    /// A broker that is down may have known more than the image has. The new log skips this many offsets, which are the epochs of
-    /// brokers too, epochs of each partition, and producer ids, so that none of them is given out again.
-    private static let skipped = (offsets: Int64(100_000_000), epochs: Int32(10_000), producerIDs: Int64(1_000_000_000))
+    /// When the log in etcd is replaced.
+    enum Condition {
+        /// It has lost this entry, and has nothing newer.
+        case lacks(AppliedEntry)
+        /// It is the log that the operator has seen.
+        case endsWith(AppliedEntry)
+
+        var entry: AppliedEntry {
+            switch self {
+            case .lacks(let entry), .endsWith(let entry): entry
+            }
+        }
+    }
+
     /// How often a request is sent.
     private static let attempts = 4
     /// How often the log is compared and replaced. A broker that follows the restored log may append in between.
@@ -16,22 +27,21 @@ final class MetadataRecovery {
 
     private let client: RepeatingClient
     private let keys: StoreKeys
-    private let image: ClusterImage
+    private let replacement: LogReplacement
+    private let condition: Condition
     private let clusterID: [UInt8]
-    /// The last entry that the image includes.
-    private let source: AppliedEntry
     /// The value of the key `former-logs` after the recovery.
     private let formerLogs: [UInt8]
     private let then: (RecoveryProblem?) -> Void
 
-    /// - Parameters:
-    ///   - image: the metadata up to the newest entry that `reader` has delivered.
-    ///   - then: gets the reason if the log is not recovered.
-    init(_ reader: LogReader, _ image: ClusterImage, clusterID: String, then: @escaping (RecoveryProblem?) -> Void) {
-        (client, keys, source) = (reader.client, reader.keys, reader.newest)
-        formerLogs = reader.formerLogs.adding(reader.newest).encoded
-        self.image = image
-        self.clusterID = Array(clusterID.utf8)
+    /// - Parameter then: gets the reason if the log is not recovered.
+    init(
+        _ client: RepeatingClient, _ keys: StoreKeys, _ replacement: LogReplacement, if condition: Condition,
+        then: @escaping (RecoveryProblem?) -> Void
+    ) {
+        (self.client, self.keys, self.replacement, self.condition) = (client, keys, replacement, condition)
+        formerLogs = replacement.formerLogs.encoded
+        clusterID = Array(replacement.clusterID.utf8)
         self.then = then
     }
 
@@ -41,7 +51,7 @@ final class MetadataRecovery {
 
     // MARK: Comparing
 
-    /// Compares the log in etcd with the image. Unless etcd has lost entries, the recovery ends here.
+    /// Compares the log in etcd with the condition. Unless that holds, the recovery ends here.
     ///
     /// - Parameter next: gets conditions that hold as long as etcd has the same log.
     private func whenLost(_ next: @escaping ([EtcdTransaction.Condition]) -> Void) {
@@ -49,7 +59,7 @@ final class MetadataRecovery {
             .read(EtcdKeys(keys.clusterID)), .read(EtcdKeys(keys.formerLogs)),
             .read(keys.entries(from: 0), limit: 1, namesOnly: true),
         ]
-        let look = LogView.operations(behind: source.endOffset, limit: 1, keys)
+        let look = LogView.operations(behind: condition.entry.endOffset, limit: 1, keys)
         client.run(EtcdTransaction(reads + look), attempts: MetadataRecovery.attempts) { [self] result in
             var response: EtcdResponse
             do throws(EtcdError) { response = try result.get() } catch { return then(.unavailable(error)) }
@@ -69,36 +79,22 @@ final class MetadataRecovery {
 
     /// - Parameter oldestEntry: the key of the oldest entry in etcd.
     private func refusal(_ view: LogView, oldestEntry: String?) -> RecoveryProblem? {
+        let source = condition.entry
+        if case .endsWith = condition { return view.head == source ? nil : .changing }
         if view.contains(source) { return .nothingLost }
         if view.head.position.controllerEpoch > source.position.controllerEpoch { return .newerLog }
         if view.head.endOffset <= source.endOffset { return nil }
         // A longer log is known to be another one only if no snapshot has replaced the entries that show it.
         guard let oldestEntry, oldestEntry <= keys.entry(at: source.endOffset) else { return .newerLog }
-        return view.head.endOffset - source.endOffset < MetadataRecovery.skipped.offsets ? nil : .newerLog
+        return view.head.endOffset - source.endOffset < LogReplacement.skipped.offsets ? nil : .newerLog
     }
 
     // MARK: Storing
 
-    private func records() -> [MetadataRecord] {
-        let records = image.snapshotRecords().compactMap { record -> MetadataRecord? in
-            if case .producerIds = record { return nil }
-            guard case .partition(var partition) = record else { return record }
-            partition.state.leaderEpoch = LeaderEpoch(
-                partition.state.leaderEpoch.rawValue &+ MetadataRecovery.skipped.epochs)
-            partition.state.partitionEpoch &+= MetadataRecovery.skipped.epochs
-            return .partition(partition)
-        }
-        let nextID = image.nextProducerId &+ MetadataRecovery.skipped.producerIDs
-        return records + [.producerIds(ProducerIdsRecord(brokerId: .none, brokerEpoch: .unknown, nextId: nextID))]
-    }
-
     private func storeImage() {
-        let position = MetadataPosition(
-            offset: source.position.offset &+ MetadataRecovery.skipped.offsets,
-            controllerEpoch: source.position.controllerEpoch &+ 1)
-        let bytes = RecordList.encode(records())
+        let bytes = RecordList.encode(replacement.snapshotRecords)
         let snapshot = StoredSnapshot(
-            newest: AppliedEntry(id: client.makeID(), position: position), writer: client.makeID(),
+            newest: AppliedEntry(id: client.makeID(), position: replacement.position), writer: client.makeID(),
             parts: StoredParts(of: bytes, partSize: client.partSize))
         let prefix = keys.snapshotParts(endingAt: snapshot.newest.endOffset, writer: snapshot.writer)
         client.store(bytes, as: snapshot.parts, under: prefix) { [self] error in
@@ -127,7 +123,7 @@ final class MetadataRecovery {
     }
 }
 
-/// Why a broker has not recovered the log.
+/// Why the log was not recovered.
 public enum RecoveryProblem: Error, Sendable, Equatable {
     case nothingLost
     case newerLog
@@ -136,6 +132,8 @@ public enum RecoveryProblem: Error, Sendable, Equatable {
     case unreadable
     /// Other brokers append to the restored log all the time.
     case changing
+    /// These brokers have leases, and the recovery is an offline one.
+    case running([NodeID])
     /// The log may have been recovered all the same.
     case unavailable(EtcdError)
 }
@@ -146,8 +144,11 @@ extension RecoveryProblem: CustomStringConvertible {
         case .nothingLost: "there is nothing to recover: etcd has all the metadata that this broker has"
         case .newerLog: "etcd has newer metadata than this broker"
         case .taken(let clusterID): "the name of this cluster belongs to the cluster \(clusterID) in etcd now"
-        case .unreadable: "this broker cannot read the metadata in etcd"
+        case .unreadable: "the metadata in etcd cannot be read"
         case .changing: "other brokers keep changing the metadata in etcd: stop those that were started after the loss"
+        case .running(let brokers):
+            "brokers are running (\(brokers.map(\.description).joined(separator: ", "))): stop them and export them, or run "
+                + "'martlet cluster recover' without files"
         case .unavailable(let error): "\(error)"
         }
     }

@@ -1,0 +1,72 @@
+import Bytes
+import Files
+import Records
+
+/// Where the log in a partition's directory will end after the next start of its broker. Nothing is changed to find that out.
+public struct LogEnd: Sendable {
+    /// The offset after the last record.
+    public private(set) var offset: Int64 = 0
+    private var cache = LeaderEpochCache()
+
+    /// The leader epochs that have records in the log, the oldest first.
+    public var epochs: [(epoch: LeaderEpoch, startOffset: Int64)] { cache.entries.map { ($0.epoch, $0.startOffset) } }
+
+    /// Reads the log from the segment with the recovery point on. No broker may have it open.
+    ///
+    /// - Parameter recoveryPoint: the offset up to which the log is known to be durable; nil if no checkpoint tells. Damage below
+    ///   it is skipped; damage behind it ends the log.
+    public init(of directory: String, recoveryPoint: Int64?, _ fileSystem: any FileSystem) throws(FileError) {
+        let names = try fileSystem.list(directory)
+        if let restart = names.compactMap(LogFiles.restartOffset).last {
+            offset = restart
+            return
+        }
+        let bases = names.compactMap(LogFiles.parse).filter { $0.kind == .log }.map(\.offset)
+        guard let lastBase = bases.last else { return }
+        let durable = recoveryPoint ?? lastBase
+        let first = bases.lastIndex { $0 <= durable } ?? 0
+        offset = bases[first]
+        // The file may know epochs whose records were lost, or deleted.
+        if first > 0, let stored = try fileSystem.readAll("\(directory)/\(LogFiles.leaderEpochCheckpoint)") {
+            cache = LeaderEpochCache.decode(stored) ?? cache
+            cache.truncate(from: offset)
+        }
+        // A segment that begins too early is left over from a reverted roll.
+        for base in bases[first...] where base >= offset {
+            guard base == offset else { return }
+            let file = try fileSystem.open(LogFiles.path(directory, base, .log), .read)
+            let size = try file.size()
+            do throws(ReadFailure) {
+                try walk(file, size: size, durable: durable)
+            } catch .file(let error) {
+                throw error
+            } catch {
+                return
+            }
+        }
+    }
+
+    /// - Throws: `damaged` where the log ends.
+    private mutating func walk(_ file: any File, size: Int64, durable: Int64) throws(ReadFailure) {
+        var start: Int64 = 0
+        while start < size {
+            do {
+                return try walk(file, from: start, to: size, durable: durable)
+            } catch .damaged(let position, let expected) where expected < durable {
+                let next = try Segment.nextBatch(in: file, from: position + 1, to: size, offsets: expected..<Int64.max)
+                offset = next?.header.baseOffset ?? expected
+                start = next?.position ?? size
+            }
+        }
+    }
+
+    private mutating func walk(_ file: any File, from start: Int64, to end: Int64, durable: Int64) throws(ReadFailure) {
+        var walker = BatchWalker(
+            file, .blocking, from: start, to: end, expectedOffset: offset, window: BatchWalker.contentWindow)
+        while let header = try walker.next() {
+            if header.nextOffset > durable, try !walker.isChecksumValid(header) { throw walker.damaged }
+            cache.assign(LeaderEpoch(header.partitionLeaderEpoch), startOffset: header.baseOffset)
+            offset = header.nextOffset
+        }
+    }
+}
