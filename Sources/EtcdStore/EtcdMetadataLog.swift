@@ -108,7 +108,12 @@ public final class EtcdMetadataLog: MetadataLog {
     ) {
         guard let source = copy(of: image, clusterID: clusterID, time: 0) else { return then(.unreadable) }
         MetadataRecovery(client, reader.keys, LogReplacement(source), if: .lacks(source.newest), then: then)
-            .run(isTrial: isTrial)
+            .run(isTrial: isTrial) { [reader] in
+                guard reader.newest == source.newest else { return .outdated }
+                // An answer from before the loss may still be on its way, and would put this broker ahead of its own recovery.
+                reader.stop(.otherHistory("it lacks record \(source.newest.position.offset)"))
+                return nil
+            }
     }
 
     /// The copy that a broker keeps on its disk; nil unless `image` ends with the newest entry that was delivered.

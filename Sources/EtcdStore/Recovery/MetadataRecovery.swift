@@ -45,8 +45,12 @@ final class MetadataRecovery {
         self.then = then
     }
 
-    func run(isTrial: Bool) {
-        whenLost { [self] _ in if isTrial { then(nil) } else { storeImage() } }
+    /// - Parameter begin: runs when the condition is found to hold, before anything is stored. A problem ends the recovery.
+    func run(isTrial: Bool, begin: @escaping () -> RecoveryProblem? = { nil }) {
+        whenLost { [self] _ in
+            if isTrial { return then(nil) }
+            if let problem = begin() { then(problem) } else { storeImage() }
+        }
     }
 
     // MARK: Comparing
@@ -127,6 +131,8 @@ final class MetadataRecovery {
 public enum RecoveryProblem: Error, Sendable, Equatable {
     case nothingLost
     case newerLog
+    /// The broker has applied another entry since it was asked.
+    case outdated
     /// The name belongs to another cluster.
     case taken(clusterID: String)
     case unreadable
@@ -143,6 +149,7 @@ extension RecoveryProblem: CustomStringConvertible {
         switch self {
         case .nothingLost: "there is nothing to recover: etcd has all the metadata that this broker has"
         case .newerLog: "etcd has newer metadata than this broker"
+        case .outdated: "this broker has got newer metadata a moment ago: run the command again"
         case .taken(let clusterID): "the name of this cluster belongs to the cluster \(clusterID) in etcd now"
         case .unreadable: "the metadata in etcd cannot be read"
         case .changing: "other brokers keep changing the metadata in etcd: stop those that were started after the loss"

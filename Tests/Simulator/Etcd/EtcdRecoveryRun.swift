@@ -112,7 +112,7 @@ package struct EtcdRecoveryRun: ModelRun {
         try advance(by: 30_000)
         trace.append("the log is recovered from \(source?.position.offset ?? victim.image.position.offset)")
         guard let recovered = brokers.first(where: { $0.log.problem == nil })?.changes else {
-            throw ModelFailure("no broker follows the recovered log")
+            throw ModelFailure("no broker follows the recovered log: \(brokers.map(\.log.problem))")
         }
         for broker in brokers where broker.log.problem != nil {
             guard case .aheadOfRecovery? = broker.log.problem, broker.changes > recovered else {

@@ -1,0 +1,77 @@
+import Bytes
+import EtcdStore
+import Metadata
+import Simulator
+import Testing
+
+/// A broker is asked to recover the log while an answer of the lost etcd, with one more entry, is on its way to it.
+@Suite struct LateAnswerTests {
+    /// Carries out requests at once, and leaves it to the test when their answers arrive, and when timers fire.
+    private final class HoldingClient: EtcdClient, EtcdTimers {
+        private let etcd: any EtcdClient
+        var answers: [() -> Void] = []
+        var timers: [() -> Void] = []
+
+        init(_ etcd: any EtcdClient) { self.etcd = etcd }
+
+        func answerAll() { while !answers.isEmpty { answers.removeFirst()() } }
+
+        func fireTimers() {
+            let due = timers
+            timers = []
+            for action in due { action() }
+        }
+
+        func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
+            etcd.run(transaction) { [self] result in answers.append { then(result) } }
+        }
+
+        func watch(_ prefix: String, from revision: Int64, receive: @escaping (EtcdWatchReport) -> Void)
+            -> any EtcdWatch
+        {
+            etcd.watch(prefix, from: revision, receive: receive)
+        }
+
+        func makeLease(seconds: Int, then: @escaping (Result<Int64, EtcdError>) -> Void) {}
+        func renewLease(_ lease: Int64, then: @escaping (Result<Int, EtcdError>) -> Void) {}
+        func endLease(_ lease: Int64) {}
+        func compact(before revision: Int64) {}
+        func readUsage(then: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {}
+        func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) { timers.append(action) }
+    }
+
+    /// - Parameter earlier: how many answers to the recovery arrive before the late one.
+    @Test(arguments: 0...4) func aBrokerIsNeverAheadOfItsOwnRecovery(earlier: Int) throws {
+        let direct = SimulatedEtcd().makeImmediateClient()
+        let settings = EtcdMetadataLog.Settings(prefix: "/martlet/a/")
+        let other = EtcdMetadataLog(direct, timers: direct, random: SeededGenerator(seed: 1), settings: settings)
+        other.follow({ _ in }, caughtUp: {})
+        func append() {
+            let record = MetadataRecord.featureLevel(FeatureLevelRecord(name: "f", level: 1))
+            other.propose([record], behind: other.newestEntry.id, now: 0) { _ in }
+        }
+        append()
+        let (client, follower) = (HoldingClient(direct), MetadataFollower())
+        let log = EtcdMetadataLog(client, timers: client, random: SeededGenerator(seed: 2), settings: settings)
+        log.follow(follower.take) {}
+        client.answerAll()
+        append()
+        client.fireTimers()
+        try #require(client.answers.count == 1)
+        let late = client.answers.removeFirst()
+        direct.run(EtcdTransaction([.delete(.under("/martlet/"))])) { _ in }
+
+        var outcomes: [RecoveryProblem?] = []
+        log.recover(from: follower.image, clusterID: "c", isTrial: false) { outcomes.append($0) }
+        for _ in 0..<earlier { client.answers.removeFirst()() }
+        late()
+        client.answerAll()
+        if earlier == 0 { log.recover(from: follower.image, clusterID: "c", isTrial: false) { outcomes.append($0) } }
+        for _ in 0..<3 {
+            client.answerAll()
+            client.fireTimers()
+        }
+        #expect(outcomes == (earlier == 0 ? [.outdated, nil] : [nil]))
+        #expect(log.problem == nil && follower.image.position.controllerEpoch == 2)
+    }
+}
