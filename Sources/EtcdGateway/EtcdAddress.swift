@@ -3,6 +3,8 @@ public import Runtime
 /// Where a cluster keeps its metadata: `etcd://HOST:PORT,HOST:PORT/NAME`, or `etcds://` for connections with TLS.
 public struct EtcdAddress: Sendable, Equatable {
     public static let defaultPort: UInt16 = 2379
+    /// The prefix of the keys of all clusters.
+    public static let root = "/martlet/"
 
     /// At least one.
     public var endpoints: [HostPort]
@@ -11,7 +13,7 @@ public struct EtcdAddress: Sendable, Equatable {
     public var usesTLS: Bool
 
     /// The prefix of all keys of the cluster.
-    public var prefix: String { "/martlet/\(name)/" }
+    public var prefix: String { "\(EtcdAddress.root)\(name)/" }
 
     public init(_ text: String) throws(EtcdAddressError) {
         func error(_ reason: String) -> EtcdAddressError { EtcdAddressError(text: text, reason: reason) }

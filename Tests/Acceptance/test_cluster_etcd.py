@@ -1,5 +1,6 @@
 """etcd loses the metadata of a cluster, or one broker loses etcd."""
 import contextlib
+import re
 import shutil
 import socket
 import struct
@@ -9,7 +10,7 @@ import pytest
 
 import brokers
 from clients import Confluent, wait_until
-from clusters import Cluster, ask, run
+from clusters import Cluster, Etcd, ask, run
 from raw import Raw
 from test_cluster_losses import Writer
 
@@ -158,3 +159,26 @@ def test_a_broker_that_alone_has_lost_etcd_sends_its_clients_away(tmp_path):
         assert len({producer_id(broker) for broker in cluster.brokers}) == 3
         client.api_versions()
         assert [broker.log_text().count("closes its connections") for broker in (first, second, third)] == [1, 0, 0]
+
+
+def test_a_new_broker_with_a_wrong_name_or_without_an_id_is_told_so(tmp_path):
+    with Etcd(tmp_path) as etcd, brokers.Martlet(tmp_path / "first", {"martlet.metadata.store": etcd.store}) as first:
+        assert "founded a new cluster" in first.log_text() and "etcd has others" not in first.log_text()
+
+        with brokers.Martlet(tmp_path / "misspelt", {"node.id": 2, "martlet.metadata.store": etcd.store + "t"}) as misspelt:
+            assert re.search(r"WARN.*founds a new cluster.*others=tested$", misspelt.log_text(), re.MULTILINE)
+            assert "joined" not in misspelt.log_text()
+
+        second = brokers.Martlet(tmp_path / "second", {"martlet.metadata.store": etcd.store})
+        with pytest.raises(brokers.StartFailed, match="node.id is not set.*such as node.id=2") as failure:
+            second.start()
+        assert "accept.lost" not in failure.value.log
+        second.settings["node.id"] = 1
+        with pytest.raises(brokers.StartFailed, match="such as node.id=2.*Only if they are lost"):
+            second.start()
+        second.settings["node.id"] = 2
+        with second:
+            assert "joined the cluster" in second.log_text()
+        del second.settings["node.id"]
+        with pytest.raises(brokers.StartFailed, match="belongs to node 2, not to 1: set node.id=2"):
+            second.start()

@@ -315,4 +315,13 @@ extension RecoveryPlan {
             #expect(throws: RecoveryRefusal.nothingLost) { try plan(exports, from: source) }
         }
     }
+
+    @Test func theClustersInAnEtcdAreListed() {
+        let client = etcd.makeImmediateClient()
+        let keys = ["/martlet/a/head", "/martlet/a/log/1", "/martlet/a-b/head", "/martlet/a0/head", "/other/c/head"]
+        client.run(EtcdTransaction(keys.map { .put(key: $0, value: [1]) })) { _ in }
+        var names: [String] = []
+        ClusterNames.read(under: "/martlet/", client) { names = $0 }
+        #expect(names.sorted() == ["a", "a-b", "a0"])
+    }
 }

@@ -56,10 +56,7 @@ final class ClusterMember {
     /// - Parameter then: gets the reason if the broker cannot join.
     func join(_ endpoints: [BrokerEndpoint], then: @escaping (StartupError?) -> Void) {
         membership.join(endpoints) { [self] error in
-            if error == nil {
-                neighbours.update(store.follower.image)
-                care.start()
-            }
+            if error == nil { begin() }
             then(error)
         }
     }
@@ -67,10 +64,19 @@ final class ClusterMember {
     /// Joins with the registration that the broker got when it was alone.
     func goOn() {
         guard let registration = store.follower.image.brokers[context.nodeID]?.registration else { return }
-        membership.goOn(registration) { [self] _ in
-            neighbours.update(store.follower.image)
-            care.start()
-        }
+        membership.goOn(registration) { [self] _ in begin() }
+    }
+
+    private func begin() {
+        let image = store.follower.image
+        Logger(label: "cluster").info(
+            store.isFounded ? "founded a new cluster" : "joined the cluster",
+            metadata: [
+                "cluster": "\(store.name)", "brokers": .init(image.brokers.count),
+                "epoch": .init(membership.epoch.rawValue),
+            ])
+        neighbours.update(image)
+        care.start()
     }
 
     /// Follows a change of the metadata. What comes of it is done later, when the change has been applied everywhere in this

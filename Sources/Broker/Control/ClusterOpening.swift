@@ -35,10 +35,26 @@ struct ClusterOpening {
     func run(_ then: @escaping Completion) {
         var random = ProcessRandomNumberGenerator()
         let known = context.formattedClusterID
-        store.metadataLog.takeClusterID(known ?? UUID.random(using: &random).description) { id in
+        let candidate = known ?? UUID.random(using: &random).description
+        store.metadataLog.takeClusterID(candidate) { id in
             if let known, known != id { return then(.failure(otherCluster(known, id))) }
             context.identity.id = id
-            follow(then)
+            store.isFounded = known == nil && id == candidate
+            if store.isFounded { warnOfOtherClusters { follow(then) } } else { follow(then) }
+        }
+    }
+
+    /// A new broker with a misspelt name founds a cluster of its own. So does the first one of a second cluster, which is allowed.
+    private func warnOfOtherClusters(then: @escaping () -> Void) {
+        ClusterNames.read(under: EtcdAddress.root, store.etcd) { names in
+            let others = names.filter { $0 != store.name }
+            if !others.isEmpty {
+                Logger(label: "cluster").warning(
+                    "this broker founds a new cluster, and etcd has others. If it is to join one of them: stop it, correct the name "
+                        + "in martlet.metadata.store, and empty its log directories",
+                    metadata: ["cluster": "\(store.name)", "others": "\(others.joined(separator: ","))"])
+            }
+            then()
         }
     }
 

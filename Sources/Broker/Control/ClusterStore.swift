@@ -12,6 +12,9 @@ final class ClusterStore {
     let address: String
     /// The prefix of the cluster's keys.
     let prefix: String
+    let name: String
+    /// Whether this start of the broker has founded the cluster.
+    var isFounded = false
     let follower: MetadataFollower
     /// Runs when the log has stopped.
     var onStop: ((EtcdLogProblem) -> Void)?
@@ -28,6 +31,7 @@ final class ClusterStore {
         self.follower = follower
         self.etcd = etcd
         address = settings.store
+        name = settings.address.name
         prefix = settings.address.prefix
         let notices = ClusterNotices(context.status, address: "\(settings.address.name)")
         self.notices = notices

@@ -142,7 +142,7 @@ final class Membership {
             guard isRegistered == true else { return again() }
             state = .serving
             hasServed = true
-            log.info("joined the cluster", metadata: ["epoch": .init(epoch.rawValue)])
+            if joined == nil { log.info("joined the cluster again", metadata: ["epoch": .init(epoch.rawValue)]) }
             let joined = joined
             self.joined = nil
             joined?(nil)

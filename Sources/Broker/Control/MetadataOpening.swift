@@ -177,6 +177,28 @@ struct MetadataOpening {
             }, then: then)
     }
 
+    /// Why a broker with new log directories cannot have the id of one that the cluster knows; nil if it replaces that one. It is
+    /// more often a new broker whose id was forgotten, or copied with the settings.
+    private func idTaken(in image: ClusterImage) -> StartupError? {
+        let (id, settings) = (context.nodeID, context.configuration.settings)
+        let isSet = ["node.id", "broker.id"].contains { settings.written[$0] != nil }
+        if isSet, context.configuration.acceptsLostDirectories { return nil }
+        let address = image.brokers[id]?.registration.endpoints.first.map { " (\($0.host):\($0.port))" } ?? ""
+        let free = (1...Int32.max).first { image.brokers[NodeID($0)] == nil } ?? 0
+        guard isSet else {
+            return StartupError(
+                .configuration,
+                "node.id is not set, and the cluster has a broker with the default id \(id)\(address). Give this one an id of "
+                    + "its own, such as node.id=\(free). If it is broker \(id) itself, set node.id=\(id)")
+        }
+        let paths = context.directories.map(\.path).joined(separator: ", ")
+        return StartupError(
+            .environment,
+            "the cluster has a broker \(id)\(address), and \(paths) has none of its data. If this is a new broker, give it an "
+                + "id of its own, such as node.id=\(free). If it is broker \(id), its log directories may be unmounted or missing "
+                + "in log.dirs. Only if they are lost, start without them by martlet.log.dirs.accept.lost=true")
+    }
+
     /// Checks that all directories of the last run are present. If one were missing, its partitions would seem to be
     /// empty.
     private func compareDirectories(with image: ClusterImage, isAlone: Bool) throws(StartupError) {
@@ -184,14 +206,14 @@ struct MetadataOpening {
         let lost = registered.filter { id in !context.directories.contains { $0.id == id } }
         guard !lost.isEmpty else { return }
         let names = lost.map(\.description).joined(separator: ", ")
+        if !isAlone, context.formattedClusterID == nil, let error = idTaken(in: image) { throw error }
         guard context.configuration.acceptsLostDirectories else {
             let paths = context.directories.map(\.path).joined(separator: ", ")
-            let advice = isAlone ? "" : " A new broker of the cluster needs a node.id of its own."
             throw StartupError(
                 .environment,
                 "none of \(paths) is the log directory with the id \(names), which broker \(context.nodeID) had: it may be "
                     + "unmounted, replaced or missing in log.dirs. Bring it back, or start without the data of its partitions "
-                    + "by martlet.log.dirs.accept.lost=true.\(advice)")
+                    + "by martlet.log.dirs.accept.lost=true.")
         }
         let log = Logger(label: "controller")
         log.error("starting without log directories that this broker had before", metadata: ["ids": "\(names)"])

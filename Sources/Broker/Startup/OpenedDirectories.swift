@@ -43,6 +43,9 @@ struct OpenedDirectories: Sendable {
     }
 
     private static func advice(on error: any Error) -> String {
+        if case .otherNode(_, let found, _)? = error as? LogDirectoryError {
+            return ": set node.id=\(found), or choose another directory"
+        }
         var failure = error as? FileError
         if case .file(let inner)? = error as? LogDirectoryError { failure = inner }
         return failure?.isForbidden == true ? " (not writable by this user; choose another with --data)" : ""
