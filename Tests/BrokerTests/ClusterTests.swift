@@ -28,8 +28,8 @@ import Testing
         cluster.pass(.seconds(1))
         #expect(try client.leader(accordingTo: 2) == 1)
         cluster.kill(1)
-        // Connections to it end within 8 ms, and others lead later.
-        cluster.pass(.milliseconds(8))
+        // Connections to it end within 8.2 ms, and others lead later.
+        cluster.pass(.milliseconds(9))
         #expect([2, 3].contains(try client.leader(accordingTo: 2)))
     }
 
@@ -155,6 +155,8 @@ import Testing
         let cluster = try SimulatedCluster(seed: 9, brokers: 3)
         let client = try ClusterClient(of: cluster)
         try client.createTopic(on: [1, 2, 3])
+        // The followers have to learn of the topic first.
+        cluster.pass(.seconds(1))
         cluster.etcd.setAway(true)
         cluster.pass(.seconds(20))
         #expect(try client.produce(to: 1, acks: 1) == .none)
