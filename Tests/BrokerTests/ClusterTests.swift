@@ -2,6 +2,7 @@ import Broker
 import Bytes
 import Files
 import KafkaProtocol
+import KafkaProtocolMore
 import Metadata
 import Runtime
 import Simulator
@@ -149,6 +150,27 @@ import Testing
         cluster.wait { cluster.partition("t")?.inSyncReplicas.count == 3 }
         let leader = try #require(cluster.partition("t")?.leader)
         #expect(try client.produce(to: Int(leader.rawValue), acks: 1) == .none)
+    }
+
+    @Test func aBrokerThatIsShrinkingDoesNotSayThatItHasGrown() throws {
+        let cluster = try SimulatedCluster(seed: 1, brokers: 1)
+        let client = try ClusterClient(of: cluster)
+        func move(to store: String?) throws -> String {
+            var change = IncrementalAlterConfigsRequest.AlterableConfig()
+            (change.name, change.value, change.configOperation) = (
+                "martlet.metadata.store", store, store == nil ? 1 : 0
+            )
+            var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
+            (resource.resourceType, resource.resourceName, resource.configs) = (4, "1", [change])
+            var request = IncrementalAlterConfigsRequest()
+            request.resources = [resource]
+            let row = try #require(try client.ask(1, request, 1...1).responses.first)
+            return row.errorCode == 0 ? "done" : row.errorMessage ?? ""
+        }
+        #expect(try move(to: nil) == "done" && move(to: "etcd://etcd:2379/test") == "done")
+        cluster.etcd.setAway(true)
+        #expect(try move(to: nil).contains("the move goes on"))
+        #expect(try move(to: "etcd://etcd:2379/test").contains("moving the other way"))
     }
 
     @Test func leadersGoOnWithoutEtcd() throws {

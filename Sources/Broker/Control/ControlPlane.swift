@@ -120,6 +120,11 @@ final class ControlPlane {
     }
 
     private func move(to store: String?, isTrial: Bool, _ reply: @escaping @Sendable (ControllerError?) -> Void) {
+        // Where the metadata is now says nothing about where it will be.
+        if (store == nil ? growth?.isUnderWay : shrinkage?.isUnderWay) == true {
+            return reply(
+                ControllerError(.invalidRequest, "the metadata is moving the other way: try again when that has ended"))
+        }
         if let store {
             if let growth { return growth.begin(store, isTrial: isTrial, reply: reply) }
             reply(ControllerError(.invalidRequest, "this broker is a member of a cluster already"))

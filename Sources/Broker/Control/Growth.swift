@@ -39,6 +39,13 @@ final class Growth {
     private var address: EtcdAddress?
     private let replies: MoveReplies
 
+    var isUnderWay: Bool {
+        switch state {
+        case .preparing, .moving: true
+        case .alone, .grown, .stuck: false
+        }
+    }
+
     /// - Parameter grown: gets the metadata in etcd, which `follower` follows from then on.
     init(
         _ context: BrokerContext, _ loop: Shard, _ home: MetadataOpening.Home, _ journal: EmbeddedLog,

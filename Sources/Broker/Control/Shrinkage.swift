@@ -36,6 +36,8 @@ final class Shrinkage {
     private let log = Logger(label: "cluster")
     private var state = State.member
 
+    var isUnderWay: Bool { state == .copying || state == .settling }
+
     /// - Parameter shrunk: gets the log of the broker when it is alone.
     init(
         _ context: BrokerContext, _ loop: Shard, _ home: MetadataOpening.Home, _ store: ClusterStore,
