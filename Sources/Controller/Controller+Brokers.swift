@@ -82,7 +82,6 @@ extension Controller {
         _ request: UnregisterBrokerRequest
     ) -> ControllerResult<UnregisterBrokerResponse> {
         var reply = UnregisterBrokerResponse()
-        reply.errorMessage = nil
         guard let broker = image.brokers[NodeID(request.brokerId)] else {
             reply.errorCode = ErrorCode.brokerIdNotRegistered.rawValue
             reply.errorMessage = "Broker ID \(request.brokerId) is not currently registered"

@@ -10,12 +10,16 @@ extension Controller {
     ]
     private static let addressKeys: Set = ["connection_creation_rate"]
 
-    /// Sets and removes quotas. Each entity succeeds or fails on its own.
+    /// Sets and removes quotas. Each entity succeeds or fails on its own. An entity that is named twice fails, and is answered once.
     public func alterClientQuotas(
         _ request: AlterClientQuotasRequest
     ) -> ControllerResult<AlterClientQuotasResponse> {
         var result = ControllerResult(reply: AlterClientQuotasResponse())
-        for entry in request.entries {
+        let entries = request.entries.map { (entry: $0, entity: try? self.entity($0.entity)) }
+        let counts = Dictionary(entries.compactMap(\.entity).map { ($0, 1) }, uniquingKeysWith: +)
+        var answered: Set<ClientQuotaEntity> = []
+        for (entry, entity) in entries {
+            if let entity, !answered.insert(entity).inserted { continue }
             var row = AlterClientQuotasResponse.EntryData()
             row.errorMessage = nil
             row.entity = entry.entity.map { part in
@@ -25,6 +29,9 @@ extension Controller {
                 return shown
             }
             do throws(ControllerError) {
+                if let entity, counts[entity] != 1 {
+                    throw ControllerError(.invalidRequest, "The request names this entity more than once")
+                }
                 result.records += try quotas(of: entry)
             } catch {
                 row.errorCode = error.code.rawValue
@@ -40,7 +47,11 @@ extension Controller {
         let entity = try entity(entry.entity)
         let present = image.quotas(of: entity)
         var records: [MetadataRecord] = []
+        var named: Set<String> = []
         for operation in entry.ops {
+            guard named.insert(operation.key).inserted else {
+                throw ControllerError(.invalidRequest, "Duplicate quota key \(operation.key)")
+            }
             let value = operation.remove ? nil : operation.value
             try check(operation.key, value, of: entity)
             records += adopt(.quota(entity, key: operation.key))

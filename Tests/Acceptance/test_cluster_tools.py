@@ -42,6 +42,26 @@ def test_kafkas_tools_work_on_a_cluster(tmp_path):
         assert rows(tools, "--unavailable-partitions") == []
 
 
+@pytest.mark.martlet
+@pytest.mark.timeout(300)
+def test_kafkas_tools_work_at_followers_and_coming_replicas(tmp_path):
+    cluster = Cluster(tmp_path, {"martlet.shards": 3})
+    for broker in cluster.brokers:
+        broker.settings["log.dirs"] = f"{broker.directory}/a,{broker.directory}/b"
+    with cluster:
+        tools = Tools(need("KAFKA_HOME"), cluster)
+        assert "Created topic orders" in tools.ask("kafka-topics", "--create", "--topic", "orders", "--replica-assignment", "1:2")
+        assert tools.ask("kafka-transactions", "find-hanging", "--broker-id", 2).split()[:2] == ["Topic", "Partition"]
+
+        plan, wanted = tmp_path / "plan.json", [f"{broker.directory}/b" for broker in cluster.brokers]
+        plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 2, 3], "log_dirs": wanted}]}))
+        options = ["--reassignment-json-file", plan]
+        assert tools.ask("kafka-reassign-partitions", "--execute", *options).count("Successfully started moving log directory") == 3
+        while "still in progress" in (verified := tools.ask("kafka-reassign-partitions", "--verify", *options)):
+            pass
+        assert verified.count("completed successfully") == 3, verified
+
+
 def verify_replicas(tools, cluster):
     """The tool goes on until it is ended."""
     with subprocess.Popen(

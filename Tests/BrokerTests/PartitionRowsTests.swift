@@ -17,20 +17,20 @@ import Testing
         request.replicaId = -1
         request.topics = [
             topic("t", [(5, -1), (0, -1), (9, -1), (3, -2), (4, -1), (2, 7), (2, 7), (1, -99), (1, -1)]),
-            topic("missing", [(0, -1)]), topic("t", [(1, -1), (2, -6)]),
+            topic("missing", [(0, -1)]), topic("t", [(1, -1), (6, -6)]),
         ]
         let response = try client.ask(request, version: 10)
-        #expect(response.topics.map(\.name) == ["t", "missing", "t"])
+        #expect(response.topics.map(\.name) == ["t", "missing"])
         let rows = response.topics.map {
             $0.partitions.map { [Int64($0.partitionIndex), Int64($0.errorCode), $0.offset] }
         }
         #expect(
             rows == [
-                // A partition that occurs twice is refused, with one row.
-                [[5, 0, 5], [0, 0, 0], [9, 3, -1], [3, 0, 0], [4, 0, 4], [2, 42, -1], [1, 42, -1]],
+                // A partition that occurs twice is refused, with one row. The timestamp -6 exists only since version 11.
+                [
+                    [5, 0, 5], [0, 0, 0], [9, 3, -1], [3, 0, 0], [4, 0, 4], [2, 42, -1], [1, 42, -1], [6, 35, -1],
+                ],
                 [[0, 3, -1]],
-                // The timestamp -6 exists only since version 11.
-                [[1, 0, 1], [2, 35, -1]],
             ])
     }
 

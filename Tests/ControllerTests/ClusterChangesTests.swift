@@ -133,6 +133,20 @@ import Testing
         return Set(cluster.controller.image.allClientQuotas.filter { filter.matches($0.entity) }.map(\.values))
     }
 
+    @Test func aQuotaOrAnEntityThatIsNamedTwiceIsRefused() throws {
+        var cluster = try TestCluster()
+        let twice = [("producer_byte_rate", 5.0, false), ("producer_byte_rate", 6, false)]
+        #expect(try alter(&cluster, [("client-id", "c")], twice) == ErrorCode.invalidRequest.rawValue)
+        var entry = AlterClientQuotasRequest.EntryData()
+        (entry.entity, entry.ops) = ([.init()], [.init()])
+        (entry.entity[0].entityType, entry.entity[0].entityName) = ("client-id", "c")
+        (entry.ops[0].key, entry.ops[0].value) = ("producer_byte_rate", 5)
+        var request = AlterClientQuotasRequest()
+        request.entries = [entry, entry]
+        let result = cluster.controller.alterClientQuotas(request)
+        #expect(result.records.isEmpty && result.reply.entries.map(\.errorCode) == [ErrorCode.invalidRequest.rawValue])
+    }
+
     @Test func quotasAreSetFoundAndRemoved() throws {
         var cluster = try TestCluster()
         let client: [Part] = [("client-id", "c")]

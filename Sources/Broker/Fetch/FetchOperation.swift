@@ -76,8 +76,9 @@ final class FetchOperation: ParkedFetch {
         }
         let (destination, topicID) = desk.locate(read.interest.target.key, &session.recentTopics)
         switch destination {
+        case .broker, .nobody(.notLeaderOrFollower):
+            read.fetched = FetchedPartition(index: wanted.index, error: .notLeaderOrFollower)
         case .nobody(let error): read.fetched = FetchedPartition(index: wanted.index, unread: error)
-        case .broker: read.fetched = FetchedPartition(index: wanted.index, unread: .notLeaderOrFollower)
         case .here(let hosted):
             read.source = .here(hosted)
             // The partition is read even if there is no room left for records: the answer needs its offsets and errors.

@@ -40,8 +40,8 @@ enum ListOffsetsHandler {
         let body = try context.decode(
             ListOffsetsRequest.self, maximumElements: context.limits.partitions)
         let version = context.version
-        let reader = Reader(version: version, isConsumer: body.replicaId < 0, readsCommitted: body.isolationLevel == 1)
-        context.gather(body.topics) { topic, gathering in
+        let reader = Reader(version: version, replicaID: body.replicaId, readsCommitted: body.isolationLevel == 1)
+        context.gather(body.topics.merged) { topic, gathering in
             guard context.may(.describe, .topic(topic.name)) else {
                 return gathering.add(all: topic.partitions.map { failed($0, .topicAuthorizationFailed) })
             }
@@ -61,8 +61,12 @@ enum ListOffsetsHandler {
     /// The kind of client, which determines up to where the log is searched.
     private struct Reader {
         let version: Int16
-        let isConsumer: Bool
+        let replicaID: Int32
         let readsCommitted: Bool
+
+        var isConsumer: Bool { replicaID == -1 }
+        /// Tools that compare replicas name the replica -2, which followers answer too.
+        var mustAskLeader: Bool { replicaID != -2 }
 
         func end(of local: HostedPartition) -> Int64 {
             guard isConsumer else { return local.log.logEndOffset }
@@ -85,7 +89,8 @@ enum ListOffsetsHandler {
                 gathering.add(failed(partition, .unsupportedVersion))
                 continue
             }
-            gathering.ask(topic.name, partition.partitionIndex, failed: { failed(partition, $0) }) { local, reply in
+            gathering.ask(topic.name, partition.partitionIndex, mustLead: false, failed: { failed(partition, $0) }) {
+                local, reply in
                 find(partition, local, reader, reply)
             }
         }
@@ -114,7 +119,8 @@ enum ListOffsetsHandler {
         _ wanted: ListOffsetsRequest.ListOffsetsPartition, _ local: HostedPartition, _ reader: Reader,
         _ reply: @escaping (Row) -> Void
     ) {
-        if let error = local.checkLeaderEpoch(LeaderEpoch(wanted.currentLeaderEpoch)) {
+        let epoch = LeaderEpoch(wanted.currentLeaderEpoch)
+        if let error = PartitionReader.refusal(by: local, epoch: epoch, mustLead: reader.mustAskLeader) {
             return reply(failed(wanted, error))
         }
         var row = Row()

@@ -129,8 +129,19 @@ enum MetadataHandler {
             partition.isrNodes = state.inSyncReplicas.map(\.rawValue)
             partition.offlineReplicas = view.offlineReplicas(of: state)
             partition.errorCode = view.error(of: state, knowsListeners: context.version >= 6).rawValue
+            if context.version == 0 { partition.leaveOutOfflineReplicas() }
             return partition
         }
         return row
+    }
+}
+
+extension MetadataResponse.MetadataResponsePartition {
+    /// Clients of version 0 look each replica up among the brokers of the answer.
+    fileprivate mutating func leaveOutOfflineReplicas() {
+        let offline = offlineReplicas
+        replicaNodes.removeAll(where: offline.contains)
+        isrNodes.removeAll(where: offline.contains)
+        if errorCode == 0, !offline.isEmpty { errorCode = ErrorCode.replicaNotAvailable.rawValue }
     }
 }

@@ -13,7 +13,9 @@ enum DeleteRecordsHandler {
         let body = try context.decode(
             DeleteRecordsRequest.self, maximumElements: context.limits.partitions)
         let timeout = Interval.milliseconds(Int64(max(body.timeoutMs, 0)))
-        context.gather(body.topics) { topic, gathering in
+        var topics = body.topics.merged
+        for place in topics.indices { topics[place].partitions = topics[place].partitions.lastOfEach(\.partitionIndex) }
+        context.gather(topics) { topic, gathering in
             guard context.may(.delete, .topic(topic.name)) else {
                 return gathering.add(all: topic.partitions.map { failed($0.partitionIndex, .topicAuthorizationFailed) })
             }

@@ -8,30 +8,42 @@ import Partitions
 
 /// AlterReplicaLogDirs, versions 1 and 2. Version 2 added flexible encoding. The answer is sent when the moves have
 /// begun; DescribeLogDirs shows their progress.
+///
+/// Any replica can be moved. For one that this broker does not have yet, the directory is remembered and the answer is
+/// REPLICA_NOT_AVAILABLE, after which `kafka-reassign-partitions.sh` asks again (KIP-113).
 enum AlterReplicaLogDirsHandler {
     typealias Row = AlterReplicaLogDirsResponse.AlterReplicaLogDirPartitionResult
 
     private struct Move {
+        let id: TopicPartition
         let path: String
-        let topic: AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic
     }
 
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             AlterReplicaLogDirsRequest.self, maximumElements: context.limits.partitions)
-        let moves = body.dirs.flatMap { directory in directory.topics.map { Move(path: directory.path, topic: $0) } }
-        let paths = Set(context.view.context.directories.map(\.path))
+        let moves = body.dirs.flatMap { directory in
+            directory.topics.flatMap { topic in
+                topic.partitions.map {
+                    Move(id: TopicPartition(topic: topic.name, partition: $0), path: directory.path)
+                }
+            }
+        }
+        let topics = Dictionary(grouping: moves) { Name($0.id.topic) }.sorted { $0.key < $1.key }
         let denial = context.denial(.alter, .cluster)
-        context.gather(moves) { move, gathering in
-            if let denial { return gathering.add(all: move.topic.partitions.map { row($0, denial.code) }) }
-            begin(move, gathering, paths)
-        } response: { moves in
-            var byName: [Name: [Row]] = [:]
-            for (move, rows) in moves { byName[Name(move.topic.name), default: []] += rows }
+        context.gather(topics) { topic, gathering in
+            for move in topic.value.lastOfEach(\.id.partition) {
+                if let denial {
+                    gathering.add(row(move.id.partition, denial.code))
+                } else {
+                    begin(move, gathering, context)
+                }
+            }
+        } response: { topics in
             var response = AlterReplicaLogDirsResponse()
-            response.results = byName.sorted { $0.key < $1.key }.map { name, rows in
+            response.results = topics.map { topic, rows in
                 var result = AlterReplicaLogDirsResponse.AlterReplicaLogDirTopicResult()
-                result.topicName = name.text
+                result.topicName = topic.key.text
                 result.partitions = rows
                 return result
             }
@@ -39,17 +51,16 @@ enum AlterReplicaLogDirsHandler {
         }
     }
 
-    private static func begin(_ move: Move, _ gathering: Gathering<Row>, _ paths: Set<String>) {
-        for index in move.topic.partitions {
-            guard paths.contains(move.path) else {
-                gathering.add(row(index, .logDirNotFound))
-                continue
-            }
-            let path = move.path
-            gathering.ask(move.topic.name, index, failed: { row(index, $0) }) { hosted, reply in
-                reply(row(index, hosted.move(to: path)))
-            }
+    private static func begin(_ move: Move, _ gathering: Gathering<Row>, _ context: RequestContext) {
+        let (host, index, path) = (context.desks.partitions, move.id.partition, move.path)
+        guard let place = host.environment.directories.firstIndex(where: { $0.path == path }) else {
+            return gathering.add(row(index, .logDirNotFound))
         }
+        PreferredDirectory.set(DirectoryIndex(place), for: move.id, on: host)
+        gathering.ask(
+            move.id.topic, index, mustLead: false,
+            failed: { row(index, $0 == .notLeaderOrFollower ? .replicaNotAvailable : $0) },
+            { hosted, reply in reply(row(index, hosted.move(to: path))) })
     }
 
     private static func row(_ index: Int32, _ error: ErrorCode) -> Row {

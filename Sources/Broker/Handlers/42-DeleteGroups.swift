@@ -1,3 +1,4 @@
+import Bytes
 import GroupCoordinator
 import KafkaProtocol
 import KafkaProtocolMore
@@ -8,13 +9,14 @@ enum DeleteGroupsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             DeleteGroupsRequest.self, maximumElements: context.limits.topics)
+        let groups = body.groupsNames.lastOfEach { Name($0) }
         context.answer(
-            byGroups: body.groupsNames.map { ($0, .deleteGroup($0)) }, needs: .delete,
+            byGroups: groups.map { ($0, .deleteGroup($0)) }, needs: .delete,
             row: { (reply) -> ErrorCode? in if case .deleteGroup(let error) = reply { error } else { nil } },
             failed: { $1 },
             response: { errors in
                 var response = DeleteGroupsResponse()
-                response.results = zip(body.groupsNames, errors).map { group, error in
+                response.results = zip(groups, errors).map { group, error in
                     var row = DeleteGroupsResponse.DeletableGroupResult()
                     row.groupId = group
                     row.errorCode = error.rawValue

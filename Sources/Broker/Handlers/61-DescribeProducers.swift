@@ -6,7 +6,7 @@ import LogStorage
 import Metadata
 import Partitions
 
-/// DescribeProducers, version 0: the active producers of a partition.
+/// DescribeProducers, version 0: the active producers of a partition, as its leader or a follower knows them.
 enum DescribeProducersHandler {
     typealias Row = DescribeProducersResponse.PartitionResponse
 
@@ -19,7 +19,7 @@ enum DescribeProducersHandler {
                 if let problem {
                     gathering.add(failed(index, problem.code, problem.message))
                 } else {
-                    gathering.ask(topic.name, index, failed: { failed(index, $0) }) { local, reply in
+                    gathering.ask(topic.name, index, mustLead: false, failed: { failed(index, $0) }) { local, reply in
                         reply(describe(local, index))
                     }
                 }

@@ -22,8 +22,10 @@ final class Gathering<Row: Sendable> {
 
     /// Adds a row to the current topic. `question` runs on the shard that has the partition, and replies with the row,
     /// exactly once. If the partition is not available, `failed` makes the row from the error.
+    ///
+    /// - Parameter mustLead: false if `question` also runs at a follower.
     func ask(
-        _ topic: String, _ partition: Int32, failed: @escaping @Sendable (ErrorCode) -> Row,
+        _ topic: String, _ partition: Int32, mustLead: Bool = true, failed: @escaping @Sendable (ErrorCode) -> Row,
         _ question: @escaping @Sendable (HostedPartition, _ reply: @escaping (Row) -> Void) -> Void
     ) {
         guard let entry = host.topics[topic], let route = entry.route(partition) else {
@@ -31,7 +33,7 @@ final class Gathering<Row: Sendable> {
         }
         let slot = reserve()
         host.ask(
-            route.shard, entry.id, partition,
+            route.shard, entry.id, partition, mustLead: mustLead,
             { served, reply in
                 switch served {
                 case .success(let hosted): question(hosted, reply)

@@ -1,4 +1,5 @@
 import Bytes
+import KafkaProtocol
 import KafkaProtocolMore
 import Partitions
 
@@ -26,7 +27,22 @@ protocol PartitionIndexed {
     var partitionIndex: Int32 { get }
 }
 
+extension Array {
+    /// Of elements with the same key only the last one, as when Kafka reads a request into a map.
+    func lastOfEach<Key: Hashable>(_ key: (Element) -> Key) -> [Element] {
+        var seen: Set<Key> = []
+        return reversed().filter { seen.insert(key($0)).inserted }.reversed()
+    }
+}
+
 extension Array where Element: PartitionRows {
+    /// Each topic once, with the partitions of all its elements.
+    var merged: [Element] {
+        var topics: [Element] = []
+        topics.merge(self)
+        return topics
+    }
+
     /// Appends the topics of `others`. Partitions of a topic that is already here are added to that topic.
     mutating func merge(_ others: [Element]) {
         var places = Dictionary(enumerated().map { ($1.key, $0) }, uniquingKeysWith: { first, _ in first })
@@ -58,6 +74,8 @@ extension Array where Element: PartitionRows, Element.Partition: PartitionIndexe
     }
 }
 
+extension DeleteRecordsRequest.DeleteRecordsTopic: PartitionRows {}
+extension ListOffsetsRequest.ListOffsetsTopic: PartitionRows {}
 extension OffsetCommitRequest.OffsetCommitRequestTopic: PartitionRows {}
 extension OffsetCommitRequest.OffsetCommitRequestPartition: PartitionIndexed {}
 extension OffsetCommitResponse.OffsetCommitResponseTopic: PartitionRows {}

@@ -5,6 +5,7 @@ import Files
 import GroupCoordinator
 import KafkaProtocol
 import LogStorage
+import Metadata
 import Partitions
 import Replication
 import Runtime
@@ -41,7 +42,9 @@ final class MarkerWriter {
 
     /// `then` runs once, on this shard; without an error when all in-sync replicas have the marker.
     func write(_ order: MarkerOrder, to partition: TopicPartition, then: @escaping (ErrorCode) -> Void) {
-        guard let entry = topics[partition.topic], let route = entry.route(partition.partition) else {
+        guard let entry = topics[partition.topic], let route = entry.route(partition.partition),
+            route.state.replicas.contains(topics.nodeID)
+        else {
             return then(.unknownTopicOrPartition)
         }
         let key = PartitionKey(topicID: entry.id, partition: partition.partition)

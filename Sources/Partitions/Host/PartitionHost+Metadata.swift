@@ -111,6 +111,7 @@ extension PartitionHost {
         for index in entry.partitions.indices {
             let key = PartitionKey(topicID: id, partition: Int32(index))
             roster.movedAway.remove(key)
+            roster.preferredDirectories[key] = nil
             if let partition = roster[key] { remove(partition, of: entry, rest) }
         }
     }

@@ -1,5 +1,6 @@
 import Bytes
 import Configuration
+import DiskScheduler
 import Files
 import LogStorage
 import Logging
@@ -42,8 +43,7 @@ final class PartitionOpener {
                 roster.movedAway.contains(PartitionKey(name))
                 ? nil : resources.environment.directory(of: name.id, topicID: name.topicID)
             let partition = PartitionLifecycle(
-                name.id, topicID: name.topicID, directory: known ?? roster.leastUsed(where: isOpen), isNew: known == nil
-            )
+                name.id, topicID: name.topicID, directory: known ?? chooseDirectory(for: name), isNew: known == nil)
             roster.add(partition)
             if known == nil {
                 claims[partition.directory, default: []].append(partition.name)
@@ -55,6 +55,13 @@ final class PartitionOpener {
             resources.keeper(of: directory).mailbox.post(.claim(claims, reply: answers))
         }
         openMore()
+    }
+
+    private func chooseDirectory(for name: NameClaim) -> DirectoryIndex {
+        guard let preferred = roster.preferredDirectories.removeValue(forKey: PartitionKey(name)), isOpen(preferred),
+            !resources.disk.isFailed(preferred)
+        else { return roster.leastUsed(where: isOpen) }
+        return preferred
     }
 
     /// Whether new partitions may be put into the log directory.

@@ -6,6 +6,8 @@ final class PartitionRoster {
     /// Partitions of present topics that had a directory at the start of the broker, and were moved away before or after it. They
     /// may come back, without the files that they had at the start.
     var movedAway: Set<PartitionKey> = []
+    /// Where partitions of present topics are to be created that this broker does not have yet.
+    var preferredDirectories: [PartitionKey: DirectoryIndex] = [:]
     /// Partitions in each log directory.
     private var counts: [Int]
 

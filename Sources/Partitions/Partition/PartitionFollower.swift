@@ -103,6 +103,8 @@ public struct PartitionFollower {
 
     /// Takes up where the leader's log starts and what is committed.
     public func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64) {
+        // Answers still arrive while the log is closed for the end of a move.
+        guard !replica.isClosed else { return }
         replica.leaderTold(
             highWatermark: highWatermark, logStartOffset: logStartOffset, into: &resources.outcomes.acknowledgements)
         hosted.retention.followLeaderStart()

@@ -54,9 +54,15 @@ public struct PartitionReader {
     /// The broker that follows; nil for a consumer.
     private var follower: NodeID? { options.replicaID < 0 ? nil : NodeID(options.replicaID) }
     /// Consumers may read from followers from version 11 on (KIP-392).
-    private var mayReadFollower: Bool {
-        guard case .follower = hosted.replica.role else { return false }
-        return follower == nil && options.version >= 11
+    private var mayReadFollower: Bool { follower == nil && options.version >= 11 }
+
+    /// Why a replica does not answer a request that reads; nil if it does. As in Kafka the epoch is checked before the role, so a
+    /// follower too tells a client whose metadata is the older one (KIP-320).
+    ///
+    /// - Parameter epoch: the leader epoch that the client knows; negative if it knows none.
+    public static func refusal(by hosted: HostedPartition, epoch: LeaderEpoch, mustLead: Bool) -> ErrorCode? {
+        guard hosted.replica.role != .none else { return .notLeaderOrFollower }
+        return hosted.checkLeaderEpoch(epoch) ?? (hosted.replica.isLeader || !mustLead ? nil : .notLeaderOrFollower)
     }
 
     /// Sends a consumer to a replica in its rack (KIP-392). nil if the consumer has to read here.
@@ -76,11 +82,14 @@ public struct PartitionReader {
 
     /// What can be told without the disk; nil where `readFromDisk` has to follow.
     public mutating func read() -> FetchedPartition? {
-        // A broker that has no replica of the partition cannot follow it.
-        if let follower, !hosted.replica.isFollowed(by: follower) { return refused(.notLeaderOrFollower) }
-        guard hosted.replica.isLeader || mayReadFollower else { return refused(.notLeaderOrFollower) }
-        if PlantedBug.epochAdoptedFromFetch.isOn { adoptEpoch() }
-        if let error = hosted.checkLeaderEpoch(LeaderEpoch(wanted.currentLeaderEpoch)) { return refused(error) }
+        let epoch = LeaderEpoch(wanted.currentLeaderEpoch)
+        let isUnknownFollower = follower.map { !hosted.replica.isFollowed(by: $0) } ?? false
+        if PlantedBug.epochAdoptedFromFetch.isOn, !isUnknownFollower { adoptEpoch() }
+        if let error = PartitionReader.refusal(by: hosted, epoch: epoch, mustLead: !mayReadFollower) {
+            return refused(error)
+        }
+        // A new replica may learn of its assignment before the leader does.
+        if isUnknownFollower { return refused(epoch < 0 ? .notLeaderOrFollower : .unknownLeaderEpoch) }
         var marks = marks
         if PlantedBug.offsetCountedBeforeComparison.isOn, let follower {
             noteProgress(of: follower, min(wanted.fetchOffset, log.logEndOffset))

@@ -92,6 +92,7 @@ public struct PartitionRoute {
 public enum RequestDestination {
     case here(HostedPartition)
     case shard(ShardIndex)
+    /// `none` while the partition has no leader.
     case broker(NodeID, leaderEpoch: LeaderEpoch)
     /// Nothing serves the partition now.
     case nobody(ErrorCode)

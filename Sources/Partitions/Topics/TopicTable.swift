@@ -36,10 +36,7 @@ public final class TopicTable {
     public func destination(_ entry: TopicEntry, _ partition: Int32) -> RequestDestination {
         guard let route = entry.route(partition) else { return .nobody(.unknownTopicOrPartition) }
         if let hosted = route.hosted, hosted.replica.isLeader { return .here(hosted) }
-        if route.leader != nodeID {
-            return route.leader == .none
-                ? .nobody(.leaderNotAvailable) : .broker(route.leader, leaderEpoch: route.leaderEpoch)
-        }
+        if route.leader != nodeID { return .broker(route.leader, leaderEpoch: route.leaderEpoch) }
         return route.shard == shard ? .nobody(route.refusal) : .shard(route.shard)
     }
 
