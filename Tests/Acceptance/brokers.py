@@ -193,8 +193,9 @@ Configuration:
 """
 
 
-def format_kafka_directory(properties):
-    cluster = uuid.uuid4().hex[:22]
+def format_kafka_directory(properties, cluster=None):
+    """With the id of a `cluster` the settings name its controllers; else the broker is alone."""
+    options = ["-t", cluster] if cluster else ["--standalone", "-t", uuid.uuid4().hex[:22]]
     subprocess.run(
-        [f"{KAFKA_HOME}/bin/kafka-storage.sh", "format", "--standalone", "-t", cluster, "-c", str(properties)],
+        [f"{KAFKA_HOME}/bin/kafka-storage.sh", "format", *options, "-c", str(properties)],
         check=True, capture_output=True, timeout=120)

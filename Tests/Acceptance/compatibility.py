@@ -1,15 +1,16 @@
-"""Writes docs/COMPATIBILITY.md from the list of differences that the wire comparison accepts."""
+"""Writes docs/COMPATIBILITY.md from the lists of differences that the wire comparisons accept."""
 from itertools import groupby
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 ACCEPTED = ROOT / "Tests/Acceptance/wire-accept.txt"
+ACCEPTED_IN_A_CLUSTER = ROOT / "Tests/Acceptance/wire-cluster-accept.txt"
 DOCUMENT = ROOT / "docs/COMPATIBILITY.md"
 
 INTRODUCTION = """\
 # Where Martlet differs from Apache Kafka 4.3
 
-This page is made by `make compatibility` from `Tests/Acceptance/wire-accept.txt`: do not edit it.
+This page is made by `make compatibility` from `wire-accept.txt` and `wire-cluster-accept.txt` in `Tests/Acceptance`: do not edit it.
 
 Martlet's answers to some 570 scenarios of raw requests (framing, ApiVersions, Metadata, Produce, idempotence, Fetch and
 fetch sessions, offsets, topics, configuration, the cluster's own APIs, and groups: coordinators, the classic protocol, the
@@ -17,15 +18,15 @@ consumer protocol of KIP-848, and committed offsets) are compared with those of 
 are the differences that are known and meant; any other fails the tests. A line goes when the feature that it waits for
 comes.
 
+Some 850 further answers are [compared on three brokers](../Tests/Acceptance/test_wire_cluster.py): at a partition's leader, at its
+follower, at a broker without it, at the wrong coordinator, while a broker is stopped, and with names that a request repeats.
+
 What the comparison leaves open, because a broker is free there: ids, epochs and addresses of its own, the texts of error
 messages, and throttle times.
 
-Not among the scenarios, and different as long as there is one broker:
+Not among the scenarios, and different:
 
 * A running broker cannot be unregistered (Kafka lets it be, and it stops working).
-* Replicas cannot be moved to other brokers. The replicas of a partition can be brought into another order, and a partition
-  moves between the log directories of its broker while it is served; a move that a restart interrupts has to be asked for
-  again.
 * `listeners` and `listener.security.protocol.map` change at a restart only.
 * A lowered `retention.ms` or `retention.bytes` deletes old segments at once; Kafka waits for its next check, up to 5 minutes.
 * The patterns of client metrics subscriptions are not compiled: of wrong ones only unbalanced brackets are refused.
@@ -78,7 +79,7 @@ def sections(text):
 
 def document():
     parts = [INTRODUCTION]
-    for section, rows in sections(ACCEPTED.read_text()):
+    for section, rows in sections(ACCEPTED.read_text() + ACCEPTED_IN_A_CLUSTER.read_text()):
         parts.append(f"\n{section}\n\n| Why | Part of the answer | Scenarios |\n|---|---|---|\n")
         for (reason, part), group in groupby(rows, key=lambda row: (row[2], row[1])):
             part = "the whole answer" if part == "*" else f"`{part}`"

@@ -1,0 +1,228 @@
+"""Raw requests to each of three brokers, Martlet's or Apache Kafka's, with the answers in a form that can be compared.
+
+The codec and the normalisation are those of the wire comparison, the package `wire` in WIRE_HOME.
+"""
+import contextlib
+import importlib
+import itertools
+import sys
+import time
+import types
+from concurrent.futures import ThreadPoolExecutor
+
+import brokers
+import clusters
+from reserved_ports import reserve_ports
+
+SETTINGS = {
+    "num.partitions": 1, "default.replication.factor": 1, "min.insync.replicas": 1, "auto.create.topics.enable": "false",
+    "auto.leader.rebalance.enable": "false", "group.initial.rebalance.delay.ms": 0, "log.retention.ms": -1,
+    "log.roll.ms": 1 << 50,
+    "offsets.topic.num.partitions": 2, "offsets.topic.replication.factor": 2, "transaction.state.log.num.partitions": 2,
+    "transaction.state.log.replication.factor": 2, "transaction.state.log.min.isr": 1,
+}
+# Each cluster chooses these by itself.
+NOT_COMPARED = ("ControllerId",)
+
+
+def load_wire():
+    if brokers.WIRE_HOME not in sys.path:
+        sys.path.append(brokers.WIRE_HOME)
+    sys.dont_write_bytecode = True
+    names = ("client", "compare", "normalise", "records", "schema")
+    return types.SimpleNamespace(**{name: importlib.import_module(f"wire.{name}") for name in names})
+
+
+def log_directories(broker):
+    return [str(broker.directory / name) for name in ("data", "more-data")]
+
+
+class KafkaNode(brokers.Broker):
+    """A broker of a Kafka cluster. Node 1 is its controller too."""
+
+    CLUSTER_ID = "d2lyZS1jb21wYXJpc29uMw"
+    ready_within = 240
+
+    def __init__(self, directory, node, port, controller_port):
+        super().__init__(directory, prefix=[
+            "env", "KAFKA_HEAP_OPTS=-Xmx320m", "KAFKA_OPTS=-XX:TieredStopAtLevel=1", f"KAFKA_LOG4J={directory}/log4j2.yaml"])
+        self.port = port
+        listener, controller = f"PLAINTEXT://{self.address}", f"127.0.0.1:{controller_port}"
+        self.settings = SETTINGS | {
+            "node.id": node, "process.roles": "broker,controller" if node == 1 else "broker",
+            "listeners": f"{listener},CONTROLLER://{controller}" if node == 1 else listener, "advertised.listeners": listener,
+            "controller.listener.names": "CONTROLLER", "controller.quorum.voters": f"1@{controller}",
+            "log.dirs": ",".join(log_directories(self)), "log.cleaner.dedupe.buffer.size": 2 << 20,
+            "broker.session.timeout.ms": 60_000, "initial.broker.registration.timeout.ms": self.ready_within * 1000}
+
+    def command(self):
+        properties = self.directory / "server.properties"
+        properties.write_text("".join(f"{key}={value}\n" for key, value in self.settings.items()))
+        (self.directory / "log4j2.yaml").write_text(brokers.LOGGING)
+        brokers.format_kafka_directory(properties, self.CLUSTER_ID)
+        return [f"{brokers.KAFKA_HOME}/bin/kafka-run-class.sh", "kafka.Kafka", str(properties)]
+
+    ready_port = brokers.Kafka.ready_port
+
+
+@contextlib.contextmanager
+def kafka_cluster(directory):
+    controller_port, *ports = reserve_ports(4)
+    nodes = [KafkaNode(directory / f"broker-{node}", node, port, controller_port) for node, port in enumerate(ports, 1)]
+    with contextlib.ExitStack() as stack:
+        for node in nodes:
+            stack.push(node)
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(KafkaNode.start, nodes))
+        yield nodes
+
+
+@contextlib.contextmanager
+def martlet_cluster(directory):
+    cluster = clusters.Cluster(directory, SETTINGS | {"martlet.shards": 3})
+    for broker in cluster.brokers:
+        broker.settings["log.dirs"] = ",".join(log_directories(broker))
+    with cluster:
+        yield cluster.brokers
+
+
+def name_in_partition(prefix, partition):
+    """A group id or transactional id whose coordinator leads that one of two partitions. Java's hash of a string has the
+    parity of the sum of its characters."""
+    names = (f"{prefix}-{number}" for number in itertools.count())
+    return next(name for name in names if sum(name.encode()) % 2 == partition)
+
+
+class Session:
+    """The scenarios' access to a cluster. `answers` has what is compared, by scenario and step."""
+
+    def __init__(self, nodes):
+        self.wire = load_wire()
+        self.brokers = dict(enumerate(nodes, 1))
+        self.running = list(self.brokers)
+        self.answers, self.steps, self.topic_ids = {}, {}, {}
+        self.changes = itertools.count(1_000_000)
+        cluster = self.wait(1, "Metadata", 12, {"Topics": []}, lambda answer: len(answer["Brokers"]) == 3)
+        identity = types.SimpleNamespace(cluster_id=cluster["ClusterId"], host="127.0.0.1", port=None, node_id=None)
+        self.normaliser = self.wire.normalise.Normaliser(identity, "no names are made up")
+        self.create("barrier", [1])
+
+    def play(self, scenario):
+        self.steps = self.answers[scenario.__name__] = {}
+        scenario(self)
+
+    # Requests that are compared
+
+    def compare(self, label, api, version, fields, at=None):
+        """Sends a request to each running broker, or to those of `at`."""
+        for node in at or self.running:
+            answer = self.with_node_ids(self.ask(node, api, version, fields))
+            self.note(f"{api} v{version} at {node}, {label}", self.normaliser.response(api, version, answer, NOT_COMPARED))
+
+    def note(self, step, value):
+        assert step not in self.steps, step
+        self.steps[step] = value
+
+    def with_node_ids(self, value):
+        """Replaces each port by the id of the broker that listens on it."""
+        if isinstance(value, list):
+            return [self.with_node_ids(each) for each in value]
+        if not isinstance(value, dict):
+            return value
+        nodes = {broker.port: node for node, broker in self.brokers.items()}
+        return {key: nodes.get(each, each) if key == "Port" else self.with_node_ids(each) for key, each in value.items()}
+
+    # Preparations
+
+    def ask(self, node, api, version, fields):
+        with contextlib.closing(self.wire.client.Connection("127.0.0.1", self.brokers[node].port, "wire", 60)) as connection:
+            return connection.send(api, version, fields)
+
+    def wait(self, node, api, version, fields, is_done):
+        """Repeats a request until its answer is the expected one."""
+        deadline = time.monotonic() + 90
+        while not is_done(answer := self.ask(node, api, version, fields)):
+            assert time.monotonic() < deadline, f"{api} at {node}: {answer}"
+            time.sleep(0.05)
+        return answer
+
+    def settle(self):
+        """Waits until all running brokers have applied the changes so far. Kafka shows a change before it has applied it."""
+        resource = {"ResourceType": 2, "ResourceName": "barrier"}
+        for value in map(str, itertools.islice(self.changes, 2)):
+            self.ask(1, "IncrementalAlterConfigs", 1, {"Resources": [resource | {"Configs": [{"Name": "segment.ms", "Value": value}]}]})
+            for node in self.running:
+                self.wait(
+                    node, "DescribeConfigs", 4, {"Resources": [resource | {"ConfigurationKeys": ["segment.ms"]}]},
+                    lambda answer: [each["Value"] for each in answer["Results"][0]["Configs"]] == [value])
+
+    def create(self, topic, *partitions):
+        """Each further argument has the replicas of one partition."""
+        row = self.ask(1, "CreateTopics", 7, {"TimeoutMs": 30_000, "Topics": [assigned(topic, *partitions)]})["Topics"][0]
+        assert row["ErrorCode"] == 0, row
+        self.topic_ids[topic] = row["TopicId"]
+        self.normaliser.refs.bind("uuid", row["TopicId"], topic)
+        self.settle()
+
+    def partition(self, topic, is_done=bool, partition=0):
+        """The partition in the metadata of broker 1, once it is as expected."""
+        def row(answer):
+            return next((each for each in answer["Topics"][0]["Partitions"] if each["PartitionIndex"] == partition), None)
+        return row(self.wait(1, "Metadata", 12, {"Topics": [{"Name": topic}]}, lambda answer: row(answer) and is_done(row(answer))))
+
+    def move(self, topic, replicas, partition=0):
+        """Returns when the partition has these replicas, and the first of them leads."""
+        self.ask(1, "AlterPartitionReassignments", 0, reassignment(topic, replicas, partition))
+        self.partition(topic, lambda row: row["ReplicaNodes"] == replicas and sorted(row["IsrNodes"]) == sorted(replicas), partition)
+        self.ask(1, "ElectLeaders", 2, election(topic, partitions=[partition]))
+        self.partition(topic, lambda row: row["LeaderId"] == replicas[0], partition)
+        self.settle()
+
+    def producer(self, transactional_id=None, node=1):
+        fields = {"TransactionalId": transactional_id, "TransactionTimeoutMs": 900_000}
+        answer = self.wait(node, "InitProducerId", 4, fields, lambda answer: answer["ErrorCode"] == 0)
+        self.normaliser.refs.bind("producer", answer["ProducerId"], transactional_id or "idempotent")
+        return {"ProducerId": answer["ProducerId"], "ProducerEpoch": answer["ProducerEpoch"]}
+
+    def produce_request(self, topic, producer=None, transactional_id=None, partition=0, sequence=0):
+        """Two records in one batch."""
+        options = producer and {"producer_id": producer["ProducerId"], "producer_epoch": producer["ProducerEpoch"], "sequence": sequence}
+        batch = self.wire.records.batch(["a", "b"], transactional=bool(transactional_id), **options or {})
+        return {"TransactionalId": transactional_id, "Acks": -1, "TimeoutMs": 30_000, "TopicData": [
+            {"Name": topic, "TopicId": self.topic_ids[topic], "PartitionData": [{"Index": partition, "Records": batch}]}]}
+
+    def produce(self, topic, *arguments, node=1, **options):
+        self.wait(
+            node, "Produce", 12, self.produce_request(topic, *arguments, **options),
+            lambda answer: answer["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0)
+
+    def fetch_request(self, topic, replica=-1, isolation=0, **partition):
+        return {"ReplicaId": replica, "IsolationLevel": isolation, "MaxBytes": 1 << 20, "SessionEpoch": -1, "Topics": [{
+            "Topic": topic, "TopicId": self.topic_ids[topic], "Partitions": [{"PartitionMaxBytes": 1 << 20, **partition}]}]}
+
+    def await_high_watermark(self, topic, offset, nodes):
+        for node in nodes:
+            self.wait(
+                node, "Fetch", 12, self.fetch_request(topic, FetchOffset=offset),
+                lambda answer: answer["Responses"][0]["Partitions"][0]["HighWatermark"] == offset)
+
+    def stop(self, node):
+        self.brokers[node].stop(within=120)
+        self.running.remove(node)
+        for other in self.running:
+            self.wait(other, "Metadata", 12, {"Topics": []}, lambda answer: len(answer["Brokers"]) == len(self.running))
+        self.settle()
+
+
+def assigned(topic, *partitions):
+    """A topic of CreateTopics."""
+    return {"Name": topic, "NumPartitions": -1, "ReplicationFactor": -1, "Assignments": [
+        {"PartitionIndex": index, "BrokerIds": replicas} for index, replicas in enumerate(partitions)]}
+
+
+def reassignment(topic, replicas, partition=0):
+    return {"TimeoutMs": 30_000, "Topics": [{"Name": topic, "Partitions": [{"PartitionIndex": partition, "Replicas": replicas}]}]}
+
+
+def election(topic, kind=0, partitions=(0,)):
+    return {"ElectionType": kind, "TimeoutMs": 30_000, "TopicPartitions": [{"Topic": topic, "Partitions": list(partitions)}]}
