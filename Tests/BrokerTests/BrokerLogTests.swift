@@ -5,6 +5,7 @@ import KafkaProtocol
 import KafkaProtocolMore
 import Logging
 import Metadata
+import Runtime
 import Synchronization
 import Testing
 
@@ -177,6 +178,20 @@ final class Lines: LogSink {
         server.stop()
     }
 
+    @Test func theCoordinatorsOfAllShardsAreLoggedInOneLine() throws {
+        let cluster = try SimulatedCluster(seed: 1, brokers: 1) { _ in
+            ["martlet.shards": "3", "offsets.topic.num.partitions": "41", "offsets.topic.replication.factor": "1"]
+        }
+        var request = FindCoordinatorRequest()
+        request.key = "g"
+        _ = try ClusterClient(of: cluster).ask(1, request, 3...3)
+        cluster.pass(.seconds(5))
+        cluster.stop(1)
+        try cluster.start(1)
+        cluster.pass(.seconds(5))
+        #expect(lines.all.count { $0.contains("INFO group: loaded coordinators partitions=41 groups=0 seconds=") } == 2)
+    }
+
     @Test func groupsAreTold() throws {
         let directory = try TemporaryDirectory()
         let server = try start(directory.path)
@@ -184,7 +199,6 @@ final class Lines: LogSink {
         let client = try client(server)
         try client.findCoordinator(of: "log-group")
         #expect(lines.contains("DEBUG broker: connection opened", "listener=LOGTEST"))
-        #expect(lines.contains("INFO group: loaded coordinators shard=0 partitions=3 groups=0 seconds="))
         let joined = try client.join("log-group")
         #expect(joined.errorCode == 0)
         #expect(lines.contains("DEBUG group: joined group=log-group", "member=\(joined.memberId)", "client=test"))

@@ -20,6 +20,11 @@ final class CoordinatorHost {
     let groups: CoordinatorRegistry<GroupMachine>
     private(set) var series: GroupSeries
     private let news = GroupNewsLog()
+    private lazy var loads = CoordinatorLoadLog(on: loop) { [news] partitions, groups, duration in
+        news.log.logger.info(
+            "loaded coordinators",
+            metadata: ["partitions": .init(partitions), "groups": .init(groups), "seconds": .seconds(duration)])
+    }
     /// The rules that requests of groups are checked against. Every shard has them, because it checks the requests that
     /// it receives.
     private var groupRules: GroupRules
@@ -59,12 +64,7 @@ final class CoordinatorHost {
     /// were opened.
     func tellLoaded() {
         guard let load = groups.takeFinishedLoad() else { return }
-        news.log.logger.info(
-            "loaded coordinators",
-            metadata: [
-                "shard": "\(peers.index)", "partitions": .init(load.partitions), "groups": .init(load.keys),
-                "seconds": .seconds(loop.now - load.began),
-            ])
+        peers.tell(0) { $0.loads.add(load) }
     }
 
     // MARK: Metadata

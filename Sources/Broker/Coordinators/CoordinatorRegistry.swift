@@ -84,7 +84,7 @@ final class CoordinatorRegistry<Machine: CoordinatorMachine> {
     func tell(_ command: Machine.Command) { for coordinator in running.values { coordinator.tell(command) } }
 }
 
-/// Counts coordinators that are loaded at about the same time, so that they are logged in one line.
+/// Counts the coordinators of one shard that are loaded at the same time.
 struct CoordinatorLoad {
     private(set) var began = MonotonicTime.distantFuture
     private(set) var partitions = 0

@@ -21,6 +21,11 @@ final class TransactionHost {
     private let peers: Peers<TransactionHost>
     private let log = Logger(label: "transaction")
     private var refusals = LogLimiter(interval: 10_000)
+    private lazy var loads = CoordinatorLoadLog(on: loop) { [log] partitions, ids, duration in
+        log.info(
+            "loaded transaction coordinators",
+            metadata: ["partitions": .init(partitions), "ids": .init(ids), "seconds": .seconds(duration)])
+    }
 
     init(
         _ rules: TransactionRules, _ host: PartitionHost, _ writer: DecisionWriter, _ proposals: Proposals,
@@ -50,12 +55,7 @@ final class TransactionHost {
 
     func tellLoaded() {
         guard let load = coordinators.takeFinishedLoad() else { return }
-        log.info(
-            "loaded transaction coordinators",
-            metadata: [
-                "shard": "\(peers.index)", "partitions": .init(load.partitions), "ids": .init(load.keys),
-                "seconds": .seconds(loop.now - load.began),
-            ])
+        peers.tell(0) { $0.loads.add(load) }
     }
 
     private func heard(_ news: TransactionNews, of partition: Int32) {
