@@ -69,7 +69,9 @@ extension Diagnosis {
         if let configuration { examine(configuration) }
         examine(directories, configuration, now: machine.clock.now)
         if let configuration {
-            examine(ListenerFacts.read(configuration), holders: directories.compactMap(\.holder))
+            examine(
+                ListenerFacts.read(configuration), holders: directories.compactMap(\.holder),
+                hasOptions: !options.isEmpty)
             examine(SecurityFacts.read(configuration), now: machine.clock.now / 1_000)
         }
     }

@@ -50,6 +50,28 @@ struct ListenerDiagnosisTests {
         #expect(ListenerDiagnosisTests.codes(listener, holders: [broker]) == [])
     }
 
+    @Test(
+        arguments: [
+            ("martlet", false, "note listener.busy"), (nil, false, "note listener.busy"),
+            ("nginx", false, "error listener.taken"), ("martlet", true, "error listener.taken"),
+        ] as [(String?, Bool, String)])
+    func withoutOptionsARunningBrokerIsNoError(program: String?, hasOptions: Bool, expected: String) throws {
+        var listener = Self.local
+        listener.outcome = .taken(program.map { ProcessName(id: 7, program: $0) })
+        var diagnosis = Diagnosis()
+        diagnosis.examine([listener], holders: [], hasOptions: hasOptions)
+        let finding = try #require(diagnosis.findings.first)
+        #expect("\(finding.severity) \(finding.code)" == expected && !finding.fix.contains("kill"))
+        #expect(finding.fix.contains("martlet doctor --bootstrap localhost:9092") == (finding.severity == .note))
+    }
+
+    @Test func theBrokerOfAnotherUserMayHaveThePort() {
+        var listener = Self.local
+        listener.outcome = .taken(nil)
+        let broker = ProcessName(id: 7, program: "martlet")
+        #expect(ListenerDiagnosisTests.codes(listener, holders: [broker]) == ["note listener.busy"])
+    }
+
     @Test func loopbackIsNotForOthers() {
         let named = Self.listener(
             "", addresses: ["0.0.0.0", "::"], told: "localhost", toldAddresses: ["127.0.0.1"], isNamed: true)

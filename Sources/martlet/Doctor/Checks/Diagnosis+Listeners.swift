@@ -3,17 +3,19 @@ import Runtime
 
 /// Checks of the addresses at which clients reach a broker.
 extension Diagnosis {
-    /// - Parameter holders: the processes that have locked the log directories. If one of them uses an address, it is
-    ///   the checked broker itself.
-    mutating func examine(_ listeners: [ListenerFacts], holders: [ProcessName]) {
+    /// - Parameters:
+    ///   - holders: the processes that have locked the log directories. If one of them uses an address, it is the checked
+    ///     broker itself.
+    ///   - hasOptions: whether the user has described a broker. If not, one that runs on this machine is no obstacle.
+    mutating func examine(_ listeners: [ListenerFacts], holders: [ProcessName], hasOptions: Bool = true) {
         for listener in listeners {
-            examineAddress(listener, holders)
+            examineAddress(listener, holders, hasOptions: hasOptions)
             if let advertised = listener.advertised { examine(advertised, of: listener) }
             examineExposure(listener)
         }
     }
 
-    private mutating func examineAddress(_ listener: ListenerFacts, _ holders: [ProcessName]) {
+    private mutating func examineAddress(_ listener: ListenerFacts, _ holders: [ProcessName], hasOptions: Bool) {
         let place = "\(listener.name) \(listener.address)"
         let option = listener.key == "listeners" ? "--listen HOST:PORT" : "--set \(listener.key)=HOST:PORT"
         switch listener.outcome {
@@ -22,12 +24,9 @@ extension Diagnosis {
         case .taken(let holder):
             observe("listener", "\(place): taken")
             if let holder, holders.contains(holder) { return }
-            find(
-                .error, "listener.taken", "\(holder?.description ?? "another process") listens on \(listener.address)",
-                why: "The broker does not start.",
-                fix: holder.map { "stop it (kill \($0.id)), or choose another address: \(option)" }
-                    ?? "find it with sudo ss -ltnp 'sport = :\(listener.address.port)', or choose another address: \(option)"
-            )
+            // Only root sees which process of another user has a socket.
+            let mayBeMeant = holder.map { $0.isMartlet && !hasOptions } ?? (!hasOptions || !holders.isEmpty)
+            examineTaken(listener, by: holder, mayBeMeant: mayBeMeant, option: option)
         case .unresolved(let reason):
             observe("listener", "\(place): no address")
             find(
@@ -51,6 +50,26 @@ extension Diagnosis {
                 .error, "listener.failed", "listening on \(listener.address) fails: \(error)",
                 why: "The broker does not start.", fix: "choose another address: \(option)")
         }
+    }
+
+    /// - Parameter mayBeMeant: whether the process may be the broker that the user wants to check.
+    private mutating func examineTaken(
+        _ listener: ListenerFacts, by holder: ProcessName?, mayBeMeant: Bool, option: String
+    ) {
+        let what = "\(holder?.description ?? "another process") listens on \(listener.address)"
+        let search = holder == nil ? "; sudo ss -ltnp 'sport = :\(listener.address.port)' shows the process" : ""
+        guard mayBeMeant else {
+            let check = holder?.isMartlet == true ? "to check that broker, give its --config or --data; else " : ""
+            return find(
+                .error, "listener.taken", what, why: "A further broker does not start on this address.",
+                fix: "\(check)choose another address: \(option)\(search)")
+        }
+        guard listener.key == "listeners" else { return }
+        let address = listener.isWildcard ? HostPort(host: "localhost", port: listener.address.port) : listener.address
+        find(
+            .note, "listener.busy", what,
+            why: "If that is your broker, nothing is wrong with this. A further one needs another address.",
+            fix: "check the running broker: martlet doctor --bootstrap \(address)\(search)")
     }
 
     private mutating func examine(_ advertised: ListenerFacts.Advertised, of listener: ListenerFacts) {

@@ -5,6 +5,7 @@ struct ProcessName: Sendable, Equatable, CustomStringConvertible {
     let program: String?
 
     var description: String { program.map { "process \(id) (\($0))" } ?? "process \(id)" }
+    var isMartlet: Bool { program?.hasPrefix("martlet") ?? false }
 }
 
 extension ProcessName {
