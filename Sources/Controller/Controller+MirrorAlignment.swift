@@ -88,7 +88,10 @@ private struct TopicAlignment {
             throw ControllerError(.policyViolation, "\(name) is the name of an internal topic")
         }
         guard source.partitionCount <= room else {
-            throw ControllerError(.policyViolation, "it follows in the next round")
+            let limit = Controller.maximumPartitionsPerRequest
+            throw ControllerError(
+                .policyViolation,
+                source.partitionCount > limit ? "it has more than \(limit) partitions" : "it follows in the next round")
         }
         let brokers = Int16(clamping: image.brokers.count)
         var topic = CreateTopicsRequest.CreatableTopic()

@@ -36,13 +36,13 @@ enum EnvelopeHandler {
         let operation: AclOperation =
             switch action {
             case .describe: .describe
-            case .create, .alter, .delete, .promote, .recopy, .synchronize, .attend: .alter
+            case .create, .alter, .delete, .promote, .recopy, .synchronize, .attend, .dryRun: .alter
             case .report, .storeOffsets: .clusterAction
             }
         if let denial = context.denial(operation, .cluster) { return context.answer(EnvelopeResponse(denial)) }
         switch action {
         case .create, .alter, .delete, .promote, .recopy: change(command, action, context)
-        case .describe, .synchronize, .attend, .report, .storeOffsets:
+        case .describe, .synchronize, .attend, .report, .storeOffsets, .dryRun:
             context.desks.mirrors.serve(command, then: context.answerLater())
         }
     }

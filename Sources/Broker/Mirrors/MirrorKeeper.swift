@@ -47,9 +47,11 @@ final class MirrorKeeper {
     private var isCurrent = false
     private var attendedAt: MonotonicTime
     private var hasEnded = false
+    /// Set if the mirror does not exist: there is one round then, which stores nothing.
+    private let dryRun: MirrorDryRun?
 
-    init(_ name: String, _ settings: MirrorSettings, _ service: MirrorService) {
-        (self.name, self.settings, self.service) = (name, settings, service)
+    init(_ name: String, _ settings: MirrorSettings, _ service: MirrorService, dryRun: MirrorDryRun? = nil) {
+        (self.name, self.settings, self.service, self.dryRun) = (name, settings, service, dryRun)
         let desk = service.desk
         client = Result { () throws(InvalidMirror) in
             try Client(
@@ -58,6 +60,7 @@ final class MirrorKeeper {
         attendedAt = desk.loop.now
         schemas = (try? client.get()).flatMap { SchemaCopier(name, settings, $0, desk) }
         schemas?.changed = { [weak self] in self?.audit([$0], isConfirmed: $1) }
+        schemas?.dryRun = dryRun
         schedule(after: .zero)
     }
 
@@ -100,7 +103,7 @@ final class MirrorKeeper {
     private func begin() {
         let round = Round(began: loop.now, targetCluster: desk.view.clusterID)
         (round.isAwaited, isAwaited) = (isAwaited, false)
-        if settings.isAttended, loop.now - attendedAt > MirrorKeeper.patience {
+        if settings.isAttended, dryRun == nil, loop.now - attendedAt > MirrorKeeper.patience {
             log.warning("a mirror is paused, because the command that ran it is gone", metadata: ["mirror": "\(name)"])
             let pause = MirrorCommand(name, becomes: .paused)
             desk.proposals.decide { controller, _ in
@@ -154,6 +157,8 @@ final class MirrorKeeper {
                 guard round.survey.sourceCluster != round.survey.targetCluster else {
                     return finish(round, problem: "\(settings.source) is this cluster itself")
                 }
+                let known = Set(topics.map(\.name))
+                round.status.remarks += settings.topics.remarks(on: cluster.topics.keys.filter { !known.contains($0) })
                 surveyGroups(round, client)
             })
     }
@@ -204,6 +209,7 @@ final class MirrorKeeper {
             guard !hasEnded else { return }
             round.status.schemas = Int32(clamping: outcome.count)
             if let remark = outcome.remark { round.status.remarks.append(remark) }
+            round.status.remarks += outcome.limitations
             guard let problem = outcome.problem else { return align(round) }
             guard !copies.isEmpty else { return finish(round, problem: problem) }
             // The copies that exist keep their rules and offsets current, but no further one is made.
@@ -214,6 +220,7 @@ final class MirrorKeeper {
     }
 
     private func align(_ round: Round) {
+        guard dryRun == nil else { return predict(round) }
         desk.proposals.decide { [name, survey = round.survey] controller, random in
             controller.align(mirror: name, with: survey, using: &random)
         } then: { [self] remarks, change in
@@ -223,6 +230,18 @@ final class MirrorKeeper {
             round.status.remarks += remarks
             guard !round.offsets.isEmpty else { return finish(round) }
             service.describe(name) { [self] in if !hasEnded { storeOffsets(round, copies: $0.first?.topics ?? []) } }
+        }
+    }
+
+    private func predict(_ round: Round) {
+        desk.proposals.decide { [name, settings, survey = round.survey] controller, random in
+            ControllerResult(reply: controller.dryRun(mirror: name, settings, with: survey, using: &random))
+        } then: { [self] predicted, _ in
+            guard !hasEnded else { return }
+            guard let predicted else { return finish(round, problem: "the metadata of this cluster cannot be changed") }
+            round.status.topics = predicted.topics
+            round.status.remarks += predicted.remarks
+            finish(round, problem: predicted.problem)
         }
     }
 
@@ -263,6 +282,7 @@ final class MirrorKeeper {
 
     private func finish(_ round: Round, problem: String? = nil, retriesSoon: Bool = false) {
         round.status.problem = problem ?? round.status.problem
+        if let dryRun { return dryRun.ended(round.status) }
         let remarks = round.status.remarks
         if remarks.count > 100 { round.status.remarks = remarks.prefix(100) + ["and \(remarks.count - 100) more"] }
         if let problem = round.status.problem, problem != last?.status.problem, !retriesSoon {

@@ -29,6 +29,7 @@ final class MirrorService {
     unowned let desk: MirrorDesk
     private let offsets: OffsetCommitter
     private(set) var keepers: [String: MirrorKeeper] = [:]
+    private lazy var dryRuns = MirrorDryRuns(self)
     /// To other brokers, by their addresses.
     private var connections: [BrokerAddress: BrokerConnection] = [:]
 
@@ -56,12 +57,14 @@ final class MirrorService {
 
     func end() {
         for keeper in keepers.values { keeper.end() }
+        dryRuns.end()
         for connection in connections.values { connection.shut() }
         (keepers, connections) = ([:], [:])
     }
 
     func serve(_ command: MirrorCommand, then: @escaping (EnvelopeResponse) -> Void) {
         let (name, action) = (command.name, MirrorAction(rawValue: command.action))
+        if action == .dryRun { return dryRuns.begin(command, then: then) }
         if action == .report { return report(name, then: then) }
         guard view.image.mirrors.settings[name] != nil || name.isEmpty && action == .describe else {
             return then(EnvelopeResponse(.noMirror(name)))

@@ -13,6 +13,8 @@ final class SchemaCopier {
         var count = 0
         var remark: String?
         var problem: String?
+        /// In a dry run: what would not work in the copy.
+        var limitations: [String] = []
     }
 
     /// All that the last comparison depended on.
@@ -33,6 +35,8 @@ final class SchemaCopier {
     /// The last comparison that left nothing to write.
     private var last: (compared: Compared, conflict: String?)?
     private var hasEnded = false
+    /// Set for a dry run, in which nothing is stored.
+    var dryRun: MirrorDryRun?
 
     /// nil if the mirror copies no schemas.
     init?(_ name: String, _ settings: MirrorSettings, _ client: Client, _ desk: MirrorDesk) {
@@ -60,8 +64,11 @@ final class SchemaCopier {
             switch found {
             case .absent(let remark): then(Outcome(remark: remark))
             case .failed(let reason): then(Outcome(problem: "schemas cannot be read: \(reason)"))
-            case .read(let image, _) where image.schemaCount == 0: then(Outcome())
+            case .read(let image, _) where image.schemaCount == 0:
+                then(
+                    Outcome(remark: image.skippedRecords == 0 ? nil : "no record of the source's _schemas can be read"))
             case .read(let image, let revision):
+                let then = dryRun == nil ? then : addingLimitations(of: image, to: then)
                 let skipped = image.skippedRecords
                 let remark = skipped == 0 ? nil : "damaged records of the source's _schemas were skipped: \(skipped)"
                 let finish = { (problem: String?) in
@@ -149,6 +156,7 @@ final class SchemaCopier {
             guard !hasEnded else { return }
             let choice = MirrorCommand(
                 .alter, name, settings: [MirrorSettings.Key.schemaContext.rawValue: fits ? "." : "." + name])
+            if let dryRun { return dryRun.wouldAlter(choice) }
             desk.proposals.decide { controller, _ in
                 controller.changeMirror(choice)
             } then: { refusal, _ in
@@ -157,8 +165,20 @@ final class SchemaCopier {
         }
     }
 
+    private func addingLimitations(of image: RegistryImage, to then: @escaping (Outcome) -> Void) -> (Outcome) -> Void {
+        { [self] outcome in
+            workers.run(on: desk.loop) {
+                image.limitationsOfCopy()
+            } then: { limitations in
+                var outcome = outcome
+                outcome.limitations = limitations
+                then(outcome)
+            }
+        }
+    }
+
     private func write(_ requests: ArraySlice<RegistryRequest>, then: @escaping (String?) -> Void) {
-        guard !hasEnded, let request = requests.first else { return then(nil) }
+        guard !hasEnded, dryRun == nil, let request = requests.first else { return then(nil) }
         guard let operation = try? RegistryOperation(request) else { preconditionFailure("a route serves a copy") }
         desk.schemas.registry.serve(operation, changed: changed) { [self] response in
             if response.isSuccess { return write(requests.dropFirst(), then: then) }

@@ -1,5 +1,6 @@
 import KafkaProtocol
 import KafkaProtocolMore
+import Mirroring
 import Runtime
 
 extension Client {
@@ -12,6 +13,23 @@ extension Client {
                 return completion(.success(false))
             }
             completion(result.map(\.hasMirrors))
+        }
+    }
+
+    /// Asks what a new mirror would do. The broker first reads the source's topics, groups and schemas, which may take minutes.
+    public func dryRun(
+        mirror name: String, _ settings: MirrorSettings,
+        completion: @escaping (Result<MirrorStatus, ClientError>) -> Void
+    ) {
+        var request = EnvelopeRequest()
+        request.mirror = MirrorCommand(.dryRun, name, settings: settings.texts)
+        attempt(request, to: .controller, timeout: .seconds(600)) { result in
+            completion(
+                result.flatMap { response in
+                    response.mirrors.first.map(Result.success)
+                        ?? .failure(
+                            ClientError(response.errorCode, response.errorMessage, doing: "a dry run of the mirror"))
+                })
         }
     }
 

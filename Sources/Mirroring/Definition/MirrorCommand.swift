@@ -25,6 +25,8 @@ public enum MirrorAction: Int8, Sendable {
     case report
     /// Between brokers: has the other one commit the source's offsets for groups that it coordinates.
     case storeOffsets
+    /// Takes the settings of `create`, and changes nothing. The answer has the status that the mirror would have after its first round.
+    case dryRun
 }
 
 public enum CopyState: Int8, Sendable {

@@ -1,6 +1,6 @@
 /// Names, and prefixes with `*` at their end, as everywhere in Martlet.
 public struct NamePatterns: Sendable, Equatable, CustomStringConvertible {
-    private let patterns: [String]
+    private var patterns: [String]
 
     /// Patterns with commas between them; none if the text is empty.
     public init(_ text: String) throws(InvalidMirror) {
@@ -15,6 +15,13 @@ public struct NamePatterns: Sendable, Equatable, CustomStringConvertible {
 
     public func matches(_ name: String) -> Bool {
         patterns.contains { $0.hasSuffix("*") ? name.utf8.starts(with: $0.utf8.dropLast()) : $0 == name }
+    }
+
+    /// Those of the patterns that have this prefix.
+    func beginning(with prefix: String) -> NamePatterns {
+        var some = self
+        some.patterns.removeAll { !$0.hasPrefix(prefix) }
+        return some
     }
 
     /// Whether a pattern without `*` has the name.

@@ -6,6 +6,9 @@ public struct TopicSelection: Sendable, Equatable {
     /// The topic of schemas is never copied as a topic: its records would replace those of the target's own registry.
     public static let schemasTopic = "_schemas"
 
+    /// The beginnings of the names under which brokers and Martlet's commands keep their own state.
+    private static let reservedPrefixes = ["__martlet", "__cluster_metadata", "__remote_log_metadata"]
+
     public let included: NamePatterns
     public let excluded: NamePatterns
     /// Stands in front of each copy's name.
@@ -20,12 +23,31 @@ public struct TopicSelection: Sendable, Equatable {
         }
     }
 
-    /// Whether the source's topic with this name is copied. Those that begin with `__` have to be named exactly.
+    /// Whether the source's topic with this name is copied. A name that begins with `__` needs a pattern that does too, and a
+    /// reserved one has to be named exactly.
     public func selects(_ name: String) -> Bool {
-        guard !TopicName.isInternal(name), name != TopicSelection.schemasTopic, !excluded.matches(name) else {
-            return false
+        guard isMatched(name) else { return false }
+        if TopicSelection.isReserved(name) { return included.names(name) }
+        return !name.hasPrefix("__") || included.beginning(with: "__").matches(name)
+    }
+
+    /// A line for each of the source's topics that the patterns seem to select, and that is not copied.
+    public func remarks(on names: some Sequence<String>) -> [String] {
+        names.filter { isMatched($0) && !selects($0) }.sorted().map { name in
+            let reason =
+                TopicSelection.isReserved(name)
+                ? "it has the state of the source's brokers or tools"
+                : "a name that begins with __ needs a pattern such as '__*'"
+            return "topic \(name) is not copied: \(reason)"
         }
-        return name.hasPrefix("__") ? included.names(name) : included.matches(name)
+    }
+
+    private static func isReserved(_ name: String) -> Bool { reservedPrefixes.contains(where: name.hasPrefix) }
+
+    /// The topics of groups, transactions and schemas are never meant: what they have is copied in other ways.
+    private func isMatched(_ name: String) -> Bool {
+        !TopicName.isInternal(name) && name != TopicSelection.schemasTopic && included.matches(name)
+            && !excluded.matches(name)
     }
 
     public func targetName(of name: String) -> String { prefix + name }

@@ -18,6 +18,8 @@ struct CheckList {
         diagnosis.observe("source", "\(facts.mirror.settings.source), \(counted(source.brokers.count, "broker"))")
         diagnosis.observe("here", counted(target.brokers.count, "broker"))
         checkTopics()
+        checkRecords()
+        checkDryRun()
         checkSize()
         checkGroups()
         checkSchemas()
@@ -34,9 +36,11 @@ struct CheckList {
     // MARK: Topics
 
     private mutating func checkTopics() {
-        let (topics, taken) = (facts.copiedTopics, facts.ownTopics.intersection(facts.topics.map(facts.copyName)))
+        let (topics, taken) = (facts.copiedTopics, facts.takenNames.intersection(facts.topics.map(facts.copyName)))
         let partitions = topics.map { Int($0.partitionCount) }.reduce(0, +)
         diagnosis.observe("topics", "\(counted(topics.count, "topic")), \(counted(partitions, "partition"))")
+        let excluded = facts.source.metadata.topics.keys.filter(facts.mirror.settings.topics.excluded.matches)
+        if !excluded.isEmpty { diagnosis.observe("excluded", excluded.sorted().joined(separator: ", ").printable) }
         if !taken.isEmpty {
             diagnosis.find(
                 .warning, "topic.exists", "topics exist here already: \(named(taken.sorted()))",
@@ -69,6 +73,47 @@ struct CheckList {
                 fix: "after the switch, set what is still wanted by 'martlet config set --topic NAME':"
                     + lines(dropped.map { "\($0.name): \($0.keysNotCopied.joined(separator: ", "))" }))
         }
+    }
+
+    /// A mirror is created even if it cannot read a single record.
+    private mutating func checkRecords() {
+        let names = facts.copiedTopics.map(\.name)
+        let unreadable = names.filter(facts.unreadableTopics.contains)
+        if !unreadable.isEmpty {
+            diagnosis.find(
+                .error, "topic.unreadable",
+                "the login at the source may not read \(counted(unreadable.count, "topic"))",
+                why: "Their copies would stay empty, and hold up the promotion.",
+                fix: "allow it Read on these topics, or leave them out with --exclude:" + lines(unreadable))
+        }
+        let offline = names.filter {
+            facts.source.metadata.topics[$0]?.partitions.contains { $0.leader == nil } == true
+        }
+        guard !offline.isEmpty else { return }
+        diagnosis.find(
+            .warning, "topic.offline", "partitions of \(counted(offline.count, "topic")) have no leader at the source",
+            why: "These partitions are not copied until they have one, and hold up the promotion.",
+            fix: "start their brokers, or leave the topics out with --exclude:" + lines(offline))
+    }
+
+    private mutating func checkDryRun() {
+        guard let dryRun = facts.dryRun else { return }
+        if let problem = dryRun.problem {
+            diagnosis.find(
+                .error, "mirror.problem", "the brokers here cannot begin to copy",
+                why: (problem.hasSuffix(".") ? problem : problem + ".").printable,
+                fix: ClusterSession.advice(onFirstRound: problem).split(separator: "\n").joined(separator: " "))
+        }
+        let taken = facts.takenNames
+        let known = facts.topics.filter { taken.contains(facts.copyName(of: $0)) }.map {
+            "topic \($0.name) is not copied:"
+        }
+        let remarks = dryRun.remarks.filter { remark in !known.contains(where: remark.hasPrefix) }
+        guard !remarks.isEmpty else { return }
+        diagnosis.find(
+            .warning, "mirror.remarks", "some things are not copied, or will not work here",
+            why: "The brokers here have tried the import without storing anything. It goes on despite these.",
+            fix: "see whether clients need them:" + lines(remarks))
     }
 
     private mutating func checkSize() {
@@ -240,11 +285,15 @@ struct CheckList {
             case .transactions: "'martlet mirror promote' names those that it waits for"
             case .tokens: "list them with kafka-delegation-tokens.sh, and create new ones here"
             case .speed: "'martlet mirror status' shows how the copy advances"
+            case .rights: "'martlet mirror status' names the topics that cannot be read"
+            case .dryRun: "'martlet mirror status' names what is not copied"
             }
         let isTooOld = error.code == .unsupportedVersion
         let remedy = ofSource ? "use a login with more rights in --from-config" : "use a login with more rights"
+        // The import needs the same right as its dry run.
+        let isFatal = question == .topics || question == .dryRun && error.code == .broker(.clusterAuthorizationFailed)
         diagnosis.find(
-            question == .topics ? .error : .warning, "unanswered",
+            isFatal ? .error : .warning, "unanswered",
             "\(ofSource ? "the source" : "this cluster") does not tell \(question.rawValue)",
             why: isTooOld ? "Its version of Kafka cannot be asked that." : "\(error).".printable,
             fix: isTooOld ? byHand : "\(error.isRetriable ? "try again" : remedy); else \(byHand)")

@@ -35,7 +35,7 @@ struct ImportCommand: ParsableCommand {
 
     func run() throws {
         let mirror = try NewMirror(
-            name, topics: ["*"], source, options,
+            name, topics: ["*", "__*"], source, options,
             defaults: [.rules: MirrorSettings.Rules.all.rawValue, .followsDeletions: "true"])
         try ClusterSession.runOnMirrors(connection) { session in
             ImportExamination(mirror, source, connection, session).run { go(on: $0, session) }

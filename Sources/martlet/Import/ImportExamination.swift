@@ -4,6 +4,7 @@ import Configuration
 import KafkaClientCore
 import KafkaProtocol
 import KafkaProtocolMore
+import Metadata
 import Mirroring
 import Records
 import Runtime
@@ -38,8 +39,8 @@ final class ImportExamination {
                 { self.askAcls(side, $0) }, { self.askUsers(side, $0) },
             ]
         }
-        let first: [Step] = [reachSource, askTarget, askTopics, askGroups, askQuotas, askTransactions]
-        take((first + ofBoth + [askTokens, measure])[...]) { [self] in
+        let first: [Step] = [reachSource, askTarget, askTopics, askRights, askGroups, askQuotas, askTransactions]
+        take((first + ofBoth + [askTokens, askForDryRun, measure])[...]) { [self] in
             source.close()
             then(facts)
         }
@@ -100,6 +101,25 @@ final class ImportExamination {
 
     private func askTopics(_ next: @escaping () -> Void) {
         source.survey(facts.mirror.settings.topics, completion: note(.topics, next) { self.facts.topics = $0.topics })
+    }
+
+    /// Brokers before Kafka 2.3 do not tell.
+    private func askRights(_ next: @escaping () -> Void) {
+        var request = MetadataRequest()
+        (request.topics, request.allowAutoTopicCreation) = (nil, false)
+        let keep = note(.rights, next) { (response: MetadataResponse) in
+            let (untold, read) = (Int32.min, Int32(1) << AclOperation.read.rawValue)
+            let refused = response.topics.filter { $0.topicAuthorizedOperations & (untold | read) == 0 }
+            self.facts.unreadableTopics = Set(refused.compactMap(\.name))
+        }
+        source.send(request, adapt: { $0.includeTopicAuthorizedOperations = $1 >= 8 }, completion: keep)
+    }
+
+    private func askForDryRun(_ next: @escaping () -> Void) {
+        guard facts.status == nil else { return next() }
+        session.client.dryRun(
+            mirror: facts.mirror.name, facts.mirror.settings,
+            completion: note(.dryRun, of: \.target, next) { self.facts.dryRun = $0 })
     }
 
     private func askGroups(_ next: @escaping () -> Void) {

@@ -51,6 +51,8 @@ struct ImportFacts {
         case transactions = "the open transactions"
         case tokens = "the delegation tokens"
         case speed = "records for measuring the speed"
+        case rights = "which topics may be read"
+        case dryRun = "what its brokers would copy"
     }
 
     struct Token {
@@ -65,6 +67,10 @@ struct ImportFacts {
     var status: MirrorStatus?
     /// The selected topics of the source.
     var topics: [SourceTopic] = []
+    /// The source's topics that its login may see, but not read.
+    var unreadableTopics: Set<String> = []
+    /// What the brokers here have found in a round that stored nothing; nil if the mirror exists.
+    var dryRun: MirrorStatus?
     var groups: [ListedGroup] = []
     var quotaCount: Int?
     var transactions: [TransactionDescription] = []
@@ -75,16 +81,17 @@ struct ImportFacts {
 
     func copyName(of topic: SourceTopic) -> String { mirror.settings.topics.targetName(of: topic.name) }
 
-    /// The topics of the target that this import has not made.
-    var ownTopics: Set<String> {
-        Set(target.metadata.topics.keys.filter { !$0.hasPrefix("__") && $0 != TopicSelection.schemasTopic })
-            .subtracting(status?.topics.map(\.name) ?? [])
-    }
+    /// The names of the target's topics that this import has not made.
+    var takenNames: Set<String> { Set(target.metadata.topics.keys).subtracting(status?.topics.map(\.name) ?? []) }
 
-    /// The selected topics whose names are free here.
+    /// Those of them that have the records of applications.
+    var ownTopics: Set<String> { takenNames.filter { !$0.hasPrefix("__") && $0 != TopicSelection.schemasTopic } }
+
+    /// The selected topics that get a copy.
     var copiedTopics: [SourceTopic] {
-        let taken = ownTopics
-        return topics.filter { !taken.contains(copyName(of: $0)) }
+        let taken = takenNames
+        let predicted = dryRun.flatMap { $0.problem == nil ? Set($0.topics.map(\.sourceName)) : nil }
+        return topics.filter { predicted?.contains($0.name) ?? !taken.contains(copyName(of: $0)) }
     }
 }
 

@@ -66,16 +66,19 @@ extension ClusterSession {
                     }
                     send(MirrorCommand(.delete, mirror.name)) { [self] _ in
                         refuse(
-                            "no mirror was created: \(problem)",
-                            advice: problem.hasPrefix("schemas")
-                                ? "--no-schemas copies the rest without them."
-                                : "The brokers of this cluster must reach those of the source; --from-config FILE has TLS and the login.\n"
-                                    + "There the user needs READ and DESCRIBE_CONFIGS on the topics, and DESCRIBE on the groups."
-                        )
+                            "no mirror was created: \(problem)", advice: ClusterSession.advice(onFirstRound: problem))
                     }
                 }
             }(result)
         }
+    }
+
+    /// What to do about the problem that keeps a new mirror from copying.
+    static func advice(onFirstRound problem: String) -> String {
+        if problem.hasPrefix("schemas") { return "--no-schemas copies the rest without them." }
+        guard problem.hasPrefix("the source") else { return "Correct that, and try again." }
+        return "The brokers of this cluster must reach those of the source; --from-config FILE has TLS and the login.\n"
+            + "There the user needs READ and DESCRIBE_CONFIGS on the topics, and DESCRIBE on the groups."
     }
 
     /// Prints an error with advice, and ends the command.

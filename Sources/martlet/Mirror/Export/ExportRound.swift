@@ -52,6 +52,7 @@ final class ExportRound {
                     throw ExportTrouble.refusal(
                         "\(export.settings.source) is the target itself", advice: "-b names the cluster to copy into.")
                 }
+                for remark in export.settings.topics.remarks(on: cluster.topics.keys) { export.note(remark) }
                 let selected = topics.filter(isNoLoop)
                 if stored == nil {
                     takeOver { [self] in surveyCopies(of: selected) }

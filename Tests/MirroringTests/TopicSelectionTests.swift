@@ -1,0 +1,25 @@
+import Mirroring
+import Testing
+
+struct TopicSelectionTests {
+    private let names = [
+        "orders", "_own", "__debezium.shop", "__martlet-mirror-back", "__consumer_offsets", "_schemas",
+    ]
+
+    @Test(arguments: [
+        ("*", ["orders", "_own"], ["__debezium.shop", "__martlet-mirror-back"]),
+        ("_*", ["_own"], ["__debezium.shop", "__martlet-mirror-back"]),
+        ("*,__*", ["orders", "_own", "__debezium.shop"], ["__martlet-mirror-back"]),
+        ("__deb*", ["__debezium.shop"], []),
+        ("__martlet-mirror-back,__consumer_offsets", ["__martlet-mirror-back"], []),
+    ])
+    func whatMatchesIsCopiedOrNamed(patterns: String, copied: [String], named: [String]) throws {
+        let selection = try TopicSelection(included: patterns)
+        #expect(names.filter(selection.selects) == copied)
+        #expect(selection.remarks(on: names).map { String($0.split(separator: " ")[1]) } == named)
+    }
+
+    @Test func anExcludedTopicNeedsNoRemark() throws {
+        #expect(try TopicSelection(included: "*", excluded: "__*").remarks(on: names).isEmpty)
+    }
+}
