@@ -10,6 +10,7 @@ import time
 import pytest
 
 import brokers
+import secured
 from reserved_ports import reserve_port
 
 pytestmark = pytest.mark.martlet
@@ -28,12 +29,12 @@ def produce(broker, topic, text):
 
 
 class Terminal:
-    """A command on a pseudo-terminal: its error stream, and its output unless that goes to a file."""
+    """A command on a pseudo-terminal: its error stream, its output unless that goes to a file, and its input if it `reads`."""
 
-    def __init__(self, *arguments, output=None):
+    def __init__(self, *arguments, output=None, reads=False):
         self.master, slave = pty.openpty()
         self.process = subprocess.Popen(
-            [brokers.BINARY, *arguments], stdin=subprocess.DEVNULL, stdout=output or slave, stderr=slave,
+            [brokers.BINARY, *arguments], stdin=slave if reads else subprocess.DEVNULL, stdout=output or slave, stderr=slave,
             env={**os.environ, "TERM": "xterm"})
         os.close(slave)
         self.seen = ""
@@ -104,6 +105,52 @@ def test_waiting_for_a_broker_is_said_on_a_terminal(unused):
         command.read_until(f"{unused}: cannot connect: Connection refused; trying for 3 s\r\n")
         command.read_until("error")
         assert command.process.wait(30) == 1
+
+
+def test_a_topic_is_deleted_on_a_terminal_only_after_a_yes(broker):
+    for answer, options, status, left in (b"\n", [], 1, "kept\n"), (b"y\n", [], 0, ""), (None, ["--yes"], 0, ""):
+        martlet("topic", "create", "kept", broker=broker)
+        with Terminal("topic", "delete", "kept", "--bootstrap", broker.address, *options, reads=True) as command:
+            if answer:
+                command.read_until(f"Delete the topic kept with all records, at {broker.address}? This cannot be undone. [y/N] ")
+                os.write(command.master, answer)
+            assert command.process.wait(30) == status
+        assert martlet("topic", "list", broker=broker).stdout == left
+
+
+@pytest.mark.parametrize("command", [
+    "group delete g", "group delete-offsets g --topic t", "schema delete s --permanent", "mirror recopy m t"])
+def test_other_commands_that_delete_for_good_ask_too(unused, command):
+    with Terminal(*command.split(), "--bootstrap", unused, reads=True) as asking:
+        asking.read_until("[y/N] ")
+        os.write(asking.master, b"n\n")
+        asking.read_until("nothing is deleted")
+        assert asking.process.wait(30) == 1
+
+
+def test_produce_says_that_it_has_created_a_topic(broker):
+    first, second = (martlet("produce", "ordres", broker=broker, input="a\n").stderr for _ in range(2))
+    assert first.startswith("note: created the topic ordres, which did not exist\n") and "note" not in second
+
+
+@pytest.mark.parametrize("command", ["produce t", "group list"])
+def test_a_wrong_advertised_address_is_named(make_broker, unused, command):
+    broker = make_broker()
+    broker.port = port = reserve_port()
+    broker.settings["advertised.listeners"] = f"PLAINTEXT://{unused}"
+    broker.start().port = port
+    done = martlet(*command.split(), "--timeout", "2", "--delivery-timeout=2" if "produce" in command else "--json", broker=broker, input="a\n")
+    assert done.returncode == 1 and "no such topic" not in done.stderr
+    assert f"The cluster at {broker.address} tells clients to connect to {unused}, where no broker answers" in done.stderr
+
+
+def test_a_rule_for_a_user_who_does_not_exist_gets_a_note(make_broker):
+    broker = make_broker(settings=secured.AUTHORIZER | {"super.users": "User:ANONYMOUS"}).start()
+    assert martlet("user", "add", "alice", broker=broker, input="secret\n").returncode == 0
+    for command in "acl grant {} writer t", "acl deny {} reader t", "quota set --user {} producer_byte_rate=1000":
+        known, misspelt = (martlet(*command.format(name).split(), broker=broker) for name in ("alice", "alcie"))
+        assert (known.returncode, known.stderr, misspelt.returncode) == (0, "", 0)
+        assert misspelt.stderr.startswith("note: there is no user alcie ")
 
 
 def test_each_outage_is_said_once(make_broker):

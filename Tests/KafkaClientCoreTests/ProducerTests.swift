@@ -357,6 +357,18 @@ struct ProducerTests {
         #expect(reports.errors.isEmpty)
     }
 
+    @Test func aTopicIsNotCalledUnknownWhileNoBrokerAnswers() {
+        let test = TestClient()
+        var isDescribed = false
+        test.client.describeCluster(topics: ["t"]) { _ in isDescribed = true }
+        #expect(test.loop.run { isDescribed })
+        test.broker.fault = { _ in .dropBefore }
+        let (producer, reports) = (test.producer(), Reports())
+        send(0..<1, to: producer, reports)
+        #expect(flush(producer, test))
+        #expect(reports.errors["0"]?.code == .disconnected)
+    }
+
     @Test func closingReportsWhatIsLeft() {
         let test = TestClient()
         test.broker.createTopic("t")

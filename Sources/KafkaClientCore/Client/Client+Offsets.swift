@@ -85,12 +85,9 @@ private final class OffsetLookup {
     }
 
     private func noteMissingLeader(_ partition: TopicPartition) {
-        let error: ClientError
-        if let code = client.metadata.topicErrors[partition.topic] {
-            error = ClientError(code.rawValue, doing: "finding topic \(partition.topic)")
-        } else {
-            error = ClientError(.leaderUnavailable, "the leader of \(partition) is not known")
-        }
+        let error =
+            client.reason(forMissing: partition.topic)
+            ?? ClientError(.leaderUnavailable, "the leader of \(partition) is not known")
         let wasLookedFor = client.metadata.hasSpoken(of: partition.topic, since: earlierResponses)
         let isLookedForAgain = waitsForPartitions || !wasLookedFor || isThere(partition)
         guard error.isRetriable, isLookedForAgain else { return settle(partition, .failure(error)) }

@@ -163,6 +163,8 @@ extension Client {
         var timer: ClientTimer?
         var isTimerForAge = false
         var lastRefresh: MonotonicTime?
+        /// Why the last refresh got no answer; nil once metadata has arrived.
+        var failure: ClientError?
         var backoff: Backoff
     }
 
@@ -229,6 +231,7 @@ extension Client {
         guard !isClosed else { return }
         metadataState.isInFlight = false
         metadataState.lastRefresh = loop.now
+        if case .failure(let error) = result { metadataState.failure = error }
         switch result {
         case .success(let response) where response.errorCode == 0 && !response.brokers.isEmpty:
             metadataState.backoff.reset()
@@ -244,9 +247,21 @@ extension Client {
             after: isAgain ? configuration.retryBackoff : configuration.metadataMaximumAge, isForAge: !isAgain)
     }
 
+    /// Why a topic is not known; nil if no broker has said so. While brokers do not answer, that is the reason: what they said
+    /// before may be out of date, as for a topic that they create on demand.
+    func reason(forMissing topic: String) -> ClientError? {
+        guard let code = metadata.topicErrors[topic] else { return nil }
+        let what = "finding topic \(topic)"
+        guard code.isRetriable, let failure = metadataState.failure else {
+            return ClientError(code.rawValue, doing: what)
+        }
+        return ClientError(failure.code, "\(what): \(failure)")
+    }
+
     /// Takes in metadata that came by whatever request, and tells who waits for it.
     func learn(_ response: MetadataResponse) {
         metadata.update(with: response)
+        metadataState.failure = nil
         metadataState.foundTopics.formUnion(metadataState.topics.filter { metadata.topics[$0] != nil })
         pruneConnections()
         for observer in observers { observer() }

@@ -37,7 +37,7 @@ extension Producer {
             let rest = Array(entries.dropFirst(expired.count))
             unrouted[topic] = rest.isEmpty ? nil : rest
             let error =
-                client.metadata.topicErrors[topic].map { ClientError($0.rawValue, doing: "finding topic \(topic)") }
+                client.reason(forMissing: topic)
                 ?? ClientError(.timedOut, "no metadata of topic \(topic) in time")
             for entry in expired { report(entry, error) }
         }

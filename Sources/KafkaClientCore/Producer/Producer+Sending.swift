@@ -46,9 +46,8 @@ extension Producer {
     }
 
     private func missingLeader(_ partition: TopicPartition) -> ClientError {
-        client.metadata.topicErrors[partition.topic].map {
-            ClientError($0.rawValue, doing: "finding topic \(partition.topic)")
-        } ?? ClientError(.leaderUnavailable, "\(partition) has no leader that is known")
+        client.reason(forMissing: partition.topic)
+            ?? ClientError(.leaderUnavailable, "\(partition) has no leader that is known")
     }
 
     private func sealIfDue(_ partition: TopicPartition, _ now: MonotonicTime) {

@@ -6,7 +6,7 @@ struct TopicDeleteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "delete", abstract: "Delete topics and all their records",
-            discussion: "This cannot be undone.",
+            discussion: "This cannot be undone. On a terminal the command asks first.",
             examples: [
                 Example("one topic", "martlet topic delete orders"),
                 Example("several topics, whether they exist or not", "martlet topic delete a b c --if-exists"),
@@ -17,9 +17,12 @@ struct TopicDeleteCommand: ParsableCommand {
     var topics: [String]
     @Flag(help: "Do not fail if a topic does not exist.")
     var ifExists = false
+    @OptionGroup var confirmation: ConfirmationOptions
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
     func run() throws {
+        try confirmation.confirmDeletion(
+            of: "\(listed("topic", topics)) with all records", at: connection.bootstrap.argumentText)
         try ClusterSession.run(connection) { session in
             session.client.deleteTopics(topics) { results in
                 var hasFailed = false

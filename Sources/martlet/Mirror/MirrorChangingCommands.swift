@@ -131,9 +131,12 @@ struct MirrorRecopyCommand: ParsableCommand {
     var name: String
     @Argument(isRequired: true, valueName: "TOPIC", help: "The copies, by their names in this cluster.")
     var topics: [String]
+    @OptionGroup var confirmation: ConfirmationOptions
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
     func run() throws {
+        try confirmation.confirmDeletion(
+            of: "all that was copied into \(listed("topic", topics))", at: connection.bootstrap.argumentText)
         try MirrorCommand(.recopy, name, topics: topics).run(connection, saying: "deleted the copy of \(named(topics))")
     }
 }

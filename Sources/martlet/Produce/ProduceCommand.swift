@@ -87,7 +87,7 @@ struct ProduceCommand: ParsableCommand {
     var maxRequestSize: Int = 1_048_576
     @Option(valueName: "SECONDS", help: "How long to try to write a record.")
     var deliveryTimeout: Int = 120
-    @Flag(name: .long(short: "q"), help: "Do not print a summary at the end.")
+    @Flag(name: .long(short: "q"), help: "Print no notes, and no summary at the end.")
     var quiet = false
     @OptionGroup(title: "Transaction options") var transaction: TransactionOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions

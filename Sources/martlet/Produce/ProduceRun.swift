@@ -2,6 +2,7 @@ import Bytes
 import CommandLine
 import Glibc
 import KafkaClientCore
+import KafkaProtocol
 import Runtime
 
 /// Reads lines from standard input and writes them as records until the input ends.
@@ -22,6 +23,8 @@ final class ProduceRun {
     /// Whether a second interrupt ended the wait for records that had been sent.
     private var isGivenUp = false
     private var hasEnded = false
+    /// Whether the topic did not exist at the start, and no record has been written since.
+    private var isTopicMissing = false
     private var lines = LineOutcomes()
     /// The first and the last offset of the written records, by partition.
     private var places: [Int32: (first: Int64, last: Int64)] = [:]
@@ -52,6 +55,7 @@ final class ProduceRun {
         // Checks the connection first, so that the user learns of an unreachable broker before typing records.
         session.client.describeCluster(topics: [parser.topic]) { result in
             if case .failure(let error) = result { return self.session.fail(error) }
+            self.isTopicMissing = (try? result.get())?.topicErrors[self.parser.topic] == .unknownTopicOrPartition
             guard self.transactions != nil else { return self.beginReading() }
             self.producer.initTransactions(completion: self.session.orFail { self.beginReading() })
         }
@@ -60,6 +64,10 @@ final class ProduceRun {
     private func beginReading() {
         session.onInterrupt = { self.interrupted() }
         if session.terminal.isInputInteractive, !isQuiet {
+            if isTopicMissing {
+                session.terminal.writeError(
+                    "note: there is no topic \(parser.topic) yet; the first record may create it\n")
+            }
             session.terminal.writeError("Type one record per line; Ctrl-D ends.\n")
         }
         continueReading()
@@ -125,6 +133,7 @@ final class ProduceRun {
             let (partition, offset) = (metadata.partition.partition, metadata.offset)
             let earlier = places[partition] ?? (offset, offset)
             places[partition] = (min(earlier.first, offset), max(earlier.last, offset))
+            if isTopicMissing { noteCreation() }
             lines.written(line)
             retries.written(metadata.partition)
             progress.count(lines.writtenCount)
@@ -137,6 +146,13 @@ final class ProduceRun {
             lossReason = (line, error)
             scheduleReport()
         }
+    }
+
+    private func noteCreation() {
+        isTopicMissing = false
+        if isQuiet { return }
+        progress.clear()
+        session.terminal.writeError("note: created the topic \(parser.topic), which did not exist\n")
     }
 
     /// Prints the error of the first lost line a moment later, because an earlier line may still fail.

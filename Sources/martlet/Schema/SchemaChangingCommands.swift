@@ -148,10 +148,15 @@ struct SchemaDeleteCommand: ParsableCommand {
     var target: VersionArgument
     @Flag(help: "Also forget the schema's text. This cannot be undone.")
     var permanent = false
+    @OptionGroup var confirmation: ConfirmationOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
     func run() throws {
+        if permanent {
+            let place = registry.registry ?? connection.bootstrap.argumentText
+            try confirmation.confirmDeletion(of: "\(target.argumentText) permanently", at: place)
+        }
         let client = try registry.client(connection)
         let path = ["subjects", target.subject] + (target.number == nil ? [] : ["versions", target.version])
         do {

@@ -138,6 +138,13 @@ final class ClusterSession {
     }
 
     private func advice(on error: ClientError) -> String? {
+        if error.isOfConnection, let address = outage.unreachedAddress {
+            return """
+                The cluster at \(options.bootstrap.argumentText) tells clients to connect to \("\(address)".printable), where no \
+                broker answers. If that broker runs, its --advertise (advertised.listeners) is wrong for this machine; \
+                '\(hint("martlet doctor"))' checks it.
+                """
+        }
         switch error.code {
         case .disconnected, .timedOut:
             return """

@@ -1,3 +1,4 @@
+import BrokerLinks
 import KafkaClientCore
 import Runtime
 
@@ -18,11 +19,16 @@ final class OutageNotice {
     private let timeout: Int
     private var state = State.starting
     private var lastFailure: String?
+    private let bootstrapAddresses: [BrokerAddress]
+    private var reached: Set<BrokerAddress> = []
+    /// An address that the cluster has advertised, and at which no broker has ever answered this command.
+    private(set) var unreachedAddress: BrokerAddress?
 
     /// - Parameter shard: its timer prints the first notice on a terminal, if there is no connection after a second.
     init(_ options: ConnectionOptions, shard: Shard, terminal: Terminal) {
         self.terminal = terminal
         bootstrap = options.bootstrap.argumentText
+        bootstrapAddresses = options.bootstrap.endpoints
         timeout = options.timeout
         guard terminal.isErrorInteractive else { return }
         shard.schedule(after: .seconds(1)) { [weak self] in self?.sayWhatIsTried() }
@@ -33,8 +39,11 @@ final class OutageNotice {
         case .ready(let endpoint):
             if case .lost = state { say("connected again (\(endpoint))\n") }
             state = .connected
+            reached.insert(endpoint)
+            if unreachedAddress == endpoint { unreachedAddress = nil }
         case .failed(let endpoint, let reason):
             lastFailure = "\(endpoint): \(reason)"
+            if !reached.contains(endpoint), !bootstrapAddresses.contains(endpoint) { unreachedAddress = endpoint }
             guard case .connected = state else { return }
             state = .lost
             say("connection lost, trying again (\(endpoint): \(reason))\n")

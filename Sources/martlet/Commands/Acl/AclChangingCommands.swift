@@ -32,7 +32,7 @@ struct AclGrantCommand: ParsableCommand {
                         "martlet acl grant \(arguments.principal.argumentText.shellWord) reader --group 'NAME'"
                     session.terminal.writeError("A member of a consumer group also needs: \(session.hint(command))\n")
                 }
-                session.finish()
+                session.noteIfUnknown(arguments.principal) { session.finish() }
             }
         }
     }
@@ -51,7 +51,9 @@ struct AclDenyCommand: ParsableCommand {
 
     func run() throws {
         let rules = try arguments.rules(.deny)
-        try ClusterSession.run(connection) { session in session.add(rules) { session.finish() } }
+        try ClusterSession.run(connection) { session in
+            session.add(rules) { session.noteIfUnknown(arguments.principal) { session.finish() } }
+        }
     }
 }
 

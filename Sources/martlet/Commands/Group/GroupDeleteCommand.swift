@@ -11,9 +11,12 @@ struct GroupDeleteCommand: ParsableCommand {
 
     @Argument(isRequired: true, valueName: "GROUP", help: "Names of the groups.")
     var groups: [String]
+    @OptionGroup var confirmation: ConfirmationOptions
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
     func run() throws {
+        try confirmation.confirmDeletion(
+            of: "\(listed("group", groups)) with all offsets", at: connection.bootstrap.argumentText)
         try ClusterSession.run(connection) { session in delete(groups[...], session, hasFailed: false) }
     }
 

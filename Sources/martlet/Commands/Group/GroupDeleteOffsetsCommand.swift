@@ -17,6 +17,7 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
     var group: String
     @Option(name: .long(short: "t"), valueName: "TOPIC[:N,…]", help: "A topic, or some partitions of it.")
     var topic: [PartitionsArgument]
+    @OptionGroup var confirmation: ConfirmationOptions
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
     func validate() throws {
@@ -24,6 +25,9 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
     }
 
     func run() throws {
+        try confirmation.confirmDeletion(
+            of: "the offsets of \(group) in \(listed("topic", topic.map(\.argumentText)))",
+            at: connection.bootstrap.argumentText)
         try ClusterSession.run(connection) { session in
             session.client.describeGroup(group) { result in
                 if case .failure(let error) = result { return session.fail(error) }

@@ -1,5 +1,6 @@
 import CommandLine
 import KafkaClientCore
+import Metadata
 
 struct QuotaSetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -63,7 +64,10 @@ extension ClusterSession {
                     let what = change.value.map { "set \(change.key)=\($0.quotaText)" } ?? "unset \(change.key)"
                     self.write("\(what) for \(entity.text)\n")
                 }
-                self.finish()
+                guard case let user?? = entity[.user], changes.contains(where: { $0.value != nil }) else {
+                    return self.finish()
+                }
+                self.noteIfUnknown(.user(user)) { self.finish() }
             }
         }
     }

@@ -1,0 +1,26 @@
+import Bytes
+import KafkaClientCore
+import Metadata
+
+extension ClusterSession {
+    /// Prints a note if the cluster has no password for a user, whose name may be misspelt. Certificates and tokens name users
+    /// that the cluster does not keep, so this is no error.
+    func noteIfUnknown(_ principal: Principal, then: @escaping () -> Void) {
+        let name = principal.name.text
+        // A name with = is the subject of a certificate.
+        guard principal.type == "User", principal != .everybody, principal != .anonymous, !name.contains("=") else {
+            return then()
+        }
+        client.describeUsers { [self] result in
+            if case .success(let users) = result, users[name] == nil {
+                terminal.writeError(
+                    """
+                    note: there is no user \(name.printable) with a password here. Unless that name logs in by other means, \
+                    check its spelling, or add it: \(hint("martlet user add \(name.shellWord)").printable)
+
+                    """)
+            }
+            then()
+        }
+    }
+}
