@@ -101,24 +101,17 @@ struct UserDeleteCommand: ParsableCommand {
 
     @Argument(help: "The name of the user.")
     var user: String
-    @Flag(name: .long(short: "y"), help: "Do not ask before deleting your own user.")
-    var yes = false
+    @OptionGroup var confirmation: ConfirmationOptions
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
     /// Whoever deletes another user keeps the right to add one, so only this can leave a cluster without an administrator.
     private func confirmOwnDeletion() throws {
-        guard !yes, connection.settings.security.passwordUser == user else { return }
-        let terminal = Terminal.current()
-        let warning = """
-            \(user.printable) is the user that you log in as. If there is no other administrator, nobody can add a user \
-            afterwards (docs/security/LOCKED-OUT.md has the way back)
-            """
-        guard terminal.isInputInteractive else { throw ValidationError("\(warning). Add --yes to delete it") }
-        terminal.writeError("\(warning). Delete it? [y/N] ")
-        guard ["y", "yes"].contains(readLine()?.lowercased() ?? "") else {
-            terminal.writeError("nothing is deleted\n")
-            throw ExitCode.failure
-        }
+        guard connection.settings.security.passwordUser == user else { return }
+        try confirmation.requireConfirmation(
+            warning: """
+                \(user.printable) is the user that you log in as. If there is no other administrator, nobody can add a user \
+                afterwards (docs/security/LOCKED-OUT.md has the way back)
+                """)
     }
 
     func run() throws {
