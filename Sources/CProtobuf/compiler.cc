@@ -5,6 +5,9 @@
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/stubs/strutil.h>
 
+#include <cmath>
+#include <utility>
+
 #include "internal.h"
 
 namespace martlet {
@@ -30,17 +33,24 @@ constexpr struct {
 class ParsedFile : io::ErrorCollector, DescriptorPool::ErrorCollector {
 public:
     ParsedFile(const string &name, const string &text) : name_(name) {
-        if (!read_descriptor(text)) read_source(text);
+        if (!read_descriptor(text)) read_source(rewritten_for_library(text));
         proto_.set_name(name);
+        mark_similar_names(proto_);
     }
 
     const FileDescriptorProto &proto() const { return proto_; }
 
     // Null if the only fault is an option that no file declares.
     const FileDescriptor *link(DescriptorPool &pool) {
-        const FileDescriptor *file = pool.BuildFileCollectingErrors(proto_, this);
-        throw_first_error();
-        return file;
+        for (;;) {
+            const FileDescriptor *file = pool.BuildFileCollectingErrors(proto_, this);
+            throw_first_error();
+            if (non_finite_options_.empty()) return file;
+            for (UninterpretedOption *option : std::exchange(non_finite_options_, {})) {
+                option->set_double_value(option->identifier_value() == "inf" ? INFINITY : NAN);
+                option->clear_identifier_value();
+            }
+        }
     }
 
     [[noreturn]] void refuse_import(const string &import, const string &problem) {
@@ -97,6 +107,7 @@ private:
                   const string &message) override {
         const auto says = [&](const char *words) { return message.find(words) != string::npos; };
         if (part == OPTION_NAME && (says("\" unknown.") || says("which is not defined."))) return;
+        if (part == OPTION_VALUE && says("Value must be number") && note_non_finite(declaration)) return;
         int line, column;
         const bool has_place = part == IMPORT ? locations_.FindImport(declaration, element, &line, &column)
                                               : locations_.Find(declaration, part, &line, &column) ||
@@ -105,8 +116,18 @@ private:
         record(part == IMPORT ? message : element + ": " + message);
     }
 
+    // The library takes `inf` and `nan` for values of an enum, and only its error shows that they are not.
+    bool note_non_finite(const Message *declaration) {
+        // It is a part of `proto_`.
+        auto *option = dynamic_cast<UninterpretedOption *>(const_cast<Message *>(declaration));
+        if (!option || (option->identifier_value() != "inf" && option->identifier_value() != "nan")) return false;
+        non_finite_options_.insert(option);
+        return true;
+    }
+
     void record(const string &error) {
-        if (first_error_.empty()) first_error_ = name_ == schema_name ? error : "in " + name_ + ", " + error;
+        if (!first_error_.empty()) return;
+        first_error_ = without_marks(name_ == schema_name ? error : "in " + name_ + ", " + error);
     }
 
     void throw_first_error() const {
@@ -117,6 +138,7 @@ private:
     FileDescriptorProto proto_;
     compiler::SourceLocationTable locations_;
     string first_error_;
+    std::set<UninterpretedOption *> non_finite_options_;
 };
 
 // Links one schema with the files that it imports, and owns their descriptors.
@@ -168,7 +190,9 @@ void add_after_imports(const FileDescriptor *file, std::set<string> &added, File
     for (int index = 0; index < file->dependency_count(); index++) {
         add_after_imports(file->dependency(index), added, files);
     }
-    file->CopyTo(files.add_file());
+    FileDescriptorProto *copy = files.add_file();
+    file->CopyTo(copy);
+    remove_marks(*copy);
 }
 
 string read_string(io::CodedInputStream &input) {
@@ -197,12 +221,17 @@ const FileDescriptor *link_canonical(const string &text, Linker &linker) {
 
 }  // namespace
 
+TextsByName built_in_texts() {
+    TextsByName texts;
+    for (const auto &file : built_in_files) texts[file.name] = file.descriptor;
+    return texts;
+}
+
 string compile(const string &request) {
     SetLogHandler(nullptr);
     io::CodedInputStream input(reinterpret_cast<const uint8_t *>(request.data()), static_cast<int>(request.size()));
     const string text = read_string(input);
-    TextsByName texts;
-    for (const auto &file : built_in_files) texts[file.name] = file.descriptor;
+    TextsByName texts = built_in_texts();
     while (!input.ExpectAtEnd()) {
         const string name = read_string(input);
         texts[name] = read_string(input);

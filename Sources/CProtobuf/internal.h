@@ -3,6 +3,7 @@
 #include <google/protobuf/descriptor.h>
 
 #include <algorithm>
+#include <map>
 #include <string>
 
 #include "martlet_protobuf.h"
@@ -21,6 +22,17 @@ std::string source_of(const google::protobuf::FileDescriptor *file, Form form);
 
 // The library's own check accepts everything in the child process, which runs before that check's constructor.
 bool is_utf8(const std::string &bytes);
+
+// Source of the same meaning that the library's parser takes; see rewriting.cc.
+std::string rewritten_for_library(const std::string &source);
+
+// Renames the fields that the library would refuse for their similar names, and undoes that; see similar_names.cc.
+void mark_similar_names(google::protobuf::FileDescriptorProto &file);
+void remove_marks(google::protobuf::FileDescriptorProto &file);
+std::string without_marks(const std::string &text);
+
+// The files that every schema may import, by name: FileDescriptorProtos in base64.
+std::map<std::string, std::string> built_in_texts();
 
 // The answer to a request of `martlet_protobuf_compile`. Only the child process may call this.
 std::string compile(const std::string &request);

@@ -277,6 +277,6 @@ private:
 
 }  // namespace
 
-string source_of(const FileDescriptor *file, Form form) { return Printer(file, form).source(); }
+string source_of(const FileDescriptor *file, Form form) { return without_marks(Printer(file, form).source()); }
 
 }  // namespace martlet

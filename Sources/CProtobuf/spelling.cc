@@ -115,6 +115,8 @@ string undeclared_name(const UninterpretedOption &option) {
     return Join(parts, ".");
 }
 
+}  // namespace
+
 string default_json_name(const string &name) {
     string result;
     for (size_t index = 0; index < name.size(); index++) {
@@ -123,8 +125,6 @@ string default_json_name(const string &name) {
     }
     return result;
 }
-
-}  // namespace
 
 bool is_utf8(const string &bytes) {
     constexpr uint32_t smallest[] = {0, 0x80, 0x800, 0x10000};

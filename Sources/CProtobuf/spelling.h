@@ -18,6 +18,9 @@ std::vector<Element> ordered(Form form, std::vector<Element> elements, Key key) 
     return elements;
 }
 
+// The name of a field in JSON, unless it has the option `json_name`.
+std::string default_json_name(const std::string &name);
+
 // A string literal.
 std::string quoted(const std::string &bytes);
 

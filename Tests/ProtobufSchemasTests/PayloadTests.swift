@@ -38,6 +38,29 @@ struct PayloadTests {
         #expect(try schema(Self.text).problem(with: bytes(payload)) == problem)
     }
 
+    @Test func fieldsWithSimilarNamesAreConverted() throws {
+        let parsed = try schema("message M { int32 username = 1; int32 user_name = 2; }")
+        #expect(try parsed.decode(bytes("08 01 10 02")).description == #"{"username":1,"user_name":2}"#)
+        #expect(try parsed.encode(#"{"username":1,"user_name":2}"#) == bytes("08 01 10 02"))
+        #expect(try parsed.encode(#"{"userName":2}"#) == bytes("10 02"))
+    }
+
+    @Test(arguments: [
+        ("type.googleapis.com/google.protobuf.Duration", "08 01", #""value":"1s""#),
+        ("example.com/types/M", "0a 01 78", #""id":"x""#),
+        ("type.googleapis.com/shop.Unknown", "08 01 ff", #""value":"CAH/""#),
+        ("a/M", "12 08 0a 03 61 2f 55 12 01 ff", #""body":[{"@type":"a/U","value":"/w=="}]"#),
+    ])
+    func anAnyIsShownWhateverItsType(url: String, value: String, members: String) throws {
+        let parsed = try schema(
+            "import 'google/protobuf/any.proto'; message M { string id = 1; repeated google.protobuf.Any body = 2; }")
+        func field(_ tag: UInt8, _ content: [UInt8]) -> [UInt8] { [tag, UInt8(content.count)] + content }
+        let payload = field(0x0a, [0x65]) + field(0x12, field(0x0a, Array(url.utf8)) + field(0x12, bytes(value)))
+        let json = #"{"id":"e","body":[{"@type":"\#(url)",\#(members)}]}"#
+        #expect(try parsed.decode(payload).description == json)
+        #expect(try parsed.encode(json) == payload)
+    }
+
     @Test func groupsAreValidatedButNotConverted() throws {
         let parsed = try schema("message M { optional group G = 1 { required string a = 2; } }", syntax: 2)
         #expect(parsed.problem(with: bytes("0b 12 01 ff 0c")) == nil)

@@ -74,6 +74,57 @@ struct TextTests {
         #expect(throws: SchemaError.self) { try schema("import 'i'; message I {}", imports: imports) }
     }
 
+    private static let bounds = """
+        import "google/protobuf/descriptor.proto"; enum Word { inf = 0; nan = 1; }
+        extend google.protobuf.FieldOptions { double low = 50001; float high = 50002; Word word = 50003; }
+        """
+
+    /// protoc 35.1 compiles each of them.
+    @Test(arguments: [
+        ("message A { string username = 1; string user_name = 2; string UserName = 3; }", "string user_name = 2;"),
+        ("message A { oneof o { bool op = 1; bool __op = 2; } optional bool OP_ = 3 [json_name = 'x']; }", "OP_ = 3"),
+        ("message A { map<bool, bool> id = 1; map<bool, bool> ID = 2; }", "map<bool, bool> ID = 2;"),
+        ("message A { map<bool, bool> id = 1; map<bool, bool> ID = 2; message B {} }", "repeated IDEntry ID = 2;"),
+        ("message A { option deprecated_legacy_json_field_conflicts = true; bool aB = 1; bool a_b = 2; }", "a_b = 2;"),
+        (bounds + "message A { bool a = 1 [(low) = -inf, (high) = inf]; }", "(low) = -1e999,\n    (high) = 1e999"),
+        (bounds + "message A { bool a = 1 [(low) = nan, (high) = -nan]; }", "(low) = nan,\n    (high) = nan"),
+        (bounds + "message A { bool a = 1 [(word) = inf]; }", "(word) = inf"),
+        (bounds + "message A { bool a = 1 [(low) = -100000000000000000000]; }", "(low) = -1e20"),
+        (#"option java_package = "\X41\\X";"#, #""A\\X""#),
+        (
+            "import 'google/protobuf/compiler/plugin.proto'; message A { google.protobuf.compiler.Version a = 1; }",
+            "a = 1"
+        ),
+    ])
+    func whatANewerProtocTakesIsTaken(text: String, part: String) throws {
+        let parsed = try schema(text)
+        #expect(parsed.canonicalText.contains(part))
+        for other in [Base64.encode(parsed.serializedDescriptor), "\u{feff}" + parsed.canonicalText] {
+            #expect(try ProtobufSchema(other, dependencies: []).canonicalText == parsed.canonicalText)
+        }
+    }
+
+    @Test(arguments: [
+        (
+            "message A { string m = 1 [%]; }", "(confluent.field_meta).tags = ['PII']",
+            "(confluent.field_meta).tags = 'PII'"
+        ),
+        ("message A { string m = 1 [%, deprecated = true]; }", "(a).b = ['x', 'y',]", "(a).b = 'x', (a).b = 'y'"),
+        (
+            "message A { % }", "option (confluent.message_meta).params = [{key: 'a', value: 'b'}, {key: 'c'}];",
+            "option (confluent.message_meta) = {params: [{key: 'a', value: 'b'}, {key: 'c'}]};"
+        ),
+        ("message A { oneof o { % bool m = 1; } }", "option (a) = [];", ""),
+        ("message A { bool m = 1 %; }", "[(a) = []]", ""),
+        ("message A { bool m = 1 %; }", "[(a) = [], (b) = [-1], (c) = []]", "[(b) = -1]"),
+    ])
+    func aListSetsAnOptionOnceForEachValue(frame: String, list: String, plain: String) throws {
+        let texts = try [list, plain].map {
+            try schema("import 'confluent/meta.proto';" + frame.replacing("%", with: $0)).canonicalText
+        }
+        #expect(texts[0] == texts[1])
+    }
+
     @Test func dependenciesReplaceBuiltInFiles() throws {
         let text = "import 'google/type/date.proto'; message M { google.type.Date a = 1; }"
         let own = ["google/type/date.proto": "package google.type; message Date { int32 days = 1; }"]
@@ -84,6 +135,11 @@ struct TextTests {
     @Test(arguments: [
         ("message M { bool a = 1 }", "line 2, column 24: Expected \";\""),
         ("message M {\n  X a = 1; }", "line 3, column 3: \"X\" is not defined"),
+        ("message M { bool aB = 1; bool a_b = 2; }", "field \"a_b\" conflicts with field \"aB\""),
+        ("message M { reserved 'ID'; bool id = 1; bool ID = 2; }", "\"ID\" is reserved"),
+        ("message M { bool id = 1; bool ID = 1; }", "already been used in \"M\" by field \"id\""),
+        ("option (a) = [1, 2];\nmessage M { X a = 1; }", "line 3, column 13: \"X\" is not defined"),
+        ("option (a) = [1;", "line 2, column 14: Expected option value"),
         ("import 'x';", "line 2, column 1: the import \"x\" is neither built in nor among the references"),
         ("import 'broken';", "in broken, line 2, column 1: Expected top-level"),
         ("import 'a';", "in b, line 2, column 1: the import \"a\" leads back to this file"),
