@@ -10,7 +10,7 @@ public struct AvroSchema: ParsedSchema {
     public let canonicalText: String
 
     /// Parses a schema by the rules for one that is stored, looked up or imported: namespaces and the defaults of
-    /// fields are not checked, and names may have letters of any script. See `validateAsNew()`.
+    /// fields are not checked. See `validateAsNew()`.
     ///
     /// - Parameter dependencies: the schemas whose named types `text` may use, each after those that it needs.
     public init(_ text: String, dependencies: [SchemaDependency]) throws(SchemaError) {
@@ -22,7 +22,8 @@ public struct AvroSchema: ParsedSchema {
     }
 
     /// Checks what Confluent's registry also demands of a schema that is registered without an id or tested for
-    /// compatibility (`schema.validate.new.schemas`): names and namespaces are ASCII identifiers, and defaults fit.
+    /// compatibility (`schema.validate.new.schemas`): namespaces and aliases are identifiers, and defaults fit. As in
+    /// Java's Avro, an identifier may have letters of any script.
     public func validateAsNew() throws(SchemaError) {
         var rules = NewSchemaRules(graph)
         try rules.check()

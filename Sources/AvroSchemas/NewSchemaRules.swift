@@ -12,9 +12,9 @@ struct NewSchemaRules {
         for type in graph.types {
             guard let naming = type.naming else { continue }
             for name in Self.names(in: type, naming) {
-                guard name.isIdentifier, name.description.unicodeScalars.allSatisfy(\.isASCII) else {
+                guard name.isIdentifier else {
                     throw SchemaError(
-                        "\(naming.name): \"\(name)\" is no valid name: use A-Z, a-z, 0-9 and '_', and no digit first")
+                        "\(naming.name): \"\(name)\" is no valid name: use letters, digits and '_', and no digit first")
                 }
             }
             for field in type.fields {

@@ -192,11 +192,14 @@ struct SchemaParser {
 
     /// A floating-point default in quotes, such as "NaN" or "1.5f".
     private static func javaLiteral(_ text: String) throws(SchemaError) -> Double {
-        if let value = JSON.string(text).nonFiniteValue { return value }
         var literal = text.drop(while: \.isWhitespace)
         while literal.last?.isWhitespace == true { literal.removeLast() }
+        let unsigned = literal.first == "+" || literal.first == "-" ? literal.dropFirst() : literal
+        if unsigned == "NaN" { return .nan }
+        if unsigned == "Infinity" { return literal.first == "-" ? -.infinity : .infinity }
         if let suffix = literal.last, "fFdD".contains(suffix) { literal.removeLast() }
-        guard DecimalNumber(String(literal)) != nil, let value = Double(literal) else {
+        let isHexadecimal = unsigned.lowercased().hasPrefix("0x") && unsigned.contains(where: "pP".contains)
+        guard isHexadecimal || DecimalNumber(String(literal)) != nil, let value = Double(literal) else {
             throw SchemaError("the default \(JSON.string(text).excerpt) is no number")
         }
         return value

@@ -17,7 +17,10 @@ struct TextTests {
             let (canonical, normalized) = (schema.canonicalText, schema.normalizedText)
             expectSameBytes(canonical, row["canonical"]?.stringValue ?? "a refusal")
             if let expected = row["normalized"]?.stringValue { expectSameBytes(normalized, expected) }
-            #expect(((try? schema.validateAsNew()) != nil) == row["validAsNew"]?.boolValue, "\(text)")
+            // Unlike Confluent's registry, Java's Avro takes these names in a new schema too.
+            let hasOtherLetters = [#""\u00e9""#, #""\uc774\ub984""#, #""\u00c5""#].contains { text.contains($0) }
+            let isValid = hasOtherLetters || row["validAsNew"]?.boolValue == true
+            #expect(((try? schema.validateAsNew()) != nil) == isValid, "\(text)")
             expectSameBytes(try AvroSchema(canonical, dependencies: dependencies).canonicalText, canonical)
             expectSameBytes(try AvroSchema(normalized, dependencies: dependencies).normalizedText, normalized)
         }
@@ -34,6 +37,12 @@ struct TextTests {
         #expect(throws: SchemaError("the name S is ambiguous inside a: give every type a namespace")) {
             try schema(record("a.R", record("S"), record(".S"), record(".S")))
         }
+    }
+
+    @Test(arguments: [("+Infinity", "'Infinity'"), ("-NaN", "'NaN'"), ("0x1p3", "8.0"), ("-0x1.8p1f", "-3.0")])
+    func aDefaultInQuotesIsAnyLiteralOfJava(literal: String, stored: String) throws {
+        let parsed = try schema(record("R", "'double','default':'\(literal)'"))
+        #expect(parsed.canonicalText == quoted(record("R", "'double','default':\(stored)")))
     }
 
     @Test func errorsNameThePlace() {
