@@ -14,6 +14,8 @@ struct InputStops: OptionSet {
     static let starved = InputStops(rawValue: 8)
     /// No input will be taken any more.
     static let ended = InputStops(rawValue: 16)
+    /// The connection's frames have had their time in this tick.
+    static let yielded = InputStops(rawValue: 32)
 }
 
 /// What a connection has received and not yet delivered. At most one of `frame` and `backlog` is there.
@@ -211,6 +213,7 @@ extension Connection {
     private func deliver(_ base: UnsafeMutableRawPointer, _ count: Int) -> Int {
         guard let handler else { return 0 }
         var offset = 0
+        var sliceEnd: MonotonicTime?
         while count - offset >= 4 {
             let announced = Int32(bigEndian: (base + offset).loadUnaligned(as: Int32.self))
             let length = Int(announced)
@@ -219,6 +222,8 @@ extension Connection {
                 break
             }
             guard count - offset - 4 >= length, stops.isEmpty, state == .open else { break }
+            // A frame that came alone costs no reading of the clock.
+            if offset > 0 || count > 4 + length, !hasTimeLeft(until: &sliceEnd) { break }
             input.framesReceived += 1
             input.isDelivering = true
             input.wasResumedInDelivery = false
@@ -233,6 +238,16 @@ extension Connection {
             offset += 4 + length
         }
         return offset
+    }
+
+    /// Begins the time slice at the first call. When it is over, input stops until the next tick.
+    private func hasTimeLeft(until end: inout MonotonicTime?) -> Bool {
+        let now = MonotonicTime.current()
+        if end == nil { end = now + Shard.timeSlice }
+        guard let end, now >= end else { return true }
+        stop(.yielded)
+        shard.perform { self.start(.yielded) }
+        return false
     }
 
     private func hold() {

@@ -90,11 +90,26 @@ extension Shard {
     }
 
     func attach<Message: Sendable>(_ queue: MailboxQueue<Message>, _ receive: @escaping (Message) -> Void) {
-        var batch: [Message] = []
-        let drain = {
-            queue.take(into: &batch)
-            for message in batch { receive(message) }
+        var (batch, next): ([Message], Int) = ([], 0)
+        /// Returns false if messages of the batch are left for the next tick.
+        func deliver() -> Bool {
+            let sliceEnd = batch.count - next > 1 ? MonotonicTime.current() + Shard.timeSlice : .distantFuture
+            while next < batch.count {
+                next += 1
+                receive(batch[next - 1])
+                if next < batch.count, !isStopping, MonotonicTime.current() >= sliceEnd {
+                    queue.wake()
+                    return false
+                }
+            }
             batch.removeAll(keepingCapacity: batch.capacity <= 4_096)
+            next = 0
+            return true
+        }
+        let drain = {
+            guard batch.isEmpty || deliver() else { return }
+            queue.take(into: &batch)
+            _ = deliver()
         }
         mailboxes.append(MailboxReceiver(bit: queue.bit, drain: drain, close: { queue.close() }))
     }

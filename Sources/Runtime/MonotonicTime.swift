@@ -1,4 +1,5 @@
 import CSystem
+import Glibc
 
 /// A length of time in nanoseconds; about 292 years at most. Sums saturate.
 public struct Interval: Hashable, Sendable {
@@ -24,6 +25,11 @@ public struct Interval: Hashable, Sendable {
 
     /// Whole milliseconds, rounded down.
     @inlinable public var milliseconds: Int64 { nanoseconds / 1_000_000 }
+
+    /// The CPU time that the calling thread has used. This is a system call. In a simulation it is always zero.
+    public static func threadCPUTime() -> Interval {
+        martlet_simulation() == nil ? Interval(nanoseconds: martlet_clock_ns(CLOCK_THREAD_CPUTIME_ID)) : .zero
+    }
 }
 
 extension Interval: Comparable {
@@ -32,6 +38,11 @@ extension Interval: Comparable {
     @inlinable
     public static func + (left: Interval, right: Interval) -> Interval {
         Interval(nanoseconds: left.nanoseconds.saturatingAdd(right.nanoseconds))
+    }
+
+    @inlinable
+    public static func - (left: Interval, right: Interval) -> Interval {
+        left + Interval(right.nanoseconds, times: -1)
     }
 }
 

@@ -30,6 +30,10 @@ public enum ShardEvent: Sendable {
 /// participants; put output on the sockets; let go of closed connections. A shard is not Sendable: who is not on its
 /// thread cannot have it, and posts to its mailboxes instead.
 public final class Shard {
+    /// For how long one source of work is served in a tick: the frames of a connection, or the messages of a mailbox. The
+    /// rest waits for the next tick.
+    public static let timeSlice = Interval.milliseconds(10)
+
     public let name: String
     public let options: ShardOptions
     /// The time at the start of this tick.
@@ -45,7 +49,7 @@ public final class Shard {
     private var wheel = DeadlineWheel()
     private var wallClock: Int64?
     private var isTickRequested = false
-    private var isStopping = false
+    private(set) var isStopping = false
 
     var mailboxes: [MailboxReceiver] = []
     private var participants: [() -> Void] = []
@@ -164,6 +168,7 @@ public final class Shard {
     }
 
     func begin() {
+        statistics.tickTimes.note(.current(), cpuTime: Interval.threadCPUTime)
         let wakerKey = slots.insert(.waker)
         do {
             try poll.add(waker.descriptor, events: EventPoll.input, key: wakerKey)
@@ -191,7 +196,9 @@ public final class Shard {
         settle()
         releaseClosed()
         freeTickMemory()
-        statistics.busyNanoseconds &+= (MonotonicTime.current() - now).nanoseconds
+        let finished = MonotonicTime.current()
+        statistics.busyNanoseconds &+= (finished - now).nanoseconds
+        statistics.tickTimes.note(finished, cpuTime: Interval.threadCPUTime)
         return true
     }
 

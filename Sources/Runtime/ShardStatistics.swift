@@ -3,6 +3,7 @@ public struct ShardStatistics: Sendable {
     public var ticks = 0
     /// Time that ticks took, without the waits between them.
     public var busyNanoseconds: Int64 = 0
+    public var tickTimes = TickTimes()
     public var connectionsAccepted = 0
     public var connectionsOpened = 0
     public var connectionsClosed = 0

@@ -19,6 +19,7 @@ extension BrokerReport {
         writer.begin("martlet_disk_sync_duration_seconds", .histogram, "Duration of each sync of logs to the disk.")
         BrokerReport.writeBuckets(syncTimes, [], to: &writer)
         writeLoops(to: &writer)
+        writeTickTimes(to: &writer)
         writeMemory(to: &writer)
         writer.begin("martlet_partitions", .gauge, "Open partitions.")
         for (index, shard) in shards.enumerated() {
@@ -62,6 +63,21 @@ extension BrokerReport {
                 writer.sample(count(shard.loop), [Dimension("shard", String(index))])
             }
         }
+    }
+
+    private func writeTickTimes(to writer: inout ExpositionWriter) {
+        writer.begin(
+            "martlet_shard_tick_cpu_seconds", .histogram,
+            "CPU time of each iteration of the shards' event loops. Other clients of the shard wait meanwhile.")
+        let ticks = sum { $0.loop.ticks }
+        for (index, bound) in TickTimes.bounds.enumerated() {
+            writer.sample(
+                ticks - sum { $0.loop.tickTimes.longer[index] }, suffix: "_bucket",
+                [Dimension("le", String(Double(bound.milliseconds) / 1_000))])
+        }
+        writer.sample(ticks, suffix: "_bucket", [Dimension("le", "+Inf")])
+        writer.sample(Double(sum { Int($0.loop.tickTimes.total.nanoseconds) }) / 1e9, suffix: "_sum")
+        writer.sample(ticks, suffix: "_count")
     }
 
     private func writeMemory(to writer: inout ExpositionWriter) {

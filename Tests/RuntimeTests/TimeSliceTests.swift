@@ -1,0 +1,60 @@
+import Bytes
+import Testing
+
+@testable import Runtime
+
+@Suite struct TimeSliceTests {
+    private static func useUpASlice() {
+        let end = MonotonicTime.current() + Shard.timeSlice
+        while MonotonicTime.current() < end {}
+    }
+
+    @Test func slowFramesOfOneReadAreDeliveredInSeveralTicks() throws {
+        let server = try TestServer { connection in
+            let handler = ScriptedHandler(connection)
+            handler.onFrame = { frame in
+                TimeSliceTests.useUpASlice()
+                connection.answer([frame[0], UInt8(truncatingIfNeeded: connection.shard.statistics.ticks)])
+                return .consumed
+            }
+            return handler
+        }
+        defer { server.stop() }
+        let client = try TestClient(port: server.port)
+        try client.send(frame([0]) + frame([1]) + frame([2]))
+        let answers = try (0..<3).map { _ in try client.receiveFrame() }
+        #expect(answers.map { $0[0] } == [0, 1, 2])
+        #expect(Set(answers.map { $0[1] }).count == 3)
+    }
+
+    @Test func slowMessagesAreDeliveredInSeveralTicksAndAllBeforeAStop() throws {
+        var (received, ticks): ([Int], [Int]) = ([], [])
+        try Shard.run { shard in
+            var box: Mailbox<Int>?
+            box = shard.makeMailbox { (message: Int) in
+                TimeSliceTests.useUpASlice()
+                received.append(message)
+                ticks.append(shard.statistics.ticks)
+                if message == 0 { box?.post(5) }
+                if message == 2 { shard.stop() }
+            }
+            for number in 0..<5 { box?.post(number) }
+        }
+        #expect(received == [0, 1, 2, 3, 4, 5])
+        #expect(Set(ticks).count == 3)
+    }
+
+    @Test func ticksAreCountedByTheirCPUTime() {
+        var (times, readings) = (TickTimes(), 0)
+        // The second tick ends too soon for a reading, and the fourth has waited for a processor.
+        for (endUs, cpuMs) in [(0, 100), (500, 100), (60_000, 151), (900_000, 152)] as [(Int64, Int64)] {
+            times.note(MonotonicTime(nanoseconds: endUs * 1_000)) {
+                readings += 1
+                return .milliseconds(cpuMs)
+            }
+        }
+        #expect(readings == 3)
+        #expect(times.total == .milliseconds(52))
+        #expect(times.longer == TickTimes.bounds.map { $0 <= .milliseconds(50) ? 1 : 0 })
+    }
+}
