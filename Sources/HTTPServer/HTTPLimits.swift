@@ -5,6 +5,9 @@ public struct HTTPLimits: Sendable {
     /// The largest number of open connections. When it is reached, a connection without a whole request is closed to make
     /// room.
     public var connections = 512
+    /// Further connections that each address may have open: those that are accepted but not counted yet, or are being
+    /// closed.
+    public var spareConnections: Int { max(connections / 8, 2) }
     /// The approximate size of a request line and its headers, in bytes.
     public var headerBytes = 16 << 10
     /// While answers that clients have not read yet hold more bytes than this, further ones above 64 KiB become status 503.

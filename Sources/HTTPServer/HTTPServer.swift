@@ -109,12 +109,9 @@ public final class HTTPServer: Sendable {
         }
     }
 
-    /// Extra connections that the library allows, for those that are accepted but not counted yet, or are being closed.
-    private static let spareConnections = 64
-
     private static func start(_ socket: ListeningSocket, _ core: ServerCore, isSecure: Bool) -> OpaquePointer? {
         var settings = martlet_http_settings()
-        settings.connections = UInt32(clamping: core.limits.connections + spareConnections)
+        settings.connections = UInt32(clamping: core.limits.connections + core.limits.spareConnections)
         settings.memory = max(core.limits.headerBytes, 2 << 10)
         settings.timeout = UInt32(clamping: max(core.limits.idleTimeout.milliseconds / 1_000, 1))
         settings.secure = isSecure

@@ -1,4 +1,5 @@
 import Configuration
+import HTTPServer
 import Quotas
 import Runtime
 import Testing
@@ -6,11 +7,18 @@ import Testing
 @testable import Broker
 
 @Suite struct ConnectionLimitsTests {
-    @Test(arguments: [200, 1_024, 20_000, 1 << 20]) func connectionsAndLogsFitTogether(limit: Int) {
-        let shares = DescriptorShares(limit: limit)
+    @Test(arguments: [200, 1_024, 20_000, 1 << 20]) func connectionsAndLogsFitTogether(limit: Int) throws {
+        var input = ConfigurationInput()
+        input.arguments = [
+            .init(key: "martlet.http.listeners", value: "127.0.0.1:9644"),
+            .init(key: "martlet.registry.listeners", value: "127.0.0.1:8081"),
+        ]
+        let shares = DescriptorShares(limit: limit, try BrokerConfiguration(input))
+        let http = 2 * (shares.http.connections + shares.http.spareConnections)
         #expect(shares.logs == limit / 2)
-        #expect(shares.connections > limit / 5)
-        #expect(shares.logs + shares.connections <= limit - 32)
+        #expect(shares.connections >= limit / 5)
+        #expect(shares.logs + shares.connections + http <= limit - 32)
+        #expect((shares.http.connections == 512) == (limit >= 20_000))
     }
 
     @Test func descriptorsLimitConnectionsWhateverTheSettingSays() throws {

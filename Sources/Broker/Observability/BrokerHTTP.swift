@@ -8,12 +8,13 @@ import Runtime
 enum BrokerHTTP {
     /// Starts the HTTP server on the configured addresses. Returns nil if there are none.
     static func start(
-        _ configuration: BrokerConfiguration.Observability, _ status: BrokerStatus, _ security: HTTPSecurity
+        _ configuration: BrokerConfiguration.Observability, _ status: BrokerStatus, _ security: HTTPSecurity,
+        _ limits: HTTPLimits
     ) throws(StartupError) -> HTTPServer? {
         guard !configuration.httpListeners.isEmpty else { return nil }
         do {
             return try security.serve(
-                routes(status), on: configuration.httpListeners, saying: "metrics and health are served")
+                routes(status), on: configuration.httpListeners, limits, saying: "metrics and health are served")
         } catch {
             throw StartupError(.environment, "\(error)")
         }

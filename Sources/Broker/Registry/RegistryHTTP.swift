@@ -24,7 +24,9 @@ final class RegistryHTTP: Sendable {
     /// The broker has started.
     func open(_ serve: @escaping Serve) { self.serve.withLock { $0 = serve } }
 
-    func start(on listeners: [HTTPListener], _ security: HTTPSecurity) throws(StartupError) -> HTTPServer {
+    func start(on listeners: [HTTPListener], _ security: HTTPSecurity, _ limits: HTTPLimits) throws(StartupError)
+        -> HTTPServer
+    {
         var routes = HTTPRoutes()
         routes.bodyTooLarge = HTTPResponse(
             RegistryResponse(RegistryError(.schemaTooLarge, "The request is too large; a schema may have 1 MiB")))
@@ -41,7 +43,7 @@ final class RegistryHTTP: Sendable {
             }
         }
         do {
-            return try security.serve(routes, on: listeners, saying: "the schema registry is served")
+            return try security.serve(routes, on: listeners, limits, saying: "the schema registry is served")
         } catch {
             throw StartupError(.environment, "\(error) (martlet.registry.listeners says where schemas are served)")
         }

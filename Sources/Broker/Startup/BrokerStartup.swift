@@ -21,6 +21,8 @@ struct BrokerStartup {
     private let interruption: StartInterruption
     private let failed: @Sendable (StartupError) -> Void
     private let https: HTTPSecurity
+    private let descriptorLimit = ProcessSetup.raiseDescriptorLimit()
+    private var descriptors: DescriptorShares { DescriptorShares(limit: descriptorLimit, configuration) }
     private let log = Logger(label: "broker")
 
     /// - Parameters:
@@ -71,7 +73,7 @@ struct BrokerStartup {
         _ then: @escaping @Sendable (StartedBroker.Outcome) -> Void
     ) throws -> StartedBroker {
         let status = BrokerStatus(failed: failed)
-        threads.http = try BrokerHTTP.start(configuration.observability, status, https)
+        threads.http = try BrokerHTTP.start(configuration.observability, status, https, descriptors.http)
         // An audit that cannot be written is better noticed now.
         if let path = configuration.settings.auditFile { _ = try fileSystem.open(path, .readWriteCreate) }
         if let topic = configuration.settings.auditTopic,
@@ -113,7 +115,7 @@ struct BrokerStartup {
     private func startRegistry(_ context: BrokerContext, _ threads: inout StartedThreads) throws -> RegistryHTTP? {
         guard !configuration.registryListeners.isEmpty else { return nil }
         let registry = RegistryHTTP(context.registryWorkers.parser)
-        threads.registry = try registry.start(on: configuration.registryListeners, https)
+        threads.registry = try registry.start(on: configuration.registryListeners, https, descriptors.http)
         return registry
     }
 
@@ -178,8 +180,7 @@ struct BrokerStartup {
     }
 
     private func shareDescriptors() -> DescriptorShares {
-        let limit = ProcessSetup.raiseDescriptorLimit()
-        let shares = DescriptorShares(limit: limit)
+        let (limit, shares) = (descriptorLimit, descriptors)
         let wanted = configuration.network.maximumConnections
         if shares.connections < wanted {
             let isWanted = configuration.settings.origin(of: "max.connections") != .defaultValue

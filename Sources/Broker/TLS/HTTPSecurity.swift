@@ -27,13 +27,15 @@ struct HTTPSecurity: Sendable {
     }
 
     /// Starts a server, and logs `message` for each of its addresses.
-    func serve(_ routes: HTTPRoutes, on listeners: [HTTPListener], saying message: String) throws(HTTPServerError)
+    func serve(_ routes: HTTPRoutes, on listeners: [HTTPListener], _ limits: HTTPLimits, saying message: String)
+        throws(HTTPServerError)
         -> HTTPServer
     {
         let secured = listeners.indices.filter { listeners[$0].usesTLS }
         let server = try HTTPServer.start(
             on: listeners.map { HostPort(host: $0.host, port: $0.port) },
-            tls: certificate.map { certificate in (secured, { @Sendable in certificate.current }) }, routes: routes)
+            tls: certificate.map { certificate in (secured, { @Sendable in certificate.current }) }, routes: routes,
+            limits: limits)
         for (listener, endpoint) in zip(listeners, server.endpoints) {
             Logger(label: "broker").info(
                 message, metadata: ["address": "\(listener.usesTLS ? "https" : "http")://\(endpoint)"])
