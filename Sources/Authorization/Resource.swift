@@ -44,7 +44,9 @@ public struct Resource: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension ResourceType {
-    public var name: String { kebabCase(self) }
+    private static let names = Dictionary(uniqueKeysWithValues: allCases.map { ($0, kebabCase($0)) })
+
+    public var name: String { Self.names[self] ?? "" }
 
     /// The operations that Kafka reports for a resource of this type (KIP-430).
     public var operations: [AclOperation] {
@@ -61,7 +63,9 @@ extension ResourceType {
 }
 
 extension AclOperation {
-    public var name: String { kebabCase(self) }
+    private static let names = Dictionary(uniqueKeysWithValues: allCases.map { ($0, kebabCase($0)) })
+
+    public var name: String { Self.names[self] ?? "" }
 }
 
 extension ResourcePattern {
@@ -79,6 +83,7 @@ extension AclBinding {
 }
 
 /// The name of an enumeration's case, as in `describe-configs`.
+/// Slow, and a request may be refused for thousands of names.
 private func kebabCase(_ value: some Any) -> String {
     let name = "\(value)"
     return zip(" " + name, name).map { $0.isLowercase && $1.isUppercase ? "-\($1)" : "\($1)" }.joined().lowercased()

@@ -37,8 +37,10 @@ extension ByteCursor {
         return count
     }
 
+    /// As in Kafka, a string has at most 32,767 bytes in the compact form too.
     public mutating func nullableString(compact: Bool) throws(DecodeError) -> String? {
         guard let length = try stringLength(compact: compact) else { return nil }
+        guard length <= Int(Int16.max) else { throw .invalidLength }
         let bytes = try take(length)
         // Most text is ASCII, which needs no validation; validating costs several times as much as the copy.
         if bytes.reduce(0, |) < 0x80 { return String(decoding: bytes, as: UTF8.self) }
@@ -63,7 +65,7 @@ extension ByteCursor {
 
     /// Reads the tagged-field section of one structure. `known` gets each tag with a cursor over just its bytes and
     /// says whether it knows the tag; unknown ones are skipped. A known field that leaves bytes unread is refused.
-    /// Tags out of order are read, as Kafka does.
+    /// Tags out of order are read, as Kafka does. Arrays inside the fields count against `elementsLeft`.
     public mutating func taggedFields(
         _ known: (_ tag: UInt32, _ field: inout ByteCursor) throws(DecodeError) -> Bool
     ) throws(DecodeError) {
@@ -75,7 +77,9 @@ extension ByteCursor {
             let tag = try unsignedVarint()
             let size = try unsignedVarint()
             var field = ByteCursor(try take(Int(size)))
+            field.elementsLeft = elementsLeft
             if try known(tag, &field) {
+                elementsLeft = field.elementsLeft
                 guard field.remaining == 0 else { throw .invalidTaggedField }
             } else {
                 unknown += 1

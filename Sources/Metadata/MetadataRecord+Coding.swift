@@ -360,9 +360,17 @@ extension ByteWriter {
 }
 
 extension ByteCursor {
-    mutating func field() throws(DecodeError) -> String { try string(compact: true) }
+    mutating func field() throws(DecodeError) -> String {
+        guard let text = try optionalField() else { throw .unexpectedNull }
+        return text
+    }
 
-    mutating func optionalField() throws(DecodeError) -> String? { try nullableString(compact: true) }
+    /// Unlike a string of the protocol, it may be longer than 32,767 bytes.
+    mutating func optionalField() throws(DecodeError) -> String? {
+        guard let length = try stringLength(compact: true) else { return nil }
+        guard let text = String(validating: try take(length), as: UTF8.self) else { throw .invalidText }
+        return text
+    }
 
     fileprivate mutating func brokers() throws(DecodeError) -> [NodeID] {
         try elements(minimumSize: 4) { cursor throws(DecodeError) in NodeID(try cursor.int32()) }

@@ -135,11 +135,12 @@ def test_words_that_are_too_long(broker):
         for _ in range(20):
             assert await commit("g", "m" * 4_096) == {NONE}
             assert await commit("g", "m" * 4_097) == {METADATA_TOO_LARGE}
-            assert await commit("g", "m" * 1_000_000) == {METADATA_TOO_LARGE}
+            assert await commit("g", "m" * 32_767) == {METADATA_TOO_LARGE}
             assert await commit("g" * 32_767) == {NONE}
-            # No record has room for it.
-            assert await commit("g" * 32_768) == {SERVER_ERROR}
-            assert await commit("g" * 1_000_000) == {SERVER_ERROR}
+            # As in Kafka, no string is longer.
+            for group, metadata in (("g" * 32_768, ""), ("g" * 1_000_000, ""), ("g", "m" * 1_000_000)):
+                with Peer(broker) as peer:
+                    assert peer.ask(commit_frame(group, "t", {0: 1}, metadata)) is None
 
     with attack(broker, "long words"):
         asyncio.run(story())
@@ -178,7 +179,7 @@ def test_expressions_that_mean_harm(broker):
         clients.create_topic(broker, "a" * 200 + str(number))
     bombs = [
         "(((a{100}){100}){100})", "((a?){500}){500}", "(" * 2_000 + "a" + ")" * 2_000, "[a", "(?P<n>a)(?P<n>b)", "a**" * 9,
-        "|".join("a" * 200 + str(n) for n in range(1_000))]
+        "|".join("a" * 200 + str(n) for n in range(160))]
     slow = ["(a+)+$", "(a|a)*b", "(.*)*" + "a" * 100]
 
     async def story():
@@ -201,8 +202,10 @@ def test_assignments_that_are_too_large(make_broker):
         joined = await connection.answer("JoinGroup", 3)
         assert joined["errorCode"] == NONE
         rows = [{"memberId": joined["memberId"] if number == 0 else str(number), "assignment": bytes(MIB)} for number in range(40)]
-        synced = await connection.ask(
-            "SyncGroup", 3, groupId="g", generationId=joined["generationId"], memberId=joined["memberId"], assignments=rows)
+        sync = {"groupId": "g", "generationId": joined["generationId"], "memberId": joined["memberId"]}
+        with Peer(broker) as peer:
+            assert peer.ask(frame("SyncGroup", 3, sync | {"assignments": rows})) is None
+        synced = await connection.ask("SyncGroup", 3, **sync, assignments=rows[:8])
         assert synced["errorCode"] == SERVER_ERROR
         assert await state(connection, "g") == "PreparingRebalance"
         connection.writer.write(join_frame("g", 3, member=joined["memberId"]))

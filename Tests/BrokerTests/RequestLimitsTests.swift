@@ -108,6 +108,43 @@ import Testing
         try expectClosed { _ = try $0.ask(producers, version: 0) }
     }
 
+    @Test func longNamesCloseTheConnectionIfThereAreMany() throws {
+        defer { broker.stop() }
+        let long = String(repeating: "n", count: 30_000)
+        var groups = DescribeGroupsRequest()
+        groups.groups = Array(repeating: long, count: 300)
+        try expectClosed { _ = try $0.ask(groups, version: 5) }
+        var producers = DescribeProducersRequest()
+        producers.topics = [.init()]
+        (producers.topics[0].name, producers.topics[0].partitionIndexes) = (long, [0])
+        #expect(try bystander.ask(producers, version: 0).topics.count == 1)
+        producers.topics[0].partitionIndexes = Array(0..<900)
+        try expectClosed { _ = try $0.ask(producers, version: 0) }
+    }
+
+    @Test func rowsThatTakeSeveralTicksKeepTheirOrder() throws {
+        defer { broker.stop() }
+        var request = FindCoordinatorRequest()
+        request.coordinatorKeys = (0..<20_000).map { "g\($0)" }
+        #expect(try bystander.ask(request, version: 4).coordinators.map(\.key) == request.coordinatorKeys)
+    }
+
+    @Test func anEnvelopeIsDecodedOnlyAfterItsRightAndWithinLimits() throws {
+        defer { broker.stop() }
+        var command = EnvelopeRequest.MirrorCommand()
+        command.action = 1
+        command.settings = .init(repeating: .init(), count: 25_000)
+        var envelope = EnvelopeRequest()
+        envelope.mirror = command
+        try expectClosed { _ = try $0.ask(envelope, version: 0) }
+        let guarded = try TestBroker(settings: [
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+        ])
+        defer { guarded.stop() }
+        let answer = try WireClient(port: guarded.port).ask(envelope, version: 0)
+        #expect(answer.errorCode == ErrorCode.clusterAuthorizationFailed.rawValue)
+    }
+
     @Test func moreNamesThanAnybodyHasCloseTheConnection() throws {
         defer { broker.stop() }
         var metadata = MetadataRequest()

@@ -124,6 +124,36 @@ import Testing
         }
     }
 
+    @Test func arraysInTaggedFieldsCountToo() {
+        // Two tagged fields, each an array of two bytes.
+        let section: [UInt8] = [2, 0, 3, 3, 7, 7, 1, 3, 3, 7, 7]
+        for (limit, expected) in [(4, nil), (3, DecodeError.tooManyElements)] {
+            let failure = section.withUnsafeBytes { bytes -> DecodeError? in
+                var cursor = ByteCursor(bytes)
+                cursor.elementsLeft = limit
+                do throws(DecodeError) {
+                    try cursor.taggedFields { (_, field) throws(DecodeError) in
+                        try field.skip(try field.arrayCount(compact: true, minimumElementSize: 1) ?? 0)
+                        return true
+                    }
+                } catch { return error }
+                return nil
+            }
+            #expect(failure == expected)
+        }
+    }
+
+    @Test(arguments: [32_767, 32_768]) func aCompactStringIsNoLongerThanAClassicOne(length: Int) {
+        var writer = ByteWriter()
+        writer.writeUnsignedVarint(UInt32(length + 1))
+        writer.write([UInt8](repeating: 0x61, count: length))
+        writer.withUnsafeBytes { bytes in
+            var cursor = ByteCursor(bytes)
+            let text = try? cursor.string(compact: true)
+            #expect((text != nil) == (length == 32_767))
+        }
+    }
+
     @Test func aFloodOfUnknownTagsIsRefused() {
         var writer = ByteWriter()
         writer.writeUnsignedVarint(65)

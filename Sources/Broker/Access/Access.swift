@@ -19,6 +19,7 @@ final class Access {
     private let desk: AccessDesk
     private let peer: SocketAddress
     private let listener: String
+    private lazy var host = peer.hostText
     private lazy var requester = makeRequester()
     private var (readable, writable) = (GrantedTopics(), GrantedTopics())
     /// The first rules that allowed parts of a request, for the audit of its changes.
@@ -51,7 +52,7 @@ final class Access {
     }
 
     private func client(_ principal: Principal) -> AuditedClient {
-        AuditedClient(principal: principal, host: peer.hostText, listener: listener)
+        AuditedClient(principal: principal, host: host, listener: listener)
     }
 
     // MARK: Rights

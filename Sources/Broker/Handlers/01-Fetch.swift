@@ -16,6 +16,12 @@ enum FetchHandler {
         let limit = context.limits.partitions
         let view = try FetchRequestView(
             UnsafeRawBufferPointer(context.request.body), version: context.version, maximumElements: limit)
+        // A small request cannot have both a long name and many partitions.
+        if context.version < 13, context.request.body.count > 8 << 10 {
+            try context.limits.check(
+                nameBytes: view.topics.reduce(0) { $0 + $1.name.count * $1.partitions.count }
+                    + view.forgottenTopics.reduce(0) { $0 + $1.name.count * $1.partitions.count })
+        }
         guard let targets = targets(view) else {
             return refusePartitions(context, view, .unknownServerError, whole: .unknownServerError)
         }

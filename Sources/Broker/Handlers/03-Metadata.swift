@@ -16,18 +16,30 @@ enum MetadataHandler {
         if let named = body.topics, !areNamed(named, context.version) {
             return context.answer(refused(named, context.version))
         }
+        guard let named = body.topics, !(named.isEmpty && context.version == 0) else {
+            let view = ClientsView(context)
+            let all = context.topics.entries.filter { context.sees(.describe, .topic($0.name)) }
+                .map { describe($0, view, context, operations: body.includeTopicAuthorizedOperations) }
+            return context.answer(response(all, body, view, context))
+        }
+        answer(named, body, context)
+    }
+
+    private static func response(
+        _ topics: [MetadataResponse.MetadataResponseTopic], _ body: MetadataRequest, _ view: ClientsView,
+        _ context: RequestContext
+    ) -> MetadataResponse {
         var response = MetadataResponse()
-        let view = ClientsView(context)
         let lost = context.desks.services.lostBrokers.fenced
         let brokers = lost.isEmpty ? view.brokers : context.image.brokers(on: context.listener.name, with: lost)
         response.brokers = brokers.map(MetadataResponse.MetadataResponseBroker.init)
         response.clusterId = context.view.clusterID
         response.controllerId = view.controller.rawValue
-        response.topics = topics(body, view, context)
+        response.topics = topics
         if context.version >= 8, context.version <= 10, body.includeClusterAuthorizedOperations {
             response.clusterAuthorizedOperations = context.access.operations(on: .cluster)
         }
-        context.answer(response)
+        return response
     }
 
     /// Whether each topic is named as its version demands: by a name, or since version 12 by a name or an ID.
@@ -50,46 +62,38 @@ enum MetadataHandler {
         return response
     }
 
-    private static func topics(
-        _ body: MetadataRequest, _ view: ClientsView, _ context: RequestContext
-    ) -> [MetadataResponse.MetadataResponseTopic] {
-        let operations = body.includeTopicAuthorizedOperations
-        guard let named = body.topics, !(named.isEmpty && context.version == 0) else {
-            return context.topics.entries.filter { context.sees(.describe, .topic($0.name)) }
-                .map { describe($0, view, context, operations: operations) }
-        }
+    private static func answer(
+        _ named: [MetadataRequest.MetadataRequestTopic], _ body: MetadataRequest, _ context: RequestContext
+    ) {
+        let (view, operations) = (ClientsView(context), body.includeTopicAuthorizedOperations)
         let creates = body.allowAutoTopicCreation && context.desks.proposals.autoCreatesTopics
         var seenNames: Set<Name> = []
         var seenIDs: Set<UUID> = []
         var missing: [String] = []
-        var rows: [MetadataResponse.MetadataResponseTopic] = []
-        for topic in named {
-            if !topic.topicId.isZero {
-                guard seenIDs.insert(topic.topicId).inserted else { continue }
-                rows.append(byID(topic.topicId, view, context, operations: operations))
-            } else {
-                let name = topic.name ?? ""
-                guard seenNames.insert(Name(name)).inserted else { continue }
-                if !context.may(.describe, .topic(name)) {
-                    rows.append(failed(.topicAuthorizationFailed, name: name))
-                } else if let entry = context.topics[name] {
-                    rows.append(describe(entry, view, context, operations: operations))
-                } else if creates, !context.may(.create, .topic(name), orOnCluster: .create) {
-                    rows.append(failed(.topicAuthorizationFailed, name: name))
-                } else {
-                    let isValid = TopicName.problem(with: name) == nil
-                    if isValid { missing.append(name) }
-                    var row = failed(isValid ? .unknownTopicOrPartition : .invalidTopicException, name: name)
-                    if operations { row.topicAuthorizedOperations = context.access.operations(on: .topic(name)) }
-                    rows.append(row)
-                }
+        context.answerInSlices(named) { topic -> MetadataResponse.MetadataResponseTopic? in
+            guard topic.topicId.isZero else {
+                return seenIDs.insert(topic.topicId).inserted
+                    ? byID(topic.topicId, view, context, operations: operations) : nil
             }
+            let name = topic.name ?? ""
+            guard seenNames.insert(Name(name)).inserted else { return nil }
+            guard context.may(.describe, .topic(name)) else { return failed(.topicAuthorizationFailed, name: name) }
+            if let entry = context.topics[name] { return describe(entry, view, context, operations: operations) }
+            if creates, !context.may(.create, .topic(name), orOnCluster: .create) {
+                return failed(.topicAuthorizationFailed, name: name)
+            }
+            let isValid = TopicName.problem(with: name) == nil
+            if isValid { missing.append(name) }
+            var row = failed(isValid ? .unknownTopicOrPartition : .invalidTopicException, name: name)
+            if operations { row.topicAuthorizedOperations = context.access.operations(on: .topic(name)) }
+            return row
+        } response: { rows -> MetadataResponse in
+            if creates, !missing.isEmpty {
+                let audit = context.access.changeAuditor(.metadata, request: context.request.number)
+                context.desks.proposals.create(missing) { name in audit({ ["create topic \(name)"] }, true) }
+            }
+            return response(rows.compactMap { $0 }, body, view, context)
         }
-        if creates, !missing.isEmpty {
-            let audit = context.access.changeAuditor(.metadata, request: context.request.number)
-            context.desks.proposals.create(missing) { name in audit({ ["create topic \(name)"] }, true) }
-        }
-        return rows
     }
 
     private static func byID(

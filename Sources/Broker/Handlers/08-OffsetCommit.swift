@@ -16,6 +16,8 @@ enum OffsetCommitHandler {
         guard context.may(.read, .group(body.groupId)) else {
             return context.answer(OffsetCommitResponse.refusal(of: body, .groupAuthorizationFailed))
         }
+        // The record of each offset has the group's id.
+        try context.limits.check(body.topics) { (body.groupId, $0.partitions.count) }
         if context.version >= 10 { name(&body, context) }
         let (known, refused) = split(body, context)
         guard !known.isEmpty || refused.topics.isEmpty else { return context.answer(refused) }

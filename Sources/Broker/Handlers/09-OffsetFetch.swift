@@ -19,6 +19,7 @@ enum OffsetFetchHandler {
             OffsetFetchRequest.self, maximumElements: context.limits.partitions)
         let version = context.version
         let asked = version >= 8 ? eachOnce(body.groups) : [Group(body)]
+        try context.limits.check(asked.flatMap { $0.topics ?? [] }) { ($0.name, $0.partitionIndexes.count) }
         var groups = asked
         let refused = groups.indices.map { screen(&groups[$0], context) }
         let isVisible = context.access.visibility(of: .topic)

@@ -20,18 +20,21 @@ enum FindCoordinatorHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             FindCoordinatorRequest.self, maximumElements: context.limits.topics)
-        var response = FindCoordinatorResponse()
-        if context.version < 4 {
-            let row = find(body.key, body.keyType, context)
+        context.answerInSlices(context.version < 4 ? [body.key] : body.coordinatorKeys) {
+            find($0, body.keyType, context)
+        } response: { rows in
+            var response = FindCoordinatorResponse()
+            guard context.version < 4, let row = rows.first else {
+                response.coordinators = rows
+                return response
+            }
             response.errorCode = row.errorCode
             response.errorMessage = row.errorCode == 0 ? "NONE" : row.errorMessage
             response.nodeId = row.nodeId
             response.host = row.host
             response.port = row.port
-        } else {
-            response.coordinators = body.coordinatorKeys.map { find($0, body.keyType, context) }
+            return response
         }
-        context.answer(response)
     }
 
     private static func find(

@@ -10,7 +10,9 @@ import Metadata
 /// The answer is sent when the new generation begins.
 enum JoinGroupHandler {
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(JoinGroupRequest.self, maximumElements: RequestLimits.settings)
+        let body = try context.decode(
+            JoinGroupRequest.self, maximumElements: RequestLimits.settings,
+            maximumBytes: RequestLimits.groupBytes(context.topics))
         context.answer(
             byGroup: body.groupId, .joinGroup(body, context.client), needs: .read,
             response: { if case .joinGroup(let response) = $0 { response } else { nil } },

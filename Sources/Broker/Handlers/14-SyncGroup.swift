@@ -9,7 +9,9 @@ import Metadata
 /// The answer is sent when the assignment of the group's leader is stored.
 enum SyncGroupHandler {
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(SyncGroupRequest.self, maximumElements: RequestLimits.settings)
+        let body = try context.decode(
+            SyncGroupRequest.self, maximumElements: RequestLimits.settings,
+            maximumBytes: RequestLimits.groupBytes(context.topics))
         context.answer(
             byGroup: body.groupId, .syncGroup(body, context.client), needs: .read,
             response: { if case .syncGroup(let response) = $0 { response } else { nil } },

@@ -9,7 +9,7 @@ import Metadata
 /// them; 5 types, and a filter for them.
 enum ListGroupsHandler {
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(ListGroupsRequest.self, maximumElements: RequestLimits.settings)
+        let body = try context.decode(ListGroupsRequest.self, maximumElements: RequestLimits.filters)
         let answer: (ListGroupsResponse) -> Void = context.answerLater()
         let (seesAll, isVisible) = (context.sees(.describe, .cluster), context.access.visibility(of: .group))
         context.desks.coordinators.list(body) { lists in

@@ -1,4 +1,5 @@
 import Authorization
+import Bytes
 import Controller
 import KafkaProtocol
 import KafkaProtocolMore
@@ -10,20 +11,25 @@ import Metadata
 enum CreateTopicsHandler {
     static func handle(_ context: RequestContext) throws {
         typealias Row = CreateTopicsResponse.CreatableTopicResult
-        var body = try context.decode(CreateTopicsRequest.self, maximumElements: RequestLimits.newTopics)
-        let refused = body.topics.removeRefused { topic in
+        let body = try context.decode(CreateTopicsRequest.self, maximumElements: RequestLimits.newTopics)
+        guard body.topics.count <= context.limits.topics else { throw DecodeError.tooManyElements }
+        let limit = context.mutationLimit(strictFrom: 6)
+        context.removeRefusedInSlices(body.topics) { topic in
             context.may(.create, .topic(topic.name), orOnCluster: .create)
                 ? nil : Row(.denied(.create, .topic(topic.name))) { $0.name = topic.name }
-        }
-        context.decide(within: context.mutationLimit(strictFrom: 6)) { [body] controller, random, permits in
-            controller.createTopics(body, using: &random, permits: permits)
-        } amend: { [access = context.access] response in
-            for (place, row) in response.topics.enumerated()
-            where row.errorCode == 0 && !access.sees(.describeConfigs, .topic(row.name)) {
-                response.topics[place] = Row(nil) { ($0.name, $0.topicId) = (row.name, row.topicId) }
-                response.topics[place].topicConfigErrorCode = ErrorCode.topicAuthorizationFailed.rawValue
+        } then: { (kept, refused: [Row]) in
+            var allowed = body
+            allowed.topics = kept
+            context.decide(within: limit) { [allowed] controller, random, permits in
+                controller.createTopics(allowed, using: &random, permits: permits)
+            } amend: { [access = context.access] response in
+                for (place, row) in response.topics.enumerated()
+                where row.errorCode == 0 && !access.sees(.describeConfigs, .topic(row.name)) {
+                    response.topics[place] = Row(nil) { ($0.name, $0.topicId) = (row.name, row.topicId) }
+                    response.topics[place].topicConfigErrorCode = ErrorCode.topicAuthorizationFailed.rawValue
+                }
+                response.topics += refused
             }
-            response.topics += refused
         }
     }
 }

@@ -11,17 +11,22 @@ enum DeleteTopicsHandler {
     private typealias Row = DeleteTopicsResponse.DeletableTopicResult
 
     static func handle(_ context: RequestContext) throws {
-        var body = try context.decode(DeleteTopicsRequest.self, maximumElements: context.limits.topics)
-        let refused =
-            body.topicNames.removeRefused { refusal(of: $0, context) }
-            + body.topics.removeRefused { row in
+        let body = try context.decode(DeleteTopicsRequest.self, maximumElements: context.limits.topics)
+        let limit = context.mutationLimit(strictFrom: 5)
+        context.removeRefusedInSlices(body.topicNames) {
+            refusal(of: $0, context)
+        } then: { names, refusedNames in
+            context.removeRefusedInSlices(body.topics) { row -> Row? in
                 if let name = row.name { refusal(of: name, context) } else { refusal(of: row.topicId, context) }
+            } then: { topics, refusedTopics in
+                var allowed = body
+                (allowed.topicNames, allowed.topics) = (names, topics)
+                context.decide(within: limit) { [allowed, version = context.version] controller, _, permits in
+                    controller.deleteTopics(allowed, version: version, permits: permits)
+                } amend: {
+                    $0.responses += refusedNames + refusedTopics
+                }
             }
-        context.decide(within: context.mutationLimit(strictFrom: 5)) {
-            [body, version = context.version] controller, _, permits in
-            controller.deleteTopics(body, version: version, permits: permits)
-        } amend: {
-            $0.responses += refused
         }
     }
 

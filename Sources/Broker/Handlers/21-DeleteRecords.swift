@@ -12,6 +12,7 @@ enum DeleteRecordsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             DeleteRecordsRequest.self, maximumElements: context.limits.partitions)
+        try context.limits.check(body.topics) { ($0.name, $0.partitions.count) }
         let timeout = Interval.milliseconds(Int64(max(body.timeoutMs, 0)))
         var topics = body.topics.merged
         for place in topics.indices { topics[place].partitions = topics[place].partitions.lastOfEach(\.partitionIndex) }

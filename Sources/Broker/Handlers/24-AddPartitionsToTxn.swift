@@ -19,6 +19,9 @@ enum AddPartitionsToTxnHandler {
 
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(AddPartitionsToTxnRequest.self, maximumElements: context.limits.transactions)
+        try context.limits.check(body.v3AndBelowTopics + body.transactions.flatMap(\.topics)) {
+            ($0.name, $0.partitions.count)
+        }
         guard context.version < 4 else { return handleLeader(body, context) }
         let producer = ProducerIDAndEpoch(id: body.v3AndBelowProducerId, epoch: body.v3AndBelowProducerEpoch)
         let partitions = PartitionSet(body.v3AndBelowTopics.map { ($0.name, $0.partitions) })
@@ -56,7 +59,7 @@ enum AddPartitionsToTxnHandler {
             answer(response)
         }
         var adds: [Name: Int] = [:]
-        for (place, row) in body.transactions.enumerated() {
+        context.forEachInSlices(body.transactions) { place, row in
             let producer = ProducerIDAndEpoch(id: row.producerId, epoch: row.producerEpoch)
             let partitions = PartitionSet(row.topics.map { ($0.name, $0.partitions) })
             let command = TransactionCommand(

@@ -11,7 +11,11 @@ import TransactionCoordinator
 /// transaction. Version 2 added the transaction version (KIP-1228).
 enum WriteTxnMarkersHandler {
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(WriteTxnMarkersRequest.self, maximumElements: context.limits.transactions)
+        // Each partition may come with a leader epoch.
+        let limit = context.limits.transactions
+        let body = try context.decode(WriteTxnMarkersRequest.self, maximumElements: 2 * limit)
+        let rows = body.markers.lazy.flatMap(\.topics).reduce(body.markers.count) { $0 + 1 + $1.partitionIndexes.count }
+        guard rows <= limit else { throw DecodeError.tooManyElements }
         guard context.may(.clusterAction, .cluster, orOnCluster: .alter) else {
             return context.answer(WriteTxnMarkersResponse(body, .clusterAuthorizationFailed))
         }

@@ -22,6 +22,7 @@ enum TxnOffsetCommitHandler {
         {
             return context.answer(TxnOffsetCommitResponse(.refusal(of: commit, denial.code)))
         }
+        try context.limits.check(body.topics) { (body.groupId, $0.partitions.count) }
         let (known, refused) = OffsetCommitHandler.split(commit, context)
         commit.topics = known
         let failure = { [commit] in TxnOffsetCommitResponse(refused.adding(.refusal(of: commit, $0))) }

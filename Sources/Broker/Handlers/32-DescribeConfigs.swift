@@ -15,10 +15,9 @@ enum DescribeConfigsHandler {
 
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(DescribeConfigsRequest.self, maximumElements: RequestLimits.settings)
-        var response = DescribeConfigsResponse()
         let live = context.view.liveSettings
         var rowsLeft = RequestLimits.describedSettings
-        response.results = body.resources.map { resource in
+        context.answerInSlices(body.resources) { resource in
             var result = DescribeConfigsResponse.DescribeConfigsResult()
             result.resourceType = resource.resourceType
             result.resourceName = resource.resourceName
@@ -36,8 +35,11 @@ enum DescribeConfigsHandler {
                 result.errorMessage = error.message ?? ""
             }
             return result
+        } response: { results in
+            var response = DescribeConfigsResponse()
+            response.results = results
+            return response
         }
-        context.answer(response)
     }
 
     /// Limits the size of an answer. A client can name many resources, and each of them many times.

@@ -1,3 +1,4 @@
+import Bytes
 import Controller
 import KafkaProtocol
 import KafkaProtocolMore
@@ -7,6 +8,7 @@ import KafkaProtocolMore
 enum AlterConfigsHandler {
     static func handle(_ context: RequestContext) throws {
         var body = try context.decode(AlterConfigsRequest.self, maximumElements: RequestLimits.settings)
+        guard body.resources.count <= context.limits.alteredResources else { throw DecodeError.tooManyElements }
         let refused: [AlterConfigsResponse.AlterConfigsResourceResponse]? = context.screen(&body.resources) {
             controller, rows in
             var stored = AlterConfigsRequest()

@@ -24,6 +24,7 @@ enum DescribeLogDirsHandler {
             response.errorCode = denial.code.rawValue
             return context.answer(response)
         }
+        try context.limits.check(body.topics ?? []) { ($0.topic, $0.partitions.count) }
         let wanted = body.topics.map { topics in
             Set(
                 topics.flatMap { topic in

@@ -14,6 +14,7 @@ import Metadata
 enum IncrementalAlterConfigsHandler {
     static func handle(_ context: RequestContext) throws {
         var body = try context.decode(IncrementalAlterConfigsRequest.self, maximumElements: RequestLimits.settings)
+        guard body.resources.count <= context.limits.alteredResources else { throw DecodeError.tooManyElements }
         let refused: [IncrementalAlterConfigsResponse.AlterConfigsResourceResponse]? = context.screen(&body.resources) {
             controller, rows in
             var stored = IncrementalAlterConfigsRequest()

@@ -12,9 +12,10 @@ import SchemaRegistry
 /// the connection.
 enum EnvelopeHandler {
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(EnvelopeRequest.self, maximumElements: 1_000_000)
-        if let command = body.mirror { return serve(command, context) }
+        // The right is checked first, because decoding may take forty times the memory of the request.
+        if let number = try mirrorAction(in: context.request.body) { return try serveMirror(number, context) }
         guard context.may(.clusterAction, .cluster) else { return context.session.close("only brokers send envelopes") }
+        let body = try context.decode(EnvelopeRequest.self, maximumElements: 0, maximumBytes: .max)
         guard let request = RegistryRequest(encoded: body.requestData) else {
             return context.session.close("an envelope holds no request of the schema registry")
         }
@@ -28,8 +29,24 @@ enum EnvelopeHandler {
         }
     }
 
-    private static func serve(_ command: MirrorCommand, _ context: RequestContext) {
-        guard let action = MirrorAction(rawValue: command.action) else {
+    /// Reads no more of an `EnvelopeRequest` than `mirror?.action`, and allocates nothing.
+    private static func mirrorAction(in body: UnsafeMutableRawBufferPointer) throws(DecodeError) -> Int8? {
+        var cursor = ByteCursor(UnsafeRawBufferPointer(body))
+        for _ in 0..<3 { try cursor.skip(try cursor.bytesLength(compact: true) ?? 0) }
+        var (action, isFirst): (Int8?, Bool) = (nil, true)
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            guard tag == 10_000 else { return false }
+            // Otherwise the command that is decoded could be another one.
+            guard exchange(&isFirst, with: false) else { throw .invalidTaggedField }
+            if try field.int8() >= 0 { action = try field.int8() }
+            try field.skip(field.remaining)
+            return true
+        }
+        return action
+    }
+
+    private static func serveMirror(_ number: Int8, _ context: RequestContext) throws {
+        guard let action = MirrorAction(rawValue: number) else {
             return context.answer(
                 EnvelopeResponse(ControllerError(.invalidRequest, "This broker does not know that command.")))
         }
@@ -40,6 +57,12 @@ enum EnvelopeHandler {
             case .report, .storeOffsets: .clusterAction
             }
         if let denial = context.denial(operation, .cluster) { return context.answer(EnvelopeResponse(denial)) }
+        // Brokers send the offsets of all groups at once; each takes at least 16 bytes.
+        let hasOffsets = action == .storeOffsets
+        let body = try context.decode(
+            EnvelopeRequest.self, maximumElements: hasOffsets ? context.request.body.count / 16 : context.limits.topics,
+            maximumBytes: hasOffsets ? .max : nil)
+        guard let command = body.mirror else { throw DecodeError.unexpectedNull }
         switch action {
         case .create, .alter, .delete, .promote, .recopy: change(command, action, context)
         case .describe, .synchronize, .attend, .report, .storeOffsets, .dryRun:

@@ -1,4 +1,5 @@
 import Authorization
+import Bytes
 import Controller
 import KafkaProtocol
 import KafkaProtocolMore
@@ -13,12 +14,18 @@ enum DescribeProducersHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             DescribeProducersRequest.self, maximumElements: context.limits.partitions)
+        try context.limits.check(body.topics) { ($0.name, $0.partitionIndexes.count) }
+        var repeats: [TopicPartition: Int] = [:]
         context.gather(body.topics) { topic, gathering in
             let problem = problem(with: topic.name, context)
             for index in topic.partitionIndexes {
                 if let problem {
                     gathering.add(failed(index, problem.code, problem.message))
                 } else {
+                    // A partition may have thousands of producers, which each repetition would copy.
+                    let partition = TopicPartition(topic: topic.name, partition: index)
+                    repeats[partition, default: 0] += 1
+                    if repeats[partition, default: 0] > 8 { continue }
                     gathering.ask(topic.name, index, mustLead: false, failed: { failed(index, $0) }) { local, reply in
                         reply(describe(local, index))
                     }

@@ -23,10 +23,9 @@ enum DescribeTransactionsHandler {
             answer(response)
         }
         let isVisible = context.access.visibility(of: .topic)
-        for (place, id) in ids.enumerated() {
+        context.forEachInSlices(ids) { place, id in
             if let denial = context.denial(.describe, .transactionalID(id)) {
-                gathered.put(row(id, .refused(denial.code), withClient: false), at: place)
-                continue
+                return gathered.put(row(id, .refused(denial.code), withClient: false), at: place)
             }
             context.desks.transactions.host.ask(TransactionCommand(Name(id), .describe)) { reply in
                 var row = row(id, reply, withClient: body.includeClients)

@@ -13,7 +13,8 @@ enum ListTransactionsHandler {
     private static let maximumSteps = 1 << 29
 
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(ListTransactionsRequest.self, maximumElements: RequestLimits.transactionalIDs)
+        let body = try context.decode(ListTransactionsRequest.self, maximumElements: RequestLimits.producerIDs)
+        guard body.stateFilters.count <= RequestLimits.filters else { throw DecodeError.tooManyElements }
         let (filter, pattern) = (TransactionFilter(body), body.transactionalIdPattern ?? "")
         let (loop, pool) = (context.desks.services.loop, context.view.context.searches)
         let isVisible = context.access.visibility(of: .transactionalID)

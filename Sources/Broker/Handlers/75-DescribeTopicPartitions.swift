@@ -28,17 +28,23 @@ enum DescribeTopicPartitionsHandler {
         let limit = min(
             max(Int(body.responsePartitionLimit), 1),
             context.view.context.configuration.network.partitionsPerDescribePage)
-        let denied = names.removeRefused {
-            context.may(.describe, .topic($0.text)) ? nil : failed($0.text, .topicAuthorizationFailed)
+        // The rows of unknown topics do not count for the page, and finding their operations takes long.
+        var unknown: [Name: Topic] = [:]
+        let answer: (DescribeTopicPartitionsResponse) -> Void = context.answerLater()
+        context.removeRefusedInSlices(names) { name -> Topic? in
+            guard context.may(.describe, .topic(name.text)) else { return failed(name.text, .topicAuthorizationFailed) }
+            if context.topics[name.text] == nil { unknown[name] = missing(name.text, context) }
+            return nil
+        } then: { names, denied in
+            let first = body.cursor.flatMap { names.first == Name($0.topicName) ? $0.partitionIndex : nil } ?? 0
+            var response = page(names, unknown, from: first, limit: limit, context)
+            response.topics += denied
+            answer(response)
         }
-        let first = body.cursor.flatMap { names.first == Name($0.topicName) ? $0.partitionIndex : nil } ?? 0
-        var response = page(names, from: first, limit: limit, context)
-        response.topics += denied
-        context.answer(response)
     }
 
     private static func page(
-        _ names: [Name], from first: Int32, limit: Int, _ context: RequestContext
+        _ names: [Name], _ unknown: [Name: Topic], from first: Int32, limit: Int, _ context: RequestContext
     ) -> DescribeTopicPartitionsResponse {
         let view = ClientsView(context)
         var response = DescribeTopicPartitionsResponse()
@@ -46,7 +52,7 @@ enum DescribeTopicPartitionsHandler {
         var start = Int(first)
         for name in names.map(\.text) {
             guard let entry = context.topics[name] else {
-                response.topics.append(missing(name, context))
+                response.topics.append(unknown[Name(name)] ?? missing(name, context))
                 continue
             }
             let states = context.image.topics[entry.id]?.partitions ?? []

@@ -1,10 +1,12 @@
 import Authorization
 import Bytes
+import Configuration
 import Coordination
 import GroupCoordinator
 import KafkaProtocol
 import KafkaProtocolMore
 import Metadata
+import Partitions
 import Runtime
 
 extension RequestContext {
@@ -42,15 +44,22 @@ extension RequestContext {
     ) {
         let answer: (Response) -> Void = answerLater()
         let gathered = GatheredAnswers<Row>(count: commands.count) { answer(response($0)) }
-        for (place, (group, command)) in commands.enumerated() {
+        forEachInSlices(commands) { place, asked in
+            let (group, command) = asked
             guard may(operation, .group(group)) else {
-                gathered.put(failed(group, .groupAuthorizationFailed), at: place)
-                continue
+                return gathered.put(failed(group, .groupAuthorizationFailed), at: place)
             }
             desks.coordinators.ask(group, command) { outcome in
                 gathered.put(outcome.settled(row) { failed(group, $0) }, at: place)
             }
         }
+    }
+}
+
+extension RequestLimits {
+    /// For JoinGroup and SyncGroup, whose contents have to fit into one batch of the topic with the groups.
+    static func groupBytes(_ topics: TopicTable) -> Int {
+        RequestLimits(topics).bytes + (topics[CoordinatorTopic.groups.name]?.configuration.maxMessageBytes ?? 0)
     }
 }
 

@@ -24,12 +24,17 @@ struct RequestContext {
 
     /// Decodes the request's body. Bytes after the message are ignored, as in Kafka.
     ///
-    /// - Parameter maximumElements: how many elements all arrays of the message may have together. An element of a few
-    ///   bytes may take hundreds of bytes once decoded, and cause work, so a request with arrays needs a limit
-    ///   (`RequestLimits`).
+    /// - Parameters:
+    ///   - maximumElements: how many elements all arrays of the message may have together. An element of a few bytes may
+    ///     take hundreds of bytes once decoded, and cause work, so a request with arrays needs a limit (`RequestLimits`).
+    ///   - maximumBytes: nil for `RequestLimits.bytes`.
     func decode<Message: KafkaMessage>(
-        _: Message.Type, maximumElements: Int = .max
-    ) throws(DecodeError) -> Message {
+        _: Message.Type, maximumElements: Int = .max, maximumBytes: Int? = nil
+    ) throws -> Message {
+        let most = maximumBytes ?? limits.bytes
+        guard request.body.count <= most else {
+            throw RequestLimits.Exceeded(description: "it has \(request.body.count) bytes, and may have \(most)")
+        }
         var cursor = ByteCursor(UnsafeRawBufferPointer(request.body))
         cursor.elementsLeft = maximumElements
         return try Message(from: &cursor, version: version)

@@ -17,7 +17,10 @@ public final class TopicTable {
         self.shard = shard
     }
 
-    public subscript(name: String) -> TopicEntry? { byName[Name(name)] }
+    /// A name that no topic can have is not hashed: a request may have it looked up for each of thousands of partitions.
+    public subscript(name: String) -> TopicEntry? {
+        name.utf8.count <= TopicName.maximumLength ? byName[Name(name)] : nil
+    }
     public subscript(id: UUID) -> TopicEntry? { byID[id] }
     public var count: Int { byID.count }
     public var entries: some Sequence<TopicEntry> { byID.values }
