@@ -36,6 +36,14 @@ public struct JSONSchema: ParsedSchema {
         try validator.run()
     }
 
+    public func validate(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int], within steps: Int)
+        throws(PayloadError) -> Bool
+    {
+        guard payload.count <= steps / Validator.Steps.parsedByte else { return false }
+        var validator = Validator(graph: graph, instance: try Instance(payload))
+        return try validator.run(within: steps)
+    }
+
     /// The payload's JSON. It is not validated, so that people can look at a record that breaks its schema.
     public func decode(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) -> JSON {
         do { return try JSON(Array(payload)) } catch { throw PayloadError("the payload is not JSON: \(error)") }

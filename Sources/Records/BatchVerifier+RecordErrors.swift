@@ -22,6 +22,8 @@ extension BatchVerifier {
         var iterator = RecordIterator(records, count: header.recordCount)
         var index: Int32 = 0
         while let record = try? iterator.next() {
+            // Further records change nothing in the rejection, and writing their reasons takes long.
+            if isTimestampError, errors.count == BatchRejection.maximumRecordErrors { break }
             var problem: String?
             if rules.requiresKeys, record.key == nil {
                 problem = "a record without a key in a compacted topic"

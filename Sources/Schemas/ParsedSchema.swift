@@ -27,6 +27,12 @@ public protocol ParsedSchema: Sendable {
     /// Checks that `payload` is exactly one value of this schema. Time and memory are bounded by the payload's size.
     func validate(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError)
 
+    /// As `validate`, but gives up if that takes more than `steps`. A step is about the work of reading one byte.
+    ///
+    /// - Returns: false if it gave up, which says nothing about the payload.
+    func validate(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int], within steps: Int) throws(PayloadError)
+        -> Bool
+
     /// The payload as JSON for people, which `encode` takes back.
     func decode(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) -> JSON
 
@@ -38,6 +44,15 @@ extension ParsedSchema {
     public var estimatedMemoryBytes: Int { 4_096 + 8 * canonicalText.utf8.count }
 
     public func validateAsNew() throws(SchemaError) {}
+
+    /// For the kinds that take one pass over a payload.
+    public func validate(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int], within steps: Int)
+        throws(PayloadError) -> Bool
+    {
+        guard payload.count <= steps else { return false }
+        try validate(payload, messageIndexes: messageIndexes)
+        return true
+    }
 }
 
 /// A schema that another one refers to.

@@ -132,9 +132,22 @@ def test_tagged_fields_without_end(broker):
                     assert peer.ask(frame) is None
 
 
+def test_envelopes_of_a_client_without_rights(make_broker):
+    broker = make_broker(settings={"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}).start()
+    # The command that creates a mirror, with empty settings.
+    command = b"\1\1\1\1" + count(999_000, True) + b"\1\0\0" * 999_000 + b"\1\0"
+    envelope = sized(REQUESTS[58].header(0) + b"\1\0\1\1" + varint(10_000) + varint(len(command)) + command)
+    with Memory(broker, "envelopes without rights") as memory, Peer(broker) as peer:
+        for _ in range(6):
+            assert peer.ask(envelope)
+    assert memory.growth < ONE
+
+
 # Batches
 
 
+# The buffers of the codecs in the heaps of a shard's worker threads, beside the shard's own. They go within seconds.
+WORKERS = 24 * MIB
 TOPICS = {
     "kept": {}, "repacked": {"compression.type": "gzip"}, "unpacked": {"compression.type": "uncompressed"},
     "compacted": {"cleanup.policy": "compact"}}
@@ -148,18 +161,19 @@ def throw_bombs(broker, topic):
 
 
 def test_bombs_cost_what_a_batch_may_unpack_to(make_broker):
-    broker = make_broker(settings={"martlet.produce.maximum.decompressed.bytes": 12 * MIB}).start()
+    broker = make_broker(settings={"martlet.shards": 1, "martlet.produce.maximum.decompressed.bytes": 12 * MIB}).start()
     for topic, settings in TOPICS.items():
         clients.create_topic(broker, topic, **settings)
-    with attack(broker, "bombs, limit 12 MiB") as memory:
+    with attack(broker, "bombs, limit 12 MiB", ONE + WORKERS) as memory:
         for topic in TOPICS:
             throw_bombs(broker, topic)
     memory.settles(KEPT)
 
 
-def test_bombs_with_the_limit_that_is_the_default(broker):
+def test_bombs_with_the_limit_that_is_the_default(make_broker):
+    broker = make_broker(settings={"martlet.shards": 1}).start()
     clients.create_topic(broker, "kept")
-    with attack(broker, "bombs, limit 64 MiB", 64 * MIB + ONE) as memory:
+    with attack(broker, "bombs, limit 64 MiB", 64 * MIB + ONE + WORKERS) as memory:
         throw_bombs(broker, "kept")
     memory.settles(KEPT)
 

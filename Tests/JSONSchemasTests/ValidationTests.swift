@@ -4,6 +4,19 @@ import Testing
 import TextFormats
 
 struct ValidationTests {
+    @Test func runningOutOfTheCallersStepsIsNoVerdict() throws {
+        let parsed = try schema(#"{"allOf":[\#(list(0..<20) { #"{"items":{"maximum":\#($0 + 1)}}"# })]}"#)
+        func judge(last: Int, within steps: Int) throws -> Bool {
+            try Array("[\(list(0..<100) { _ in "1" }),\(last)]".utf8).withUnsafeBytes {
+                try parsed.validate($0, messageIndexes: [], within: steps)
+            }
+        }
+        #expect(try judge(last: 1, within: 1_000_000))
+        #expect(throws: PayloadError.self) { try judge(last: 2, within: 1_000_000) }
+        #expect(try !judge(last: 1, within: 10_000))
+        #expect(try !judge(last: 2, within: 1_000))
+    }
+
     @Test func everyKeyword() throws {
         for row in try table("validation") {
             let parsed = try schema(row["schema"])

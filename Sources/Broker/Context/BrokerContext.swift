@@ -27,11 +27,14 @@ final class BrokerContext: Sendable {
     /// Threads that check passwords and signatures.
     let logins: BlockingPool
     let registryWorkers: RegistryWorkers
+    /// Threads that validate, decompress and recompress costly batches.
+    let batchWorkers: BlockingPool
 
     init(
         configuration: BrokerConfiguration, build: BuildInfo, cluster: ClusterSettings?,
         makeEtcdClient: EtcdClientMaker?, status: BrokerStatus, connectionLimit: Int, partitions: PartitionEnvironment,
-        resolvers: BlockingPool, searches: BlockingPool, logins: BlockingPool, registryWorkers: RegistryWorkers
+        resolvers: BlockingPool, searches: BlockingPool, logins: BlockingPool, registryWorkers: RegistryWorkers,
+        batchWorkers: BlockingPool
     ) {
         self.makeEtcdClient = makeEtcdClient
         self.configuration = configuration
@@ -45,6 +48,7 @@ final class BrokerContext: Sendable {
         self.searches = searches
         self.logins = logins
         self.registryWorkers = registryWorkers
+        self.batchWorkers = batchWorkers
     }
 
     var nodeID: NodeID { NodeID(configuration.nodeId) }

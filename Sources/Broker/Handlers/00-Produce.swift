@@ -23,7 +23,7 @@ enum ProduceHandler {
             maximumElements: RequestLimits(desks.topics).partitions)
         let pending = session.beginProduce(request, timeout: patience(reader.timeoutMs))
         try pending.read(&reader, of: request, desks.topics, &session.recentTopics)
-        var (validation, isStale) = (Validation.judged, false)
+        var (hasGivenUp, isStale) = (false, false)
         if session.identity.isRestricted { pending.authorize(session.identity.access) }
         if pending.hasTransactionalBatch, !mayWrite(toTransaction: reader.transactionalId, context) {
             pending.fail(.transactionalIdAuthorizationFailed)
@@ -31,16 +31,23 @@ enum ProduceHandler {
             pending.fail(.invalidRequiredAcks)
         } else {
             if desks.mirrors.hasCopies { warnOfCopies(pending, context) }
-            if pending.needsValidation { validation = validate(pending, context) }
-            if validation == .undecided { return desks.schemas.validator.whenInformed(session.postpone()) }
+            var checked: CheckedBatches?
+            if pending.needsCheck {
+                switch desks.batches.check(pending, timeout: patience(reader.timeoutMs), context) {
+                case .postponed: return
+                case .checked(let batches, let gaveUp): (checked, hasGivenUp) = (batches, gaveUp)
+                }
+            }
             if let id = reader.transactionalId {
-                isStale = !appendToTransaction(id, pending, acks: reader.acks, context)
+                isStale = !appendToTransaction(id, pending, checked, acks: reader.acks, context)
             } else {
-                append(pending, acks: reader.acks, to: desks.partitions, session: session.identity.number)
+                append(pending, checked, acks: reader.acks, to: desks.partitions, session: session.identity.number)
             }
         }
         if session.usage.meter != nil {
-            let throttle = session.usage.countProduce(isAnswered: reader.acks != 0, session.quotas)
+            // Kafka exempts requests without an answer from the quota of time, but it validates no schemas.
+            let throttle = session.usage.countProduce(
+                withTime: reader.acks != 0 || pending.needsValidation, session.quotas)
             pending.throttleMs = session.pause(throttle, after: .produce)
         }
         if reader.acks == 0 {
@@ -50,7 +57,7 @@ enum ProduceHandler {
         }
         // A log takes any sequence number from a producer that it does not know. So a later batch must not overtake the
         // one that is sent again: the client would take that for a duplicate.
-        if validation == .gaveUp { session.close("a batch could not be validated in time") }
+        if hasGivenUp { session.close("a batch could not be checked in time") }
         if isStale { session.close("the producer has a newer connection") }
     }
 
@@ -73,48 +80,16 @@ enum ProduceHandler {
     /// replication. Kafka does not count the local disk in it, so here the disk has at least 5 seconds.
     private static func patience(_ timeoutMs: Int32) -> Interval { .milliseconds(max(Int64(timeoutMs), 5_000)) }
 
-    private enum Validation {
-        case judged
-        /// A verdict has to wait, and nothing was changed.
-        case undecided
-        /// A batch was refused for now.
-        case gaveUp
-    }
-
-    /// Refuses the batches that fail schema validation.
-    @inline(never)
-    private static func validate(_ pending: PendingProduce, _ context: RequestContext) -> Validation {
-        let validator = context.desks.schemas.validator
-        var refusals: [(batch: PendingProduce.Batch, ErrorCode, ProduceErrorDetails)] = []
-        var effort = ProduceValidator.Effort()
-        var validation = Validation.judged
-        for batch in pending.batches where batch.topic.validatesSchemas {
-            switch validator.judge(batch.records, for: batch.topic, arrival: pending.times.arrived, &effort) {
-            case .accepted: break
-            case .refused(let error, let details): refusals.append((batch, error, details))
-            case .undecided:
-                if validator.mayWait(since: context.session.order.postponedSince) { return .undecided }
-                // Every client sends again after this error, and knows that nothing was stored.
-                refusals.append((batch, .notEnoughReplicas, .init(message: "The schema registry cannot be read now.")))
-                validation = .gaveUp
-            }
-        }
-        for (batch, error, details) in refusals {
-            pending.refuse(batch, error, details)
-            validator.noteRefusal(details, topic: batch.topic, client: context.request.clientID)
-        }
-        return validation
-    }
-
     private static func append(
-        _ pending: PendingProduce, acks: Int16, to host: PartitionHost, session: UInt64
+        _ pending: PendingProduce, _ checked: CheckedBatches?, acks: Int16, to host: PartitionHost, session: UInt64
     ) {
         let (number, version) = (pending.number, pending.version)
         pending.forEachBatch { slot, entry, partition, records in
             let token = AcknowledgementToken(
                 shard: host.peers.index, slot: slot, session: session, request: number)
-            return append(
-                records, to: partition, of: entry, ProduceOptions(version: version, acks: acks, token: token), host)
+            let options = ProduceOptions(
+                version: version, acks: acks, token: token, prepared: checked?.prepared(at: slot, of: entry))
+            return append(records, to: partition, of: entry, options, host)
         }
     }
 
@@ -136,7 +111,8 @@ enum ProduceHandler {
     /// Appends the batches of a request that has a transactional id. Returns false if its connection is stale.
     @inline(never)
     private static func appendToTransaction(
-        _ id: UnsafeRawBufferPointer, _ pending: PendingProduce, acks: Int16, _ context: RequestContext
+        _ id: UnsafeRawBufferPointer, _ pending: PendingProduce, _ checked: CheckedBatches?, acks: Int16,
+        _ context: RequestContext
     ) -> Bool {
         let (id, host, desk) = (
             Name(String(decoding: id, as: UTF8.self)), context.desks.partitions, context.desks.transactions
@@ -146,7 +122,8 @@ enum ProduceHandler {
             let token = AcknowledgementToken(
                 shard: host.peers.index, slot: slot, session: context.session.identity.number,
                 request: context.request.number)
-            let options = ProduceOptions(version: context.version, acks: acks, token: token)
+            let options = ProduceOptions(
+                version: context.version, acks: acks, token: token, prepared: checked?.prepared(at: slot, of: entry))
             guard let batch = TransactionalAppender.Batch(records, id: id, options) else {
                 return append(records, to: partition, of: entry, options, host)
             }

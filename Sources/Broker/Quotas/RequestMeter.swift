@@ -26,7 +26,8 @@ final class ClientLimits {
 }
 
 /// Measures what one request of a client with quotas uses: its bytes, and the time in which the shard works on it. The
-/// time of the disk work at the end of a tick, which many requests share, and that of other threads is not counted.
+/// time of the disk work at the end of a tick, which many requests share, and that of other shards is not counted.
+/// `BatchWorkers` counts the time of its threads.
 struct RequestMeter {
     let limits: ClientLimits
     /// The whole request, with its header.
@@ -53,8 +54,12 @@ struct RequestMeter {
         runningSince = nil
     }
 
+    var percentSeconds: Double { spent.percentSeconds }
+}
+
+extension Interval {
     /// The time in the unit of request quotas: a second of work on one thread is 100.
-    var percentSeconds: Double { Double(spent.nanoseconds) * 100 / 1e9 }
+    var percentSeconds: Double { Double(nanoseconds) * 100 / 1e9 }
 }
 
 /// The longest of the pauses that several quotas demand, and the quota that demands it.

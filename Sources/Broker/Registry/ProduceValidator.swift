@@ -1,64 +1,31 @@
-import Bytes
 import Configuration
-import KafkaProtocol
 import Logging
 import Partitions
-import Records
 import Runtime
 import SchemaRegistry
 import Schemas
 
-/// Checks the batches that clients of one shard produce to topics with schema validation.
+/// Keeps the schemas by which the batches of one shard's clients are validated.
 ///
 /// A verdict may need what the shard does not have: a newer image, or a parsed schema. The validator then asks for that, and
-/// the request is judged again when it has arrived.
+/// the batch is judged again when it has arrived.
 final class ProduceValidator {
-    enum Verdict {
-        case accepted
-        case refused(ErrorCode, ProduceErrorDetails)
-        case undecided
-    }
-
-    /// The time that validating one request has taken. A JSON schema can make each record cost a thousand times the
-    /// usual, while the shard serves nobody else.
-    struct Effort {
-        private var spent = Interval.zero
-        private var last = MonotonicTime.current()
-
-        var isExhausted: Bool { spent >= .seconds(2) }
-
-        /// Returns false once too much is spent. A single long time counts only in part: the machine may have paused.
-        fileprivate mutating func noteRecord() -> Bool {
-            let now = MonotonicTime.current()
-            (spent, last) = (spent + min(now - last, .milliseconds(500)), now)
-            return !isExhausted
-        }
-    }
-
     typealias CatchUp = (_ within: Interval, _ then: @escaping (_ isCurrent: Bool) -> Void) -> Void
 
     /// How long a request waits for the registry.
-    private static let patience = Interval.seconds(3)
+    static let patience = Interval.seconds(3)
     /// Beyond this all parsed schemas are dropped; those that are still used are parsed again.
     private static let maximumParsedBytes = 128 << 20
-
-    /// A version keeps its identity while it is here.
-    private struct Parsed {
-        let version: SchemaVersion
-        /// nil while the version is being parsed.
-        var outcome: Result<any ParsedSchema, SchemaError>?
-    }
 
     var image: RegistryImage?
     private(set) var refusedBatches = 0
     private let loop: Shard
     private let view: ClusterView
     private let catchUp: CatchUp
-    private lazy var scratch = CodecScratch()
     /// `image` has every schema that was registered before this time.
     private var currentAsOf = MonotonicTime(nanoseconds: 0)
     private var isCatchingUp = false
-    private var parsed: [ObjectIdentifier: Parsed] = [:]
+    private var parsed: [ObjectIdentifier: SchemaSnapshot.Parsed] = [:]
     private var parsedBytes = 0
     private var waiting: [Awaited<Void>] = []
     private var warnings = LogLimiter(interval: 10_000)
@@ -67,48 +34,30 @@ final class ProduceValidator {
         (self.loop, self.view, self.catchUp) = (loop, view, catchUp)
     }
 
-    /// - Parameters:
-    ///   - field: the records of one partition, unchecked. What is no batch is accepted here, and refused by the append.
-    ///   - arrival: when the request was first received.
-    func judge(_ field: UnsafeRawBufferPointer, for topic: TopicEntry, arrival: MonotonicTime, _ effort: inout Effort)
-        -> Verdict
-    {
-        var batches = RecordBatches(field)
-        guard let batch = try? batches.next(), let compression = batch.header.attributes.compression,
-            batch.bytes.count <= topic.configuration.maxMessageBytes
-        else { return .accepted }
-        let image = image ?? RegistryImage()
-        var validator = BatchValidator(topic: topic.name, image: image) { [self] version in
-            parsed[ObjectIdentifier(version)]?.outcome
-        }
-        do {
-            defer { scratch.trim() }
-            let limit = view.configuration.current.logs.maximumDecompressedBytes
-            let records = try scratch.decompress(batch.storedRecords, compression, limit: limit)
-            try validator.check(
-                RecordIterator(records, count: batch.header.recordCount), by: topic.configuration.schemaValidation,
-                while: { effort.noteRecord() })
-        } catch {
-            return refuse(batch, "The records cannot be read: \(error)", [])
-        }
-        guard !effort.isExhausted else {
-            return .refused(.messageTooLarge, ProduceErrorDetails(message: "Validating the request takes too long."))
-        }
-        let isStale = validator.dependsOnNewerImage && (currentAsOf <= arrival || self.image == nil)
-        guard !isStale, validator.unparsed.isEmpty else {
-            if isStale { askForImage() }
-            for version in validator.unparsed.values { parse(version, of: image) }
-            return .undecided
-        }
-        guard let first = validator.errors.first else { return .accepted }
-        return refuse(
-            batch, "Record \(first.batchIndex) of the batch fails validation. \(first.message)", validator.errors)
+    /// - Parameter arrival: when the request was first received.
+    func snapshot(arrival: MonotonicTime) -> SchemaSnapshot {
+        SchemaSnapshot(image: image ?? RegistryImage(), isCurrent: isCurrent(at: arrival), parsed: parsed)
     }
 
-    /// - Parameter postponed: when the request was first found undecided; nil if that is now.
-    func mayWait(since postponed: MonotonicTime?) -> Bool {
-        loop.now - (postponed ?? loop.now) < ProduceValidator.patience
+    func rules(of topic: TopicEntry) -> SchemaSnapshot.Rules {
+        SchemaSnapshot.Rules(
+            topic: topic.name, validation: topic.configuration.schemaValidation,
+            maximumBatchBytes: topic.configuration.maxMessageBytes,
+            maximumDecompressedBytes: view.configuration.current.logs.maximumDecompressedBytes)
     }
+
+    /// Whether some of what an earlier snapshot lacked is still missing.
+    func lacks(_ needs: SchemaSnapshot.Needs, arrival: MonotonicTime) -> Bool {
+        needs.newerImage && !isCurrent(at: arrival)
+            || needs.unparsed.contains { parsed[ObjectIdentifier($0)]?.outcome == nil }
+    }
+
+    func ask(for needs: SchemaSnapshot.Needs) {
+        if needs.newerImage { askForImage() }
+        for version in needs.unparsed { parse(version, of: needs.image) }
+    }
+
+    private func isCurrent(at arrival: MonotonicTime) -> Bool { image != nil && currentAsOf > arrival }
 
     /// Runs `then` when an undecided request is to be judged again.
     func whenInformed(_ then: @escaping () -> Void) {
@@ -125,17 +74,6 @@ final class ProduceValidator {
                 "topic": "\(topic.name)", "client": "\(client)", "reason": "\(details.message ?? "")",
                 "suppressed": .init(suppressed),
             ])
-    }
-
-    private func refuse(_ batch: RecordBatchView, _ message: String, _ errors: [BatchRejection.RecordError]) -> Verdict
-    {
-        guard batch.isChecksumValid else {
-            return .refused(.corruptMessage, ProduceErrorDetails(message: "The checksum of the batch is wrong."))
-        }
-        return .refused(
-            .invalidRecord,
-            ProduceErrorDetails(
-                message: message, recordErrors: errors.map { .init(batchIndex: $0.batchIndex, message: $0.message) }))
     }
 
     private func askForImage() {
@@ -155,7 +93,7 @@ final class ProduceValidator {
     private func parse(_ version: SchemaVersion, of image: RegistryImage) {
         let key = ObjectIdentifier(version)
         guard parsed[key] == nil else { return }
-        parsed[key] = Parsed(version: version)
+        parsed[key] = SchemaSnapshot.Parsed(version: version)
         view.context.registryWorkers.parse(version, of: image, on: loop) { [self] outcome in
             if case .failure(let error) = outcome {
                 // The machine may recover, and a missing reference may be imported.

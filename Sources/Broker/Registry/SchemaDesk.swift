@@ -15,6 +15,8 @@ final class SchemaDesk {
     private let peers: Peers<SchemaDesk>
     /// Set on shard 0, if the registry has listeners.
     var gate: RegistryGate?
+    /// Called when the broker stops, for requests that wait to be validated.
+    var onEnd: () -> Void = {}
     private var http: RegistryHTTP?
     private var hasEnded = false
 
@@ -44,6 +46,7 @@ final class SchemaDesk {
     /// The broker stops.
     func end() {
         hasEnded = true
+        onEnd()
         service?.reader.end()
     }
 

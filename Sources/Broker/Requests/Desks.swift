@@ -11,6 +11,7 @@ final class Desks {
     let transactions: TransactionDesk
     let proposals: Proposals
     let schemas: SchemaDesk
+    let batches: BatchChecker
     let mirrors: MirrorDesk
     let services: SessionServices
     /// The APIs that are served.
@@ -30,6 +31,8 @@ final class Desks {
         self.transactions = transactions
         self.proposals = proposals
         self.schemas = schemas
+        batches = BatchChecker(view, services, partitions.topics, schemas.validator)
+        schemas.onEnd = { [weak batches] in batches?.end() }
         self.mirrors = mirrors
         self.services = services
         self.dispatch = dispatch

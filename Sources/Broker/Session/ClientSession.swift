@@ -63,7 +63,7 @@ final class ClientSession: ConnectionHandler {
     let connection: Connection
     var identity: SessionIdentity
     private(set) var isClosed = false
-    private(set) var order = RequestOrder()
+    var order = RequestOrder()
     private var produces = ProduceQueue()
     var usage = ClientUsage()
     var recentTopics = RecentTopics()
@@ -179,8 +179,8 @@ final class ClientSession: ConnectionHandler {
     func beginBusy() { order.begin() }
 
     /// Leaves the request that is being served in the connection. It is served again when the result is called.
-    func postpone() -> () -> Void {
-        order.postpone(usage.times)
+    func postpone(keeping checked: CheckedBatches? = nil) -> () -> Void {
+        order.postpone(usage.times, keeping: checked)
         requests.forgetLastBegun()
         return finishBusy
     }

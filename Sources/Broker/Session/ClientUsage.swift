@@ -42,9 +42,9 @@ struct ClientUsage {
 
     /// Counts a produce request. Called as soon as its batches are appended, before they are durable, so that a client
     /// that has to pause is not read in the meantime.
-    mutating func countProduce(isAnswered: Bool, _ quotas: ShardQuotas) -> Throttle {
+    mutating func countProduce(withTime: Bool, _ quotas: ShardQuotas) -> Throttle {
         var throttle = Throttle()
-        if isAnswered { countTime(&throttle, quotas) }
+        if withTime { countTime(&throttle, quotas) }
         if let meter, let quota = meter.limits.produce {
             throttle.consider(quota.key, ms: quotas.record(Double(meter.requestBytes), of: quota))
         }

@@ -75,9 +75,11 @@ final class PendingProduce {
     ///   - recent: the topics that this connection wrote to last.
     func read(
         _ reader: inout ProduceRequestReader, of request: Request, _ table: TopicTable, _ recent: inout RecentTopics
-    ) throws(DecodeError) {
+    ) throws {
+        var nameBytes = 0
         while let topic = try reader.nextTopic() {
             guard topic.partitionCount > 0 else { continue }
+            nameBytes += topic.name.count * topic.partitionCount
             topics.append(ProducedTopic(topic, of: request, table, &recent))
             while let row = try reader.nextPartition() {
                 slots.append(
@@ -86,7 +88,9 @@ final class PendingProduce {
                         outcome: ProducedPartition(index: row.index)))
             }
         }
-        if slots.count > 1 { removeRepeatedPartitions() }
+        guard slots.count > 1 else { return }
+        try RequestLimits(table).check(nameBytes: nameBytes)
+        removeRepeatedPartitions()
     }
 
     private func removeRepeatedPartitions() {
@@ -122,21 +126,36 @@ final class PendingProduce {
     }
 
     /// Whether a topic of the request validates schemas.
-    @inline(__always)
     var needsValidation: Bool { topics.indices.contains { topics[$0].validatesSchemas } }
 
+    /// Whether a batch may cost more than its size suggests: it is validated, decompressed or recompressed.
+    @inline(__always)
+    var needsCheck: Bool {
+        topics.indices.contains { topics[$0].validatesSchemas || topics[$0].setsCompression }
+            || slots.indices.contains {
+                BatchAttributes(ofBatch: UnsafeRawBufferPointer(slots[$0].records))?.isCompressed ?? false
+            }
+    }
+
     struct Batch {
-        fileprivate let slot: Int
+        let slot: Int
         let topic: TopicEntry
+        let partition: Int32
         let records: UnsafeRawBufferPointer
     }
 
     /// The batches for topics that can be written.
     var batches: [Batch] {
-        topics.flatMap { repeatElement($0.refusal == .none ? $0.entry : nil, count: $0.partitionCount) }.enumerated()
-            .compactMap { slot, topic in
-                topic.map { Batch(slot: slot, topic: $0, records: UnsafeRawBufferPointer(slots[slot].records)) }
+        var (batches, end): ([Batch], Int) = ([], 0)
+        for topic in topics {
+            end += topic.partitionCount
+            guard topic.refusal == .none, let entry = topic.entry else { continue }
+            for slot in end - topic.partitionCount..<end {
+                let records = UnsafeRawBufferPointer(slots[slot].records)
+                batches.append(Batch(slot: slot, topic: entry, partition: slots[slot].outcome.index, records: records))
             }
+        }
+        return batches
     }
 
     func refuse(_ batch: Batch, _ error: ErrorCode, _ details: ProduceErrorDetails) {

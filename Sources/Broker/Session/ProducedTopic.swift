@@ -11,6 +11,7 @@ struct ProducedTopic {
     /// Why the topic cannot be written, or `none`.
     private(set) var refusal: ErrorCode
     private(set) var validatesSchemas = false
+    private(set) var setsCompression = false
     /// The ID or name by which the request named a topic that does not exist.
     private let unknown: UnknownTopic?
     /// The number of the topic's partitions in the request. They follow one another in the answer.
@@ -25,7 +26,7 @@ struct ProducedTopic {
         entry = isNamedByID ? recent.entry(topic.topicId, in: topics) : recent.entry(named: topic.name, in: topics)
         if let entry {
             unknown = nil
-            validatesSchemas = entry.validatesSchemas
+            (validatesSchemas, setsCompression) = (entry.validatesSchemas, entry.setsCompression)
             // Clients cannot write to internal topics. As in Kafka, one client ID is exempt.
             refusal =
                 entry.isInternal && request.clientID != "__admin_client" ? .invalidTopicException : .none

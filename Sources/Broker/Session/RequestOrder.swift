@@ -19,6 +19,8 @@ struct RequestOrder {
     private var heldSince: MonotonicTime?
     /// When the present request was first postponed; nil if it was not.
     private(set) var postponedSince: MonotonicTime?
+    /// What is known of the batches of the present request, if that was postponed for their checks.
+    private var checkedBatches: CheckedBatches?
     private var nextNumber: UInt64 = 0
     /// Until when the present request for leaders waits.
     var pause: MonotonicTime?
@@ -36,7 +38,7 @@ struct RequestOrder {
     mutating func judge(
         isProduce: Bool, isPremature: Bool, waitingProduces: Int, now: MonotonicTime
     ) -> Verdict {
-        if heldSince == nil { postponedSince = nil }
+        if heldSince == nil, postponedSince != nil { (postponedSince, checkedBatches) = (nil, nil) }
         let mayStart =
             !isBusy && !isPremature
             && (waitingProduces == 0 || isProduce && waitingProduces < RequestOrder.maximumPendingProduces)
@@ -60,10 +62,14 @@ struct RequestOrder {
     }
 
     /// The request that is being served has to be served again, after `finish`.
-    mutating func postpone(_ times: RequestTimes) {
+    mutating func postpone(_ times: RequestTimes, keeping checked: CheckedBatches?) {
+        checkedBatches = checked
         (isBusy, holdsFrame, heldSince) = (true, true, times.arrived)
         postponedSince = postponedSince ?? times.served
     }
+
+    /// What `postpone` has kept for the request that is being served.
+    mutating func takeCheckedBatches() -> CheckedBatches? { checkedBatches.take() }
 
     mutating func begin() { isBusy = true }
     mutating func finish() { isBusy = false }

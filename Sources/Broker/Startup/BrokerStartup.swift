@@ -147,6 +147,7 @@ struct BrokerStartup {
             threads.sync.append(try SyncThread(directory: index, on: fileSystem.volume(of: directory.path)))
         }
         let limits = shareDescriptors()
+        let shardCount = configuration.shardCount ?? max(1, ProcessSetup.processorCount - 1)
         var random = ProcessRandomNumberGenerator()
         return BrokerContext(
             configuration: configuration, build: build, cluster: cluster, makeEtcdClient: makeEtcdClient,
@@ -154,13 +155,14 @@ struct BrokerStartup {
             connectionLimit: limits.connections,
             partitions: PartitionEnvironment(
                 nodeID: NodeID(configuration.nodeId), incarnationID: UUID.random(using: &random),
-                shardCount: configuration.shardCount ?? max(1, ProcessSetup.processorCount - 1), fileSystem: fileSystem,
+                shardCount: shardCount, fileSystem: fileSystem,
                 pool: pool, compactors: compactors, directories: directories.all, syncThreads: threads.sync,
                 openFileLimit: limits.logs, progress: status.progress),
             resolvers: try BlockingPool(name: "resolver", threads: 2),
             searches: try BlockingPool(name: "search", threads: 1),
             logins: try BlockingPool(name: "login", threads: 1 + ProcessSetup.processorCount / 8, queueCapacity: 512),
-            registryWorkers: try RegistryWorkers())
+            registryWorkers: try RegistryWorkers(),
+            batchWorkers: try BlockingPool(name: "batches", threads: BatchWorkers.threadsPerShard * shardCount))
     }
 
     /// Marks the broker as running, and logs its start.

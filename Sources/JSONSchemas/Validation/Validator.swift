@@ -15,6 +15,8 @@ struct Validator {
         static let visit = 16
         /// For each byte that is hashed, sorted or used in arithmetic.
         static let slowByte = 8
+        /// For each byte of the payload, before validation begins.
+        static let parsedByte = 4
     }
 
     /// `perhaps` means that the value fits unless a pattern that RE2 cannot run says otherwise.
@@ -48,6 +50,19 @@ struct Validator {
         if try check(Instance.root, against: SchemaGraph.root) { return }
         let note = failure.isInAlternative ? " (no alternative fits; this is the closest)" : ""
         throw PayloadError("\(instance.path(to: failure.value)): \(failure.mismatch)\(note)")
+    }
+
+    /// Returns false if a verdict takes more than `steps`, and the payload's own budget has more.
+    mutating func run(within steps: Int) throws(PayloadError) -> Bool {
+        let isLimitLower = steps < remainingSteps
+        remainingSteps = min(remainingSteps, steps)
+        do {
+            try run()
+        } catch {
+            guard isLimitLower, remainingSteps < 0 else { throw error }
+            return false
+        }
+        return true
     }
 
     mutating func check(_ value: ValueIndex, against node: NodeIndex) throws(PayloadError) -> Bool {

@@ -4,7 +4,7 @@ import Files
 public import KafkaProtocol
 import LogStorage
 import Logging
-import Records
+public import Records
 public import Replication
 import Runtime
 
@@ -15,8 +15,12 @@ public struct ProduceOptions: Sendable {
     public var acks: Int16
     /// Is told when the batch is committed, unless `acks` is 0.
     public var token: AcknowledgementToken
+    /// What the topic's `BatchPreparer` made of these very bytes. If nil, the partition's shard does that work, so a
+    /// batch that is compressed, or has to be, should come prepared.
+    public var prepared: PreparedBatch?
 
-    public init(version: Int16, acks: Int16, token: AcknowledgementToken) {
+    public init(version: Int16, acks: Int16, token: AcknowledgementToken, prepared: PreparedBatch? = nil) {
+        self.prepared = prepared
         self.version = version
         self.acks = acks
         self.token = token
@@ -50,19 +54,21 @@ public struct PartitionAppender {
             return refusal
         }
         let now = resources.loop.wallClockMs
+        if let prepared = options.prepared { return append(records, prepared, options, index: index, now: now) }
         let verifier = BatchVerifier(
             rules: hosted.rules.verification, produceVersion: options.version, now: now, scratch: resources.codecs)
         let facts: BatchFacts
         do throws(BatchRejection) {
             facts = try verifier.verify(UnsafeRawBufferPointer(records))
         } catch {
-            hosted.metrics.rejected(ErrorCode(rawValue: error.errorCode), bytes: records.count)
-            return rejected(error, index: index)
+            return rejected(error, bytes: records.count, index: index)
         }
-        guard let batch = prepare(records, facts) else {
-            return ProducedPartition(index: index, error: .corruptMessage)
+        guard !facts.needsRebuild(for: hosted.rules.preparer.compression) else {
+            let prepared = hosted.rules.preparer.prepare(
+                UnsafeRawBufferPointer(records), version: options.version, now: now, resources.codecs)
+            return append(records, prepared, options, index: index, now: now)
         }
-        return stage(batch, options, index: index, now: now)
+        return stage(StorableBatch(records, facts), options, index: index, now: now)
     }
 
     /// The same for a batch that was copied out of its request.
@@ -70,26 +76,25 @@ public struct PartitionAppender {
         append(resources.outcomes.keep(parcel), options, index: hosted.id.partition)
     }
 
-    /// The batch in the form in which it is stored: in place where that is possible.
-    @inline(__always)
-    private func prepare(_ records: UnsafeMutableRawBufferPointer, _ facts: BatchFacts) -> StorableBatch? {
-        guard facts.needsRebuild(for: hosted.rules.compression) else { return StorableBatch(records, facts) }
-        return rebuild(UnsafeRawBufferPointer(records), facts)
-    }
-
-    /// The batch in the topic's own codec, or nil where its records cannot be unpacked.
-    private func rebuild(_ batch: UnsafeRawBufferPointer, _ facts: BatchFacts) -> StorableBatch? {
-        let source = facts.header.attributes.compression ?? .none
-        let rebuilder = BatchRebuilder(
-            compression: hosted.rules.compression ?? source,
-            level: hosted.rules.compression == nil ? nil : hosted.rules.compressionLevel,
-            maximumDecompressedSize: hosted.rules.verification.maximumDecompressedSize, scratch: resources.codecs)
-        guard let view = try? RecordBatchView(batch), let rebuilt = try? rebuilder.rebuild(view, facts) else {
-            return nil
+    @inline(never)
+    private func append(
+        _ records: UnsafeMutableRawBufferPointer, _ prepared: PreparedBatch, _ options: ProduceOptions, index: Int32,
+        now: Int64
+    ) -> ProducedPartition {
+        switch prepared.outcome {
+        case .rejected(let rejection): return rejected(rejection, bytes: records.count, index: index)
+        case .accepted(var facts, let rebuilt):
+            var memory = records
+            if let rebuilt {
+                memory = resources.outcomes.allocate(rebuilt.count)
+                rebuilt.withUnsafeBytes { memory.copyMemory(from: $0) }
+            }
+            // Batches that were prepared later may have been appended meanwhile.
+            if hosted.rules.verification.timestampType == .logAppendTime {
+                facts.stamp = TimestampStamp(type: .logAppendTime, maxTimestamp: now)
+            }
+            return stage(StorableBatch(memory, facts), options, index: index, now: now)
         }
-        let memory = resources.outcomes.allocate(rebuilt.count)
-        rebuilt.withUnsafeBytes { memory.copyMemory(from: $0) }
-        return try? StorableBatch(memory)
     }
 
     @inline(__always)
@@ -132,7 +137,8 @@ public struct PartitionAppender {
         resources.disk.stage(hosted, bytes: bytes)
     }
 
-    private func rejected(_ rejection: BatchRejection, index: Int32) -> ProducedPartition {
+    private func rejected(_ rejection: BatchRejection, bytes: Int, index: Int32) -> ProducedPartition {
+        hosted.metrics.rejected(ErrorCode(rawValue: rejection.errorCode), bytes: bytes)
         var produced = ProducedPartition(index: index, error: ErrorCode(rawValue: rejection.errorCode))
         if !rejection.isOfField,
             [.invalidRecord, .invalidTimestamp, .unsupportedCompressionType].contains(rejection.reason)

@@ -1,45 +1,23 @@
-import Configuration
+public import Configuration
 import LogStorage
-import Records
+public import Records
 
 /// A topic's configuration in the forms in which the parts of a partition read it.
 struct PartitionRules {
-    let verification: VerificationRules
-    /// The codec that the topic keeps its batches in; nil: as the producer sent them.
-    let compression: Compression?
-    let compressionLevel: Int?
+    let preparer: BatchPreparer
     let log: LogConfiguration
     let minimumInSyncReplicas: Int
     let leaderThrottle: ThrottledReplicas
     let followerThrottle: ThrottledReplicas
+    var verification: VerificationRules { preparer.rules }
     var flushMessages: Int64 { log.flushMessages }
 
     init(_ topic: TopicConfiguration, logs: BrokerConfiguration.Logs) {
-        var verification = VerificationRules()
-        verification.maximumBatchSize = topic.maxMessageBytes
-        verification.timestampType = topic.messageTimestampType == .logAppendTime ? .logAppendTime : .createTime
-        verification.timestampBeforeMaxMs = topic.messageTimestampBeforeMaxMilliseconds
-        verification.timestampAfterMaxMs = topic.messageTimestampAfterMaxMilliseconds
-        verification.requiresKeys = topic.cleanupPolicy.contains(.compact)
-        verification.verifiesCompressed = logs.verifiesCompressed
-        verification.maximumDecompressedSize = logs.maximumDecompressedBytes
-        self.verification = verification
-        (compression, compressionLevel) = PartitionRules.codec(topic)
+        preparer = BatchPreparer(topic, logs: logs)
         log = PartitionRules.log(topic)
         minimumInSyncReplicas = max(topic.minInSyncReplicas, 1)
         leaderThrottle = topic.leaderThrottledReplicas
         followerThrottle = topic.followerThrottledReplicas
-    }
-
-    private static func codec(_ topic: TopicConfiguration) -> (Compression?, Int?) {
-        switch topic.compressionType {
-        case .producer: (nil, nil)
-        case .uncompressed: (Compression.none, nil)
-        case .gzip: (.gzip, Int(topic.gzipLevel))
-        case .snappy: (.snappy, nil)
-        case .lz4: (.lz4, Int(topic.lz4Level))
-        case .zstd: (.zstd, Int(topic.zstdLevel))
-        }
     }
 
     private static func log(_ topic: TopicConfiguration) -> LogConfiguration {
@@ -64,5 +42,32 @@ struct PartitionRules {
         log.preallocate = topic.preallocate
         log.maxMessageBytes = topic.maxMessageBytes
         return log
+    }
+}
+
+extension BatchPreparer {
+    /// The preparer for the batches of a topic.
+    public init(_ topic: TopicConfiguration, logs: BrokerConfiguration.Logs) {
+        var verification = VerificationRules()
+        verification.maximumBatchSize = topic.maxMessageBytes
+        verification.timestampType = topic.messageTimestampType == .logAppendTime ? .logAppendTime : .createTime
+        verification.timestampBeforeMaxMs = topic.messageTimestampBeforeMaxMilliseconds
+        verification.timestampAfterMaxMs = topic.messageTimestampAfterMaxMilliseconds
+        verification.requiresKeys = topic.cleanupPolicy.contains(.compact)
+        verification.verifiesCompressed = logs.verifiesCompressed
+        verification.maximumDecompressedSize = logs.maximumDecompressedBytes
+        let (compression, level) = Self.codec(topic)
+        self.init(rules: verification, compression: compression, level: level)
+    }
+
+    private static func codec(_ topic: TopicConfiguration) -> (Compression?, Int?) {
+        switch topic.compressionType {
+        case .producer: (nil, nil)
+        case .uncompressed: (Compression.none, nil)
+        case .gzip: (.gzip, Int(topic.gzipLevel))
+        case .snappy: (.snappy, nil)
+        case .lz4: (.lz4, Int(topic.lz4Level))
+        case .zstd: (.zstd, Int(topic.zstdLevel))
+        }
     }
 }

@@ -15,6 +15,8 @@ public final class TopicEntry {
     public private(set) var configuration: TopicConfiguration
     /// From `configuration`, which is too large to copy for each request.
     public private(set) var validatesSchemas: Bool
+    /// Whether the topic stores its batches in a codec of its own choice; from `configuration` too.
+    public private(set) var setsCompression: Bool
     /// By partition; the numbers of a topic's partitions have no gaps.
     public internal(set) var partitions: [PartitionRoute] = []
     /// Whether the topic is gone, for whatever still holds the entry.
@@ -27,12 +29,14 @@ public final class TopicEntry {
         isInternal = TopicName.isInternal(name)
         self.configuration = configuration
         validatesSchemas = configuration.schemaValidation.isOn
+        setsCompression = configuration.compressionType != .producer
         self.metrics = metrics
     }
 
     func reconfigure(_ configuration: TopicConfiguration) {
         self.configuration = configuration
         validatesSchemas = configuration.schemaValidation.isOn
+        setsCompression = configuration.compressionType != .producer
         for route in partitions { route.hosted?.reconfigure(configuration) }
     }
 

@@ -26,17 +26,23 @@ public struct BatchValidator {
     public private(set) var dependsOnNewerImage = false
     /// The schemas that have to be parsed first, by their GUIDs. Unless this is empty, records were left unchecked.
     public private(set) var unparsed: [UUID: SchemaVersion] = [:]
+    /// Whether the check ended early, because of `stepsPerPayload` or `mayGoOn`.
+    public private(set) var wasStopped = false
+    private let stepsPerPayload: Int
     private let topic: String
     private let image: RegistryImage
     private let parsed: Parsed
 
-    public init(topic: String, image: RegistryImage, parsed: @escaping Parsed) {
+    /// - Parameter stepsPerPayload: the check stops at a payload that takes more; see `ParsedSchema.validate`.
+    public init(topic: String, image: RegistryImage, stepsPerPayload: Int, parsed: @escaping Parsed) {
+        self.stepsPerPayload = stepsPerPayload
         self.topic = topic
         self.image = image
         self.parsed = parsed
     }
 
-    /// - Parameter mayGoOn: is asked before each record if payloads are looked at, and ends the check by returning false.
+    /// - Parameter mayGoOn: is asked before each record if payloads are looked at, else before every 64th. It stops the
+    ///   check by returning false.
     /// - Throws: if the bytes are not whole records.
     public mutating func check(_ records: RecordIterator, by rules: SchemaValidation, while mayGoOn: () -> Bool)
         throws(DecodeError)
@@ -44,7 +50,10 @@ public struct BatchValidator {
         var (records, index) = (records, Int32(0))
         var known: (key: Known?, value: Known?)
         while errors.count < BatchRejection.maximumRecordErrors, let record = try records.next() {
-            if rules.key.level == .full || rules.value.level == .full, !mayGoOn() { return }
+            if rules.key.level == .full || rules.value.level == .full || index % 64 == 63, !mayGoOn() {
+                wasStopped = true
+            }
+            if wasStopped { return }
             var part = RecordPart.key
             do throws(PayloadError) {
                 if rules.key.level != .off, let key = record.key {
@@ -72,9 +81,9 @@ public struct BatchValidator {
             _ = try registered(found.identifier, found.versions, for: try subject(of: found, indexes, rule.strategy))
             known?.registeredMessage = indexes
         }
-        guard rule.level == .full else { return }
+        guard rule.level == .full, let schema = known?.parsed else { return }
         do {
-            try known?.parsed?.validate(payload, messageIndexes: indexes)
+            if try !schema.validate(payload, messageIndexes: indexes, within: stepsPerPayload) { wasStopped = true }
         } catch {
             throw PayloadError("it does not fit the schema with the \(framed.identifier): \(error)")
         }
