@@ -25,9 +25,9 @@ def prepare(session):
     session.normaliser.refs.bind("producer", 0, "0")
     for node in session.running:
         session.producer(node=node)
-    for kind, topic in enumerate(["__consumer_offsets", "__transaction_state"]):
-        session.wait(1, "FindCoordinator", 3, {"KeyType": kind, "Key": "any"}, lambda answer: answer["ErrorCode"] == 0)
-        session.move(topic, [1, 2])
+    # Created on demand, they would be placed at random, and the epochs of their coordinators would depend on that.
+    for topic in "__consumer_offsets", "__transaction_state":
+        session.create(topic, [1, 2], [3, 1])
         session.move(topic, [3], partition=1)
     # A change of the leader gives the partition an earlier epoch.
     session.create("t", [2, 1])
