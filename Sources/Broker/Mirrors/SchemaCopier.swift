@@ -101,7 +101,7 @@ final class SchemaCopier {
                     "the source copies this cluster's schemas as they are, and each mirror would undo the other cluster's changes; "
                         + "--schema-context NAME keeps the source's schemas apart")
             }
-            guard desk.view.image.mirrors.schemaOrigins[name] != origins.text else { return then(false) }
+            guard dryRun == nil, desk.view.image.mirrors.schemaOrigins[name] != origins.text else { return then(false) }
             desk.proposals.decide { [name] controller, _ in
                 controller.note(schemaOrigins: origins, of: name)
             } then: { [self] stored, _ in
