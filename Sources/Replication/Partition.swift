@@ -28,10 +28,8 @@ public final class Partition {
 
     /// Set while `role` is `leader`.
     public private(set) var leadership: LeaderRole?
-    /// The high watermark that the leader told this follower.
-    private var leaderHighWatermark: Int64 = 0
-    /// Where the leader's log starts, as it told this follower.
-    private var leaderLogStartOffset: Int64 = 0
+    /// The leader's offsets, as it told them to this follower.
+    private var ofLeader: (highWatermark: Int64, logStartOffset: Int64) = (0, 0)
     private var waiters = CommitWaiters()
     /// Consumers, which read up to the high watermark.
     public let consumers = PartitionFeed()
@@ -77,7 +75,7 @@ public final class Partition {
         let change = assignment.role == role ? RoleChange.epoch : .role
         role = assignment.role
         leaderEpoch = assignment.leaderEpoch
-        (leaderHighWatermark, leaderLogStartOffset, leadership) = (0, 0, nil)
+        (ofLeader, leadership) = ((0, 0), nil)
         if role == .leader {
             leadership = LeaderRole(
                 assignment, node: node, logStartOffset: log.logStartOffset, logEndOffset: log.logEndOffset, now: now)
@@ -166,17 +164,17 @@ public final class Partition {
     /// The leader has told its high watermark, and where its log starts.
     public func leaderTold(highWatermark: Int64, logStartOffset: Int64, into acknowledgements: inout [Acknowledgement])
     {
-        leaderHighWatermark = max(leaderHighWatermark, highWatermark)
-        leaderLogStartOffset = max(leaderLogStartOffset, logStartOffset)
+        ofLeader.highWatermark = max(ofLeader.highWatermark, highWatermark)
+        ofLeader.logStartOffset = max(ofLeader.logStartOffset, logStartOffset)
         advance(into: &acknowledgements)
     }
 
     /// The offset before which this follower has to delete its records. It reaches the start of the leader's log when the high
     /// watermark does, which may be long after the leader has told both.
-    public var followedLogStartOffset: Int64 { min(leaderLogStartOffset, highWatermark) }
+    public var followedLogStartOffset: Int64 { min(ofLeader.logStartOffset, highWatermark) }
 
     /// Whether the leader has committed records that this follower lacks.
-    public var lacksCommittedRecords: Bool { leaderHighWatermark > log.logEndOffset }
+    public var lacksCommittedRecords: Bool { ofLeader.highWatermark > log.logEndOffset }
 
     /// The log was cut, or begun anew.
     public func logWasCut() {
@@ -201,7 +199,7 @@ public final class Partition {
             guard let committed else { return }
             target = committed
         } else {
-            target = min(leaderHighWatermark, log.writtenOffset)
+            target = min(ofLeader.highWatermark, log.writtenOffset)
         }
         guard target > highWatermark else { return }
         precondition(target <= log.logEndOffset, "nothing is durable that was not appended")
