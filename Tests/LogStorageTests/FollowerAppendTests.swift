@@ -42,6 +42,15 @@ import Testing
         #expect(try harness.offsets() == all)
     }
 
+    /// A consumer at offset 0 would be told that it is out of range.
+    @Test(arguments: [true, false]) func aGapBeforeTheFirstBatchIsNoDeletion(cleanly: Bool) throws {
+        #expect(try follow(try batch(Batch(count: 2), at: 7, epoch: 1)).baseOffset == 7)
+        try harness.reopen()
+        try harness.reopen(cleanly: cleanly, recoveryPoint: 9, isStartKnown: false)
+        #expect(harness.log.logStartOffset == 0)
+        #expect(try harness.offsets() == [7...8])
+    }
+
     @Test func whatCannotFollowIsRefused() throws {
         _ = try follow(try batch(Batch(count: 3), at: 10, epoch: 4))
         #expect(try follow(try batch(Batch(), at: 12, epoch: 4)).error == .outOfOrderOffset)

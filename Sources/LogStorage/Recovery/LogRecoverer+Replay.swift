@@ -74,7 +74,7 @@ extension LogRecoverer {
         let start = try beginReplay(index)
         if wasBad { events.append(.indexRebuilt(baseOffset: segments[index].baseOffset)) }
         if size == 0 { return .goesOn }
-        segments[index].firstTimestamp = try firstTimestamp(index)
+        segments[index].firstTimestamp = try firstHeader(index)?.maxTimestamp
         let limit = min(isLast ? gapLimit : end, segments[index].reach)
         var position = start.position
         var expectedOffset = start.expectedOffset
@@ -144,11 +144,11 @@ extension LogRecoverer {
         return Segment.Start(position: 0, expectedOffset: segment.baseOffset)
     }
 
-    private mutating func firstTimestamp(_ index: Int) throws(ReadFailure) -> Int64? {
+    mutating func firstHeader(_ index: Int) throws(ReadFailure) -> RecordBatchHeader? {
         let file = try segments[index].openLog(place)
         var walker = BatchWalker(
             file, .blocking, from: 0, to: segments[index].writtenSize, expectedOffset: segments[index].baseOffset)
-        return (try? walker.next())?.maxTimestamp
+        return try? walker.next()
     }
 
     private mutating func walk(

@@ -80,7 +80,7 @@ struct LogRecoverer {
             if isClean { throw .badIndex }
             events.append(.endsBeforeRecoveryPoint(end: end, recoveryPoint: known))
         }
-        let logStart = isRestarted ? end : logStart(checkpointed, end: end, recoveryPoint: known)
+        let logStart = try isRestarted ? end : logStart(checkpointed, end: end, recoveryPoint: known)
         if end < logStart {
             events.append(.endsBeforeStart(end: end, start: logStart))
             try beginAnew(at: logStart)
@@ -127,14 +127,16 @@ struct LogRecoverer {
 
     /// The log's start. A checkpointed start behind the log's end is believed only if the recovery point says that the
     /// log once reached it.
-    private mutating func logStart(_ checkpointed: CheckpointedStart, end: Int64, recoveryPoint: Int64?) -> Int64 {
+    private mutating func logStart(_ checkpointed: CheckpointedStart, end: Int64, recoveryPoint: Int64?)
+        throws(ReadFailure) -> Int64
+    {
         let firstOffset = segments[0].baseOffset
         if let start = checkpointed.offset, start <= max(end, recoveryPoint ?? 0) { return max(start, firstOffset) }
         var start = firstOffset
-        if let told = storedEpochs.entries.first?.startOffset, told <= end,
-            checkpointed.offset != nil || !checkpointed.isKnown
+        if let told = storedEpochs.entries.first?.startOffset, told > firstOffset, told <= end,
+            checkpointed.offset != nil || !checkpointed.isKnown, try !hasOnlyGap(before: told)
         {
-            start = max(told, firstOffset)
+            start = told
         }
         if let wrong = checkpointed.offset {
             events.append(.startNotBelieved(checkpointed: wrong, end: end, start: start))
@@ -142,6 +144,13 @@ struct LogRecoverer {
             events.append(.startTakenFromEpochs(start: start))
         }
         return start
+    }
+
+    /// Whether the first batch begins at `offset`. A follower that has copied a compacted log has its first epoch there, however
+    /// far before it the log starts.
+    private mutating func hasOnlyGap(before offset: Int64) throws(ReadFailure) -> Bool {
+        guard let first = segments.firstIndex(where: { !$0.isEmpty }) else { return false }
+        return try firstHeader(first)?.baseOffset == offset
     }
 }
 
