@@ -80,6 +80,8 @@ extension Controller {
         for case .partition(let record) in records where record.topicId == topic.id {
             let count = record.state.replicas.count - record.state.removingReplicas.count
             guard count != topic.partitions[Int(record.partition)].replicas.count else { continue }
+            // Storing this one would keep `upkeep` from adding replicas to the topic's other partitions.
+            if count == ClusterDefaults.automaticFactor, chosenReplicationFactor(ofInternal: name) == nil { continue }
             var update = SettingsUpdate(self)
             update.set(key, of: .allBrokers, to: String(count))
             return update.records

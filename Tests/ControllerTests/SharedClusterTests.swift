@@ -111,6 +111,19 @@ import Testing
         #expect(try upkeep(&cluster) == 0)
     }
 
+    @Test func aMoveOfOneInternalPartitionToThreeBrokersLetsTheOthersGrow() throws {
+        let name = "__consumer_offsets"
+        var cluster = try TestCluster.shared(brokers: 1)
+        let created = cluster.controller.autoCreateTopics([name], using: &cluster.random)
+        try cluster.take(created.records)
+        for id in 2...3 as ClosedRange<Int32> {
+            _ = try cluster.start(NodeID(id))
+            try cluster.unfence(NodeID(id))
+        }
+        _ = try cluster.reassign(name, to: [1, 2, 3])
+        #expect(try upkeep(&cluster) == 49)
+    }
+
     @Test(arguments: [[1], [1, 2]] as [[NodeID]], [false, true])
     func internalTopicsGrowAgainAfterBrokersWereRemoved(staying: [NodeID], isConfigured: Bool) throws {
         let names = ["__consumer_offsets", "__transaction_state", "_schemas"]
