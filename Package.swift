@@ -106,7 +106,7 @@ let package = Package(
             "Controller",
             [
                 "Authorization", "Bytes", "Metadata", "Mirroring", "SASL", "KafkaProtocol", "KafkaProtocolMore",
-                "Configuration",
+                "Configuration", "Files",
             ]),
         room("EmbeddedStore", ["Bytes", "CSystem", "Files", "Metadata"]),
         room("EtcdStore", ["Bytes", "CSystem", "Files", "Metadata"]),

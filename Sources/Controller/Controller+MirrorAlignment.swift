@@ -1,6 +1,7 @@
 import Bytes
 import Collections
 import Configuration
+import Files
 import KafkaProtocol
 import KafkaProtocolMore
 import Metadata
@@ -141,7 +142,7 @@ private struct TopicAlignment {
         var update = SettingsUpdate(controller)
         do throws(ControllerError) {
             try update.replace(resource, by: wanted)
-            add(update.records)
+            add(PlantedBug.mirrorKeepsEligibleReplicas.isOn ? update.settingRecords : update.records)
         } catch {
             remarks.append("the settings of topic \(source.name) are not copied: \(error.message ?? "\(error.code)")")
         }

@@ -25,10 +25,13 @@ struct SettingsUpdate {
         changes.append(ConfigurationRecord(resource: resource, key: key, value: value))
     }
 
+    /// Only a planted bug stores these without the rest of `records`.
+    var settingRecords: [MetadataRecord] { changes.map { .configuration($0) } }
+
     /// The settings, and the changes of partitions that follow. If `min.insync.replicas` falls, the high watermark may advance
     /// again, and eligible leader replicas no longer have every record below it.
     var records: [MetadataRecord] {
-        let records = changes.map { MetadataRecord.configuration($0) }
+        let records = settingRecords
         let keys = [TopicKey.minInSyncReplicas.name, TopicKey.uncleanLeaderElectionEnable.name]
         let resources = changes.filter { keys.contains($0.key) }.map(\.resource)
         guard !resources.isEmpty else { return records }

@@ -64,6 +64,9 @@ public enum PlantedBug: CaseIterable, Sendable {
     case emptiedDirectoryKept
     case uncleanElection
     case returningReplicaKeepsLog
+    // Mirrors
+    case mirrorKeepsEligibleReplicas
+    case slowMirrorDoesNotProbe
     // Transactions
     case markerWrittenTwice
     case lastStableOffsetPastOpenTransaction

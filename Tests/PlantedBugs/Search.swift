@@ -62,7 +62,8 @@ extension PlantedBug {
             .staleEndTxnAccepted, .abortForgottenAfterRestart:
             [.transactions]
         case .markersBeforeDecisionIsStored: [.crashPoints]
-        case .compactionOvertakesRoll, .returningReplicaKeepsLog: [.combined]
+        case .compactionOvertakesRoll, .returningReplicaKeepsLog, .mirrorKeepsEligibleReplicas, .slowMirrorDoesNotProbe:
+            [.combined]
         }
     }
 }

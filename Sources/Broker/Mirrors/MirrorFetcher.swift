@@ -57,7 +57,11 @@ final class MirrorFetcher {
     private var notebook: CopyNotebook { environment.notebook }
 
     private func position(of partition: CopiedPartition) -> PartitionCopy.Position {
-        partition.position(now: loop.wallClockMs, hasSourceRetention: hasSourceRetention)
+        let log = partition.hosted.log
+        if PlantedBug.slowMirrorDoesNotProbe.isOn, partition.copy.isFollowing {
+            return .init(start: log.logStartOffset, end: log.logEndOffset)
+        }
+        return partition.position(now: loop.wallClockMs, hasSourceRetention: hasSourceRetention)
     }
 
     func shut() {
