@@ -22,6 +22,13 @@ struct ConfigurationDiagnosisTests {
 
     @Test func nothingIsWrongWithTheDefaults() throws { #expect(try findings().isEmpty) }
 
+    @Test func aBrokerOfAClusterMayAskForThreeReplicas() throws {
+        let settings = [
+            ("default.replication.factor", "3"), ("martlet.metadata.store", "etcd://localhost:2379/orders"),
+        ]
+        #expect(try findings(settings).allSatisfy { $0.code != "settings.replication" })
+    }
+
     @Test(arguments: [
         ([("default.replication.factor", "3"), ("min.insync.replicas", "2")], "error settings.replication"),
         ([("min.insync.replicas", "2")], "error settings.insync"),

@@ -68,7 +68,7 @@ extension Diagnosis {
     private mutating func examineReplication(_ configuration: BrokerConfiguration) {
         let factor = Int(configuration.topics.replicationFactor)
         let minimum = configuration.topics.defaults.minInSyncReplicas
-        if factor > 1 {
+        if factor > 1, configuration.metadataStore == nil {
             find(
                 .error, "settings.replication", "default.replication.factor is \(factor), and there is one broker",
                 why: "Topics cannot be created unless the request gives a number of replicas.",
