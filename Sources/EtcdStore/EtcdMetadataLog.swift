@@ -63,12 +63,14 @@ public final class EtcdMetadataLog: MetadataLog {
     /// Reads the id of the cluster, which the first broker of the cluster stores.
     ///
     /// - Parameters:
-    ///   - candidate: is stored if there is no id yet.
+    ///   - candidate: is the answer if there is no id yet.
+    ///   - mayStore: whether the candidate is stored then.
     ///   - then: runs when etcd has answered, however long that takes.
-    public func takeClusterID(_ candidate: String, then: @escaping (String) -> Void) {
+    public func takeClusterID(_ candidate: String, mayStore: Bool, then: @escaping (String) -> Void) {
         let key = reader.keys.clusterID
         let transaction = EtcdTransaction(
-            if: [.absent(key: key)], [.put(key: key, value: Array(candidate.utf8))], otherwise: [.read(EtcdKeys(key))])
+            if: [.absent(key: key)], mayStore ? [.put(key: key, value: Array(candidate.utf8))] : [],
+            otherwise: [.read(EtcdKeys(key))])
         client.run(transaction) { result in
             let stored = (try? result.get())?.reads.first?.first?.value
             then(stored.map { String(decoding: $0, as: UTF8.self) } ?? candidate)

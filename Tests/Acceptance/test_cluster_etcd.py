@@ -179,6 +179,13 @@ def test_a_new_broker_with_a_wrong_name_or_without_an_id_is_told_so(tmp_path):
         second.settings["node.id"] = 2
         with second:
             assert "joined the cluster" in second.log_text()
+        second.settings["martlet.metadata.store"] = etcd.store + "x"
+        with pytest.raises(brokers.StartFailed, match="etcd has no cluster 'testedx', only tested, testedt"):
+            second.start()
+        # The refused start has left nothing under that name.
+        with brokers.Martlet(tmp_path / "third", {"node.id": 3, "martlet.metadata.store": etcd.store + "x"}) as third:
+            assert "founds a new cluster" in third.log_text()
+        second.settings["martlet.metadata.store"] = etcd.store
         del second.settings["node.id"]
         with pytest.raises(brokers.StartFailed, match="belongs to node 2, not to 1: set node.id=2"):
             second.start()

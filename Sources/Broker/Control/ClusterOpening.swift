@@ -15,6 +15,8 @@ struct ClusterOpening {
     private let context: BrokerContext
     private let settings: ClusterSettings
     private let store: ClusterStore
+    /// Then an etcd without this cluster refuses the start, which must leave nothing there.
+    private let hasFollowedBefore: Bool
 
     init(
         _ context: BrokerContext, _ settings: ClusterSettings, _ loop: Shard, _ jobs: PoolJobs
@@ -24,6 +26,7 @@ struct ClusterOpening {
             let files = context.directories.map { NewestEntryFile(in: $0.path, context.partitions.fileSystem) }
             // A directory that was missing in the last run has an older entry.
             let remembered = try files.compactMap { try $0.read() }.max { $0.position.offset < $1.position.offset }
+            hasFollowedBefore = remembered?.position.offset ?? -1 >= 0
             store = ClusterStore(
                 context, try settings.makeClient(loop), settings, MetadataFollower(), remembered: remembered, loop, jobs
             )
@@ -36,7 +39,7 @@ struct ClusterOpening {
         var random = ProcessRandomNumberGenerator()
         let known = context.formattedClusterID
         let candidate = known ?? UUID.random(using: &random).description
-        store.metadataLog.takeClusterID(candidate) { id in
+        store.metadataLog.takeClusterID(candidate, mayStore: !hasFollowedBefore) { id in
             if let known, known != id { return then(.failure(otherCluster(known, id))) }
             context.identity.id = id
             store.isFounded = known == nil && id == candidate
@@ -62,10 +65,10 @@ struct ClusterOpening {
         // Until the log has been read or has stopped, nobody else holds the store.
         store.onStop = { [store] problem in
             store.onStop = nil
-            let doubt = "the cluster '\(settings.address.name)' is misspelt in martlet.metadata.store, or "
-            let mayBeMisspelt =
-                if case .otherHistory = problem { store.metadataLog.newestEntry == .none } else { false }
-            then(.failure(StartupError(.environment, "\(mayBeMisspelt ? doubt : "")\(problem)")))
+            guard case .otherHistory = problem, store.metadataLog.newestEntry == .none else {
+                return then(.failure(StartupError(.environment, "\(problem)")))
+            }
+            ClusterNames.read(under: EtcdAddress.root, store.etcd) { then(.failure(noLog(problem, among: $0))) }
         }
         store.metadataLog.follow(store.follower.take) {
             store.onStop = nil
@@ -74,6 +77,16 @@ struct ClusterOpening {
             }
             then(.success(store))
         }
+    }
+
+    /// - Parameter names: of the clusters in etcd; none also if this broker may not read them.
+    private func noLog(_ problem: EtcdLogProblem, among names: [String]) -> StartupError {
+        let others = names.filter { $0 != store.name }.joined(separator: ", ")
+        let message =
+            others.isEmpty
+            ? "\(problem). If etcd has lost nothing, check martlet.metadata.store: it names the cluster '\(store.name)'"
+            : "etcd has no cluster '\(store.name)', only \(others): correct the name in martlet.metadata.store. If it is right, \(problem)"
+        return StartupError(.environment, message)
     }
 
     private func otherCluster(_ known: String, _ found: String) -> StartupError {
