@@ -117,6 +117,9 @@ class Operator:
         self._inject("delay_enter=20ms")
 
     def fail_some_writes(self):
+        # A call that strace holds when it detaches ends with ENOSYS, after which the broker distrusts its disk until a restart.
+        self.repairs.callback(self.broker.start)
+        self.repairs.callback(self.broker.kill)
         self._inject("error=ENOSPC:delay_enter=20ms:when=5+7")
 
     def _inject(self, effect):
