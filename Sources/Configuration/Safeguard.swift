@@ -53,6 +53,12 @@ extension BrokerSettings {
             let message = "protects nothing without authorizer.class.name=\(BrokerKeys.standardAuthorizer)"
             problems.append(ConfigurationProblem(key: name, origin: setting.origin, message: message, kind: .unserved))
         }
+        let acceptsOpen = "martlet.security.accept.open"
+        if let setting = written[acceptsOpen], setting.value == .boolean(true) {
+            let message = "lets data that was secured be served without logins or ACLs: remove it after this start"
+            warnings.append(
+                ConfigurationProblem(key: acceptsOpen, origin: setting.origin, message: message))
+        }
         for (name, setting) in written.sorted(by: { $0.key < $1.key }) {
             guard let safeguard = Safeguard.asked(by: setting.value, of: name) else { continue }
             let listener = BrokerKeys.listener(of: name)

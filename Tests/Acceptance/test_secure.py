@@ -90,6 +90,7 @@ def test_secured_data_is_not_served_by_other_settings(tmp_path):
     for settings in ({"martlet.security.accept.open": "true"}, {}):
         with brokers.Martlet(tmp_path, settings) as opened:
             output(f"martlet topic list -b {opened.address}")
+            assert "without logins or ACLs" in opened.log_text() or not settings
 
 
 @pytest.mark.parametrize("way", ["With the broker's certificate", "With a password in the settings"])

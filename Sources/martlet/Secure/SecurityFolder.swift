@@ -39,9 +39,11 @@ struct SecurityFolder {
     /// Why a broker must not start: a log directory has this folder, and the settings would leave its data open.
     static func refusal(of configuration: BrokerConfiguration) -> String? {
         configuration.logDirectories.map(path(in:)).first { access($0, F_OK) == 0 }.flatMap { folder in
-            configuration.refusal(
-                ofDataWith: Protection.allCases,
-                history: "this data was secured by 'martlet secure' (--config \(folder)/broker-HOST/server.properties)")
+            let brokers = ((try? RealFileSystem().list(folder)) ?? []).filter { $0.hasPrefix("broker-") }
+            let file = "\(folder)/\(brokers.count == 1 ? brokers[0] : "broker-HOST")/server.properties"
+            return configuration.refusal(
+                ofDataWith: Protection.allCases, history: "this data was secured by 'martlet secure' (--config \(file))"
+            )
         }
     }
 

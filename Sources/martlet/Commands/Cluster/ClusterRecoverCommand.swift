@@ -67,9 +67,18 @@ struct ClusterRecoverCommand: ParsableCommand {
             ).run()
         }
         try ClusterSession.run(connection) { session in
-            session.ask({ session.client.describeCluster(topics: [], completion: $0) }) { cluster in
-                let brokers = cluster.brokers.keys.sorted()
-                readOffsets(of: brokers[...], session) { choose(among: brokers, $0, session) }
+            session.client.describeCluster(topics: []) { result in
+                switch result {
+                case .success(let cluster):
+                    let brokers = cluster.brokers.keys.sorted()
+                    readOffsets(of: brokers[...], session) { choose(among: brokers, $0, session) }
+                case .failure(let error) where error.isOfConnection:
+                    session.refuse(
+                        "no broker answers: \(error)",
+                        "If none runs, give this command the file that 'martlet cluster export' writes for each broker."
+                    )
+                case .failure(let error): session.fail(error)
+                }
             }
         }
     }
