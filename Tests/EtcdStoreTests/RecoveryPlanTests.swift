@@ -56,13 +56,15 @@ private struct History {
     }
 
     /// - Parameter epochs: the first offset of each leader epoch in the log of `orders`.
-    func export(_ id: NodeID, end: Int64 = 10, epochs: [Int32: Int64] = [1: 0]) -> BrokerExport {
+    func export(_ id: NodeID, start: Int64 = 0, end: Int64 = 10, epochs: [Int32: Int64] = [1: 0]) -> BrokerExport {
         var export = BrokerExport(node: id, clusterID: "c")
         export.directories = [UUID(high: 7, low: UInt64(id.rawValue))]
         (export.followed, export.copy) = (newest, copy())
         let starts = epochs.sorted { $0.key < $1.key }
             .map { ReplicaLog.EpochStart(epoch: LeaderEpoch($0.key), offset: $0.value) }
-        export.logs = [ReplicaLog(partition: orders, topicID: topicID, endOffset: end, epochs: starts)]
+        export.logs = [
+            ReplicaLog(partition: orders, topicID: topicID, startOffset: start, endOffset: end, epochs: starts)
+        ]
         return export
     }
 
@@ -253,6 +255,13 @@ extension RecoveryPlan {
         #expect(try eligible(exports) == [2])
     }
 
+    @Test func aReplicaThatHasMissedADeletionDoesNotLead() throws {
+        let history = try History()
+        #expect(try eligible([history.export(1, start: 6), history.export(2, start: 6), history.export(3)]) == [1, 2])
+        let emptied = [1, 2].map { history.export($0, start: 10, epochs: [:]) }
+        #expect(try eligible(emptied + [history.export(3)]) == [1, 2])
+    }
+
     @Test func aReplicaThatIsBeingAddedLeadsOnlyIfNoOtherIsAsGood() throws {
         var history = try History()
         try history.lead(1, in: 1, inSync: [1, 2], adding: [3])
@@ -267,7 +276,9 @@ extension RecoveryPlan {
         var exports = [history.export(1), history.export(2, end: 11)]
         #expect(try eligible(exports, missing: [3]) == [2] && makePlan(exports, missing: [3]).atRisk == [orders])
         exports[0].logs = []
-        exports[1].logs = [ReplicaLog(partition: orders, topicID: UUID(high: 9, low: 9), endOffset: 99, epochs: [])]
+        exports[1].logs = [
+            ReplicaLog(partition: orders, topicID: UUID(high: 9, low: 9), startOffset: 0, endOffset: 99, epochs: [])
+        ]
         let plan = try makePlan(exports, missing: [3])
         #expect(try plan.partition().eligibleLeaderReplicas == [3] && plan.waiting == [orders])
         #expect(plan.strays == [RecoveryPlan.Replica(broker: 2, partition: orders)])

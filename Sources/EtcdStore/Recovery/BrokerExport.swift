@@ -54,7 +54,7 @@ public struct BrokerExport: Sendable, Equatable {
     }
 }
 
-/// Where the log of a replica ends.
+/// Where the log of a replica starts and ends.
 public struct ReplicaLog: Sendable, Equatable {
     /// The offset of the first record of a leader epoch.
     public struct EpochStart: Sendable, Equatable {
@@ -67,13 +67,16 @@ public struct ReplicaLog: Sendable, Equatable {
     public let partition: TopicPartition
     /// Zero if the directory does not say. A broker takes it for the present topic of that name then.
     public let topicID: UUID
+    /// The records before this offset are deleted.
+    public let startOffset: Int64
     /// The offset after the last record.
     public let endOffset: Int64
     /// The leader epochs that have records in the log, the oldest first. Empty if the log has no records.
     public let epochs: [EpochStart]
 
-    public init(partition: TopicPartition, topicID: UUID, endOffset: Int64, epochs: [EpochStart]) {
-        (self.partition, self.topicID, self.endOffset, self.epochs) = (partition, topicID, endOffset, epochs)
+    public init(partition: TopicPartition, topicID: UUID, startOffset: Int64, endOffset: Int64, epochs: [EpochStart]) {
+        (self.partition, self.topicID, self.epochs) = (partition, topicID, epochs)
+        (self.startOffset, self.endOffset) = (startOffset, endOffset)
     }
 
     var lastEpoch: LeaderEpoch { epochs.last?.epoch ?? .unknown }
@@ -84,6 +87,7 @@ extension ReplicaLog {
         writer.writeSized(partition.topic)
         writer.write(partition.partition)
         writer.write(topicID)
+        writer.write(startOffset)
         writer.write(endOffset)
         writer.write(UInt32(epochs.count))
         for start in epochs {
@@ -95,6 +99,7 @@ extension ReplicaLog {
     fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
         partition = TopicPartition(topic: try cursor.sizedText(), partition: try cursor.int32())
         topicID = try cursor.uuid()
+        startOffset = try cursor.int64()
         endOffset = try cursor.int64()
         epochs = try cursor.list { (cursor) throws(DecodeError) in
             EpochStart(epoch: LeaderEpoch(try cursor.int32()), offset: try cursor.int64())

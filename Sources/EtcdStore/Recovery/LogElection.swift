@@ -4,7 +4,7 @@ import Metadata
 /// Finds the replicas of a partition that may lead after an offline recovery.
 ///
 /// The in-sync replicas of a copy may be outdated, so the logs decide, as in Kafka's unclean recovery (KIP-966): the highest leader
-/// epoch, and then the highest end offset.
+/// epoch, and then the highest end offset. Of equal ones the log with the highest start wins: the others have missed a deletion.
 struct LogElection {
     struct Candidate {
         let broker: NodeID
@@ -18,8 +18,9 @@ struct LogElection {
 
     init(_ candidates: [Candidate]) {
         let best = LogElection.best(of: candidates)?.log
-        winners = candidates.filter { $0.log.lastEpoch == best?.lastEpoch && $0.log.endOffset == best?.endOffset }
-            .map(\.broker)
+        let equals = candidates.filter { $0.log.lastEpoch == best?.lastEpoch && $0.log.endOffset == best?.endOffset }
+        let start = equals.map(\.log.startOffset).max()
+        winners = equals.filter { $0.log.startOffset == start }.map(\.broker)
     }
 
     private static func best(of candidates: [Candidate]) -> Candidate? {
@@ -29,8 +30,8 @@ struct LogElection {
         let reached = candidates.filter { $0.rank == best.rank }.reduce(best.log.lastEpoch) { max($0, $1.ledIn) }
         let later = candidates.filter { $0.ledIn > reached && best.log.contradicts($0.log) }
         if let leader = later.max(by: { $0.ledIn < $1.ledIn }) { best = leader }
-        // Retention leaves a log without records, and so without an epoch.
-        let emptied = candidates.filter { $0.log.epochs.isEmpty && $0.log.endOffset > best.log.endOffset }
+        // Retention and DeleteRecords can leave a log without records, and so without an epoch.
+        let emptied = candidates.filter { $0.log.epochs.isEmpty && $0.log.endOffset >= best.log.endOffset }
         return emptied.max { $0.rank < $1.rank } ?? best
     }
 }

@@ -6,6 +6,8 @@ import Records
 public struct LogEnd: Sendable {
     /// The offset after the last record.
     public private(set) var offset: Int64 = 0
+    /// The base offset of the first segment. A checkpoint may let the log start behind it.
+    public private(set) var firstSegmentOffset: Int64 = 0
     private var cache = LeaderEpochCache()
 
     /// The leader epochs that have records in the log, the oldest first.
@@ -18,11 +20,12 @@ public struct LogEnd: Sendable {
     public init(of directory: String, recoveryPoint: Int64?, _ fileSystem: any FileSystem) throws(FileError) {
         let names = try fileSystem.list(directory)
         if let restart = names.compactMap(LogFiles.restartOffset).last {
-            offset = restart
+            (firstSegmentOffset, offset) = (restart, restart)
             return
         }
         let bases = names.compactMap(LogFiles.parse).filter { $0.kind == .log }.map(\.offset)
         guard let lastBase = bases.last else { return }
+        firstSegmentOffset = bases[0]
         let durable = recoveryPoint ?? lastBase
         let first = bases.lastIndex { $0 <= durable } ?? 0
         offset = bases[first]
