@@ -66,6 +66,7 @@ private struct TopicAlignment {
         do throws(ControllerError) {
             guard let topic = image.topics[name] else { return try create(name, source, using: &generator) }
             guard let copy = image.mirrors.topics[topic.id], copy.mirror == mirror else {
+                try checkOrigin(of: source)
                 throw ControllerError(.topicAlreadyExists, "this cluster has a topic \(name) already")
             }
             // The leaders halt the copy of a topic that was made anew.
@@ -78,13 +79,17 @@ private struct TopicAlignment {
         }
     }
 
+    private func checkOrigin(of source: SourceTopic) throws(ControllerError) {
+        if settings.topics.closesLoop(source.name, settings: source.settings, targetCluster: survey.targetCluster) {
+            throw ControllerError(.policyViolation, "it has come from this cluster")
+        }
+    }
+
     private mutating func create(
         _ name: String, _ source: SourceTopic, using generator: inout some RandomNumberGenerator
     ) throws(ControllerError) {
         guard settings.topics.selects(source.name) else { return }
-        if settings.topics.closesLoop(source.name, settings: source.settings, targetCluster: survey.targetCluster) {
-            throw ControllerError(.policyViolation, "it has come from this cluster")
-        }
+        try checkOrigin(of: source)
         guard controller.configuration.topics.internalTopics[name] == nil else {
             throw ControllerError(.policyViolation, "\(name) is the name of an internal topic")
         }

@@ -179,3 +179,12 @@ def test_a_source_that_cannot_be_imported(broker):
     assert "is this cluster itself" in run(broker, "import", "--from", broker.address).stderr
     absent = run(broker, "import", "--from", f"127.0.0.1:{reserve_port()}", "--timeout", "1")
     assert absent.returncode == 1 and "--from-config" in absent.stderr
+
+
+def test_the_original_of_a_copy_at_the_source_is_not_to_be_deleted(broker, tmp_path):
+    clients.create_topic(broker, "t")
+    with brokers.Martlet(tmp_path / "source", {}) as source:
+        mirrors.create(broker, source, "t")
+        wait_until(lambda: mirrors.status(source)["partitions"])
+        text = ask(broker, "import", "--from", source.address, "--dry-run")
+    assert "topic t is not copied: it has come from this cluster" in text and "topic delete" not in text

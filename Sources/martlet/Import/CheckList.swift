@@ -36,7 +36,7 @@ struct CheckList {
     // MARK: Topics
 
     private mutating func checkTopics() {
-        let (topics, taken) = (facts.copiedTopics, facts.takenNames.intersection(facts.topics.map(facts.copyName)))
+        let (topics, taken) = (facts.copiedTopics, facts.blockedTopics.map(facts.copyName))
         let partitions = topics.map { Int($0.partitionCount) }.reduce(0, +)
         diagnosis.observe("topics", "\(counted(topics.count, "topic")), \(counted(partitions, "partition"))")
         let excluded = facts.source.metadata.topics.keys.filter(facts.mirror.settings.topics.excluded.matches)
@@ -104,10 +104,7 @@ struct CheckList {
                 why: (problem.hasSuffix(".") ? problem : problem + ".").printable,
                 fix: ClusterSession.advice(onFirstRound: problem).split(separator: "\n").joined(separator: " "))
         }
-        let taken = facts.takenNames
-        let known = facts.topics.filter { taken.contains(facts.copyName(of: $0)) }.map {
-            "topic \($0.name) is not copied:"
-        }
+        let known = facts.blockedTopics.map { "topic \($0.name) is not copied:" }
         let remarks = dryRun.remarks.filter { remark in !known.contains(where: remark.hasPrefix) }
         guard !remarks.isEmpty else { return }
         diagnosis.find(

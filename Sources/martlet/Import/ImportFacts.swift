@@ -87,6 +87,15 @@ struct ImportFacts {
     /// Those of them that have the records of applications.
     var ownTopics: Set<String> { takenNames.filter { !$0.hasPrefix("__") && $0 != TopicSelection.schemasTopic } }
 
+    /// The selected topics that would get a copy if their names were free. A copy of one of the target's own topics is not among them.
+    var blockedTopics: [SourceTopic] {
+        let (taken, targetID) = (takenNames, target.metadata.clusterId ?? "")
+        return topics.filter {
+            taken.contains(copyName(of: $0))
+                && !mirror.settings.topics.closesLoop($0.name, settings: $0.settings, targetCluster: targetID)
+        }
+    }
+
     /// The selected topics that get a copy.
     var copiedTopics: [SourceTopic] {
         let taken = takenNames
