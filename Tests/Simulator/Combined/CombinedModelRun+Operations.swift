@@ -46,7 +46,7 @@ extension CombinedModelRun {
             case .deleteRecords: try deleteRecords(in: site)
             case .changeSetting: try changeSetting(in: site)
             case .limitRetention: try limitRetention(in: site)
-            case .throttleMirror: try alterMirror(in: site, ["bytes.per.second": any(["200", "2000"])])
+            case .throttleMirror: try throttleMirror(in: site)
             case .pauseMirror: try alterMirror(in: site, ["state": "paused"])
             case .addToCatalog: try catalogs[index].add(any(Catalog.Kind.allCases), in: life, through: member, driver)
             case .removeFromCatalog:
@@ -127,6 +127,13 @@ extension CombinedModelRun {
         let (topic, value) = (any([site.topics.compacted, site.topics.retained]), any(values))
         driver.note("\(topic) gets \(name)=\(value)")
         try site.client.set(name, value, of: .topic(topic))
+    }
+
+    /// Lasts until the mirror's fetches are further apart than the source keeps its markers.
+    private func throttleMirror(in site: Site) throws {
+        guard mirrors.contains(where: { $0.target === site }) else { return }
+        try alterMirror(in: site, ["bytes.per.second": any(["500", "2000", "5000"])])
+        try driver.pass(.seconds(Int64.random(in: 4...16, using: &generator)))
     }
 
     private func alterMirror(in site: Site, _ settings: [String: String?]) throws {
