@@ -147,7 +147,11 @@ private struct TopicAlignment {
         var update = SettingsUpdate(controller)
         do throws(ControllerError) {
             try update.replace(resource, by: wanted)
-            add(PlantedBug.mirrorKeepsEligibleReplicas.isOn ? update.settingRecords : update.records)
+            var records = update.records
+            if PlantedBug.mirrorKeepsEligibleReplicas.isOn {
+                records.removeAll { if case .partition = $0 { true } else { false } }
+            }
+            add(records)
         } catch {
             remarks.append("the settings of topic \(source.name) are not copied: \(error.message ?? "\(error.code)")")
         }
