@@ -89,6 +89,7 @@ extension Connection {
     }
 
     func releaseOutputBuffer() {
+        if whenOutputIsSent != nil, let action = whenOutputIsSent.take() { shard.perform(action) }
         guard let buffer = output.buffer else { return }
         output.buffer = nil
         shard.giveOutputBuffer(buffer)

@@ -52,6 +52,9 @@ public final class Connection {
     /// What output waits for on the socket; nil when it waits for nothing.
     var outputWait: TransportResult?
 
+    /// Called once, in the tick after the output has next been sent completely, or the connection has closed.
+    public var whenOutputIsSent: (() -> Void)?
+
     /// Bytes charged to the memory budget.
     var charged = 0
 

@@ -89,6 +89,18 @@ struct DeadlineWheel {
     /// When the wheel must be looked at again: not after the earliest deadline, but perhaps before it.
     var nextDue: Int64? { count == 0 ? nil : earliest }
 
+    /// The earliest deadline itself. Unlike `nextDue`, it takes time linear in the deadlines of a slot.
+    var firstDeadline: Int64? {
+        guard let (start, slot) = nextSlot() else { return nil }
+        var (first, index) = (Int64.max, slots[slot].first)
+        while index >= 0 {
+            first = min(first, entries[Int(index)].due)
+            index = entries[Int(index)].next
+        }
+        // A deadline beyond the reach of the wheel waits in an earlier slot.
+        return min(first, start + (1 << Int64(slot / 64 * 6)))
+    }
+
     // MARK: - Slots
 
     /// The occupied slot whose time begins first. A lower level lies wholly before the next slot of a higher one.

@@ -12,6 +12,7 @@ public enum FreedMemory {
     /// the last time. It may hold the allocator's locks for some milliseconds, and reads `/proc/self`: not for a thread
     /// that must not wait.
     public static func release(above slack: Int) {
+        guard Simulation.onThisThread == nil else { return }
         // The difference of the two would not tell: buffers that were never touched are allocated, but not resident.
         let allocated = martlet_allocated_bytes()
         guard
@@ -26,6 +27,7 @@ public enum FreedMemory {
     /// Gives back what is free at the end of the calling thread's own heap, where it is more than `slack` bytes; that end
     /// is what ``release(above:)`` does not reach. It takes the time of unmapping it, a millisecond for 64 MiB or so.
     public static func releaseEndOfOwnHeap(above slack: Int) {
+        guard Simulation.onThisThread == nil else { return }
         martlet_trim_own_heap(Int32(clamping: slack))
     }
 

@@ -79,7 +79,7 @@ struct InputBufferPool {
     mutating func removeAll() {
         for buffer in kept { InputBufferPool.free(buffer) }
         kept = []
-        keptBytes = 0
+        (keptBytes, fewestKeptBytes) = (0, 0)
     }
 
     private mutating func takeKept(_ capacity: Int) -> InputBuffer? {

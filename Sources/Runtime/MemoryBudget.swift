@@ -13,6 +13,7 @@ public final class MemoryBudget: Sendable {
 
     public var used: Int { bytes.load(ordering: .relaxed) }
     var isExceeded: Bool { used > limit }
+    var isHalfUsed: Bool { used > limit / 2 }
 
     func charge(_ delta: Int) { bytes.wrappingAdd(delta, ordering: .relaxed) }
 }

@@ -7,7 +7,7 @@ import Glibc
 public struct ShardOptions: Sendable {
     /// Memory into which whole small frames are read, used anew in every tick.
     public var scratchBytes = 4 << 20
-    /// Buffers for large frames that are kept for reuse.
+    /// Buffers for large frames that are kept for reuse, while less than half of `memory` is used.
     public var keptInputBytes = 64 << 20
     /// What the connections of this and other shards may own together.
     public var memory = MemoryBudget(limit: 512 << 20)
@@ -207,10 +207,10 @@ public final class Shard {
         isTickRequested || isStopping || !soon.isEmpty || !dirty.isEmpty || !resumed.isEmpty || !closing.isEmpty
     }
 
-    /// When the next tick is due, if no event comes before.
+    /// For a simulation: when the next tick has something to do, if no event comes before.
     var nextTick: MonotonicTime {
         if isBusy { return now }
-        return wheel.nextDue.map { origin + .milliseconds($0) } ?? .distantFuture
+        return wheel.firstDeadline.map { origin + .milliseconds($0) } ?? .distantFuture
     }
 
     /// For how many milliseconds the poll may wait.
@@ -282,6 +282,8 @@ public final class Shard {
         guard !retired.isEmpty else { return }
         for buffer in retired { inputBuffers.give(buffer) }
         retired.clear()
+        // Kept buffers are not charged to the budget, and every shard has some.
+        if memory.isHalfUsed { inputBuffers.removeAll() }
         watchKeptBuffers()
     }
 
@@ -324,6 +326,12 @@ public final class Shard {
 
     /// Gives an input buffer back when the tick ends.
     func retire(_ buffer: InputBuffer) { retired.append(buffer) }
+
+    /// Frees the buffers for large frames that are kept for reuse.
+    public func releaseInputBuffers() { inputBuffers.removeAll() }
+
+    /// Frees the output buffers that are kept for reuse.
+    public func releaseOutputBuffers() { outputBuffers = [] }
 
     func takeOutputBuffer() -> OutputBuffer { outputBuffers.popLast() ?? OutputBuffer() }
 

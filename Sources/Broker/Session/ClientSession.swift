@@ -25,6 +25,7 @@ final class SessionServices {
     let quotas: ShardQuotas
     let access: AccessDesk
     let lostBrokers: LostBrokers
+    let memory: MemoryReleaser
     let log = Logger(label: "broker")
     /// For requests that were postponed to try TLS settings, by the numbers of their sessions: the problem, if any.
     var tlsTrials: [UInt64: TLSError?] = [:]
@@ -35,7 +36,8 @@ final class SessionServices {
     /// Called with each session that has ended.
     var closed: (ClientSession) -> Void = { _ in }
 
-    init(loop: Shard, requests: RequestMetrics, quotas: ShardQuotas, access: AccessDesk) {
+    init(loop: Shard, requests: RequestMetrics, quotas: ShardQuotas, access: AccessDesk, memory: MemoryReleaser) {
+        self.memory = memory
         self.access = access
         self.loop = loop
         self.requests = requests
@@ -102,6 +104,7 @@ final class ClientSession: ConnectionHandler {
             return .hold
         case .serve(let arrived): usage.times = RequestTimes(arrived: arrived, served: now)
         }
+        if !isProduce, frame.count >= MemoryReleaser.largeRequestBytes { services.memory.release(after: connection) }
         if let head {
             server.serve(head, &cursor, frame, self)
             usage.rest()
@@ -139,7 +142,9 @@ final class ClientSession: ConnectionHandler {
 
     private func write(_ reply: Reply, _ response: some KafkaResponse) {
         write(reply) { (writer) throws(EncodeError) in
+            let start = writer.count
             try response.encode(into: &writer, version: reply.version)
+            if writer.count - start >= MemoryReleaser.largeResponseBytes { services.memory.release(after: connection) }
         }
     }
 

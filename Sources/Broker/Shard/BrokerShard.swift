@@ -36,7 +36,8 @@ final class BrokerShard {
             quotas: ShardQuotas(
                 loop: loop, window: QuotaWindow(configuration.quotas.clients), peers: mesh.peers { $0.services.quotas },
                 shardCount: context.shardCount),
-            access: AccessDesk(view, loop, mesh.peers { $0.services.access }))
+            access: AccessDesk(view, loop, mesh.peers { $0.services.access }),
+            memory: MemoryReleaser(loop: loop, pool: context.pool))
         partitions = PartitionHost(
             loop: loop, environment: context.partitions, configuration: view.configuration, keepers: keepers,
             peers: mesh.peers { $0.partitions }, series: TopicSeries(configuration.observability))
@@ -76,7 +77,7 @@ final class BrokerShard {
             services.access.audit.queues = auditSinks.map { AuditQueue($0, loop) }
         }
         loop.repeat(every: .seconds(600)) { [unowned self] in services.quotas.expire() }
-        loop.repeat(every: .seconds(5)) { [unowned self] in releaseMemory() }
+        services.memory.start(trimsAllHeaps: mesh.index == 0)
     }
 
     private var auditSinks: [any AuditSink] {
@@ -86,16 +87,6 @@ final class BrokerShard {
         }
         let topic = settings.auditTopic.map { AuditTopic($0, self) }
         return ([file, topic] as [(any AuditSink)?]).compactMap { $0 }
-    }
-
-    /// Returns memory that requests and connections have freed from the allocator to the kernel. A few megabytes are
-    /// kept, because allocating them again would cost more.
-    private func releaseMemory() {
-        let slack = 4 << 20
-        FreedMemory.releaseEndOfOwnHeap(above: slack)
-        if mesh.index == 0 {
-            loop.run(patientlyOn: view.context.pool, job: { FreedMemory.release(above: slack) }, then: {})
-        }
     }
 
     func receive(_ message: ShardMessage) {

@@ -1,0 +1,48 @@
+import Runtime
+
+/// Returns the memory that a shard's requests and connections have freed to the kernel.
+///
+/// Each shard has a heap and buffers of its own. Without this, all of them would stay as large as their largest request.
+final class MemoryReleaser {
+    /// A request without records, or the response to it, is large from these sizes on.
+    static let largeRequestBytes = 256 << 10
+    static let largeResponseBytes = 1 << 20
+    /// What is kept, because allocating it again would cost more.
+    private static let slack = 4 << 20
+
+    private let loop: Shard
+    private let pool: BlockingPool
+    private var isTrimming = false
+
+    init(loop: Shard, pool: BlockingPool) { (self.loop, self.pool) = (loop, pool) }
+
+    /// - Parameter trimsAllHeaps: true for one shard of the process.
+    func start(trimsAllHeaps: Bool) {
+        loop.repeat(every: .seconds(5)) { [unowned self] in
+            releaseOwnMemory()
+            if trimsAllHeaps { self.trimAllHeaps() }
+        }
+    }
+
+    /// Releases what a large request has needed, as soon as its response is sent or the connection closes.
+    func release(after connection: Connection) {
+        connection.whenOutputIsSent = { [unowned self] in
+            loop.releaseInputBuffers()
+            releaseOwnMemory()
+            trimAllHeaps()
+        }
+    }
+
+    private func releaseOwnMemory() {
+        loop.releaseOutputBuffers()
+        FreedMemory.releaseEndOfOwnHeap(above: MemoryReleaser.slack)
+    }
+
+    private func trimAllHeaps() {
+        guard !isTrimming else { return }
+        isTrimming = true
+        loop.run(patientlyOn: pool, job: { FreedMemory.release(above: MemoryReleaser.slack) }) {
+            self.isTrimming = false
+        }
+    }
+}
