@@ -56,6 +56,8 @@ final class BrokerContext: Sendable {
     var incarnationID: UUID { partitions.incarnationID }
     var shardCount: Int { partitions.shardCount }
     var directories: [BrokerDirectory] { partitions.directories }
+    /// The paths of the log directories, as a list for messages.
+    var directoryList: String { directories.map(\.path).joined(separator: ", ") }
     var pool: BlockingPool { partitions.pool }
 
     /// The settings for a metadata store that the configuration does not name. Its user and its files count all the same.

@@ -102,7 +102,7 @@ struct MetadataOpening {
                 }
             }
             guard try context.cluster.map(isFormer) ?? true else {
-                let path = context.directories.map(\.path).joined(separator: ", ")
+                let path = context.directoryList
                 throw StartupError(
                     .configuration,
                     "\(path) has the metadata of a broker that is alone: start it without martlet.metadata.store, and turn "
@@ -191,7 +191,7 @@ struct MetadataOpening {
                 "node.id is not set, and the cluster has a broker with the default id \(id)\(address). Give this one an id of "
                     + "its own, such as node.id=\(free). If it is broker \(id) itself, set node.id=\(id)")
         }
-        let paths = context.directories.map(\.path).joined(separator: ", ")
+        let paths = context.directoryList
         return StartupError(
             .environment,
             "the cluster has a broker \(id)\(address), and \(paths) has none of its data. If this is a new broker, give it an "
@@ -208,7 +208,7 @@ struct MetadataOpening {
         let names = lost.map(\.description).joined(separator: ", ")
         if !isAlone, context.formattedClusterID == nil, let error = idTaken(in: image) { throw error }
         guard context.configuration.acceptsLostDirectories else {
-            let paths = context.directories.map(\.path).joined(separator: ", ")
+            let paths = context.directoryList
             throw StartupError(
                 .environment,
                 "none of \(paths) is the log directory with the id \(names), which broker \(context.nodeID) had: it may be "
