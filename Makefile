@@ -40,9 +40,9 @@ INSTALLED = $(PREFIX)/bin/martlet $(PREFIX)/libexec/martlet/swift-backtrace $(PR
 BINARY ?= .build/release/martlet
 # The release has a folder of its own, because SwiftPM locks it: the tests are built at the same time.
 RELEASE := -c release --scratch-path .build/optimized --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked --no-color-diagnostics
-# One build for all simulations: a bug in it does nothing until it is planted.
+# One build for all simulations: a bug in it does nothing until it is planted. They have one thread, so references are counted without atomics.
 PLANTABLE := -c release --scratch-path .build/planted -Xswiftc -DPLANTED_BUGS -Xswiftc -enforce-exclusivity=unchecked \
-	-Xswiftc -gline-tables-only --no-color-diagnostics
+	-Xswiftc -Xfrontend -Xswiftc -assume-single-threaded -Xswiftc -gline-tables-only --no-color-diagnostics
 # Not optimized, but compiled a module at a time as a release is, which is faster than a debug build.
 SANITIZED := --build-tests -c release -Xswiftc -Onone -Xswiftc -enable-testing -Xswiftc -gline-tables-only --no-color-diagnostics
 SCHEMA_SUITE := .build/json-schema-test-suite
@@ -192,8 +192,8 @@ damage: toolchain build-packages ## Damage stored files at every byte and bit; t
 simulate: build-simulators ## Run whole brokers and their clients in the simulator, with 1,000 seeds (SEEDS, SEED: others; MODEL: another model)
 	SWIFT_DETERMINISTIC_HASHING=1 .build/planted/release/Simulate $(or $(MODEL),broker) $(or $(SEED),1) $(or $(SEEDS),1000)
 
-campaign: build-simulators ## Simulate clusters for MINUTES (10), behind the last seed in Tests/Simulate/CAMPAIGNS.md, and add a row there
-	python3 Tests/Simulate/campaign.py .build/planted/release/Simulate Tests/Simulate/CAMPAIGNS.md $(or $(MINUTES),10)
+campaign: build-simulators ## Simulate HOURS (10) of MODEL (cluster), behind its last seed in Tests/Simulate/CAMPAIGNS.md, and add a row there
+	python3 Tests/Simulate/campaign.py .build/planted/release/Simulate Tests/Simulate/CAMPAIGNS.md $(or $(MODEL),cluster) $(or $(HOURS),10)
 
 planted: build-simulators ## Plant one bug after the other, and show which seed of the simulation finds it (BUG: only this one, or those of this model)
 	SWIFT_DETERMINISTIC_HASHING=1 .build/planted/release/PlantedBugs $(BUG)

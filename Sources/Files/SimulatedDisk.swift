@@ -47,7 +47,7 @@ struct SimulatedDisk: Sendable {
 
 extension SimulatedDisk {
     static func components(_ path: String) -> [String] {
-        path.split(separator: "/").filter { $0 != "." }.map(String.init)
+        path.utf8.split(separator: UInt8(ascii: "/")).map { String(Substring($0)) }.filter { $0 != "." }
     }
 
     func find(_ path: String) -> Identifier? {

@@ -14,6 +14,8 @@ final class PoolWorkers: Sendable {
     private let state = Mutex(State())
     /// nil in a simulation.
     private let work: CountingSemaphore?
+    /// In a simulation: that of the pool's process.
+    private let activity: ActivityFlag?
     private let name: String
     private let limit: Int
     private let capacity: Int
@@ -22,7 +24,8 @@ final class PoolWorkers: Sendable {
         self.name = name
         limit = threads
         capacity = queueCapacity
-        work = Simulation.onThisThread == nil ? try CountingSemaphore() : nil
+        activity = Simulation.onThisThread?.callerActivity
+        work = activity == nil ? try CountingSemaphore() : nil
     }
 
     var statistics: BlockingPool.Statistics {
@@ -50,6 +53,7 @@ final class PoolWorkers: Sendable {
         }
         guard isAccepted else { throw BlockingPool.Refused(pool: name) }
         work?.signal()
+        activity?.raise()
     }
 
     /// Starts one more thread where all that there are have something to do.

@@ -13,10 +13,13 @@ final class ShardWaker: Sendable {
 
     /// Negative in a simulation.
     let descriptor: Int32
+    /// In a simulation: that of the shard's process.
+    let activity: ActivityFlag?
     private let pending = Atomic<UInt64>(0)
 
     init() throws(SystemError) {
-        if Simulation.onThisThread != nil {
+        activity = Simulation.onThisThread?.callerActivity
+        if activity != nil {
             descriptor = -1
             return
         }
@@ -30,7 +33,8 @@ final class ShardWaker: Sendable {
 
     func signal(_ bits: UInt64) {
         let before = pending.bitwiseOr(bits, ordering: .acquiringAndReleasing).oldValue
-        guard before == 0, descriptor >= 0 else { return }
+        guard before == 0 else { return }
+        if let activity { return activity.raise() }
         var one: UInt64 = 1
         _ = write(descriptor, &one, 8)
     }

@@ -146,7 +146,7 @@ import Testing
         #expect(try client.produce(to: 1, acks: 1) == .none)
         cluster.pass(.seconds(7))
         #expect(try client.produce(to: 1, acks: 1) == .notEnoughReplicas)
-        try cluster.mend(1)
+        try cluster.reconnect(1)
         cluster.wait { cluster.partition("t")?.inSyncReplicas.count == 3 }
         let leader = try #require(cluster.partition("t")?.leader)
         #expect(try client.produce(to: Int(leader.rawValue), acks: 1) == .none)

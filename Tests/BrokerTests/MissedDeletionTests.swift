@@ -57,7 +57,7 @@ import Testing
         }
         #expect(try client.keys(of: 1) == ["counter"])
         try client.beginMove(to: [1, 2, 3])
-        if isKilled { try cluster.start(3) } else { try cluster.mend(3) }
+        if isKilled { try cluster.start(3) } else { try cluster.reconnect(3) }
         cluster.wait { cluster.partition("t")?.inSyncReplicas.count == 3 }
         try client.move(to: [3])
         cluster.pass(.seconds(1))

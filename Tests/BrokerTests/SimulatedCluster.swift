@@ -104,8 +104,8 @@ final class SimulatedCluster {
         etcd.setCutOff(true, address)
     }
 
-    func mend(_ id: Int) throws {
-        simulation.withNetworkFaults { $0.mendLinks() }
+    func reconnect(_ id: Int) throws {
+        simulation.withNetworkFaults { $0.restoreLinks() }
         etcd.setCutOff(false, try #require(SocketAddress("10.0.0.\(id)", port: 0)))
     }
 

@@ -56,7 +56,7 @@ package struct StartedBroker: Sendable {
             shard.post(
                 .call { [observer] shard in
                     let topics = shard.partitions.topics
-                    shard.loop.onEndOfTick { for hosted in topics.hosted { observer(hosted.replica) } }
+                    shard.loop.onEndOfTick { topics.forEachHosted { observer($0.replica) } }
                 })
         }
     }

@@ -30,6 +30,13 @@ public final class TopicTable {
         byID.values.lazy.flatMap { $0.partitions.lazy.compactMap(\.hosted) }
     }
 
+    /// Visits `hosted`, several times faster than a loop in another module.
+    public func forEachHosted(_ body: (HostedPartition) -> Void) {
+        for topic in byID.values {
+            for route in topic.partitions { if let hosted = route.hosted { body(hosted) } }
+        }
+    }
+
     /// The partition, where its log is open on this shard.
     public func hosted(_ topicID: UUID, _ partition: Int32) -> HostedPartition? {
         byID[topicID]?.route(partition)?.hosted

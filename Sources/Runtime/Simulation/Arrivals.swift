@@ -2,9 +2,14 @@
 class PolledSocket {
     weak var poll: SimulatedPoll?
     private(set) var isOpen = true
+    /// False from when its poll has found no events until the next `change`.
+    var mayHaveEvents = true
 
     /// Its events may be others than before.
-    func change() { poll?.hasNews = true }
+    final func change() {
+        mayHaveEvents = true
+        poll?.hasNews = true
+    }
 
     func didClose() { isOpen = false }
 }
@@ -38,7 +43,7 @@ struct Arrivals {
         var place = 0
         while true {
             var least = place
-            for child in [2 * place + 1, 2 * place + 2]
+            for child in 2 * place + 1...2 * place + 2
             where child < moments.count && moments[child].due < moments[least].due {
                 least = child
             }

@@ -30,8 +30,8 @@ public struct NetworkFaults {
         slow[Link(source: source.hostText, target: target.hostText)] = delay
     }
 
-    /// Mends all links between machines that are not isolated.
-    public mutating func mendLinks() {
+    /// Restores all links between machines that are not isolated.
+    public mutating func restoreLinks() {
         cut = []
         refusing = []
         slow = [:]

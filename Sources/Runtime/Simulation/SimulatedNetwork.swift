@@ -117,7 +117,10 @@ final class SimulatedNetwork {
     private func updateCut(_ end: End) { end.isCutOff = faults.loses(from: end.peer, to: end.local) }
 
     private func arrive(_ end: End) {
-        if !end.isCutOff, end.incoming.arrive(by: now) { expectNext(at: end) }
+        if !end.isCutOff, end.incoming.arrive(by: now) {
+            end.mayHaveEvents = true
+            expectNext(at: end)
+        }
     }
 
     private func expectNext(at end: End) {
@@ -223,6 +226,7 @@ final class SimulatedNetwork {
     func endOutput(_ descriptor: Int32) {
         guard let end = end(descriptor), !end.hasEndedOutput else { return }
         end.hasEndedOutput = true
+        end.change()
         if let other = end.other { self.end(other) }
     }
 

@@ -17,7 +17,9 @@ final class SimulatedPoll {
     private let waker: ShardWaker
     private var watches: [Watch] = []
     /// Whether a socket may have other events than when they were last asked for.
-    var hasNews = true
+    var hasNews = true {
+        didSet { if hasNews { waker.activity?.raise() } }
+    }
 
     init(_ network: SimulatedNetwork, _ waker: ShardWaker) {
         self.network = network
@@ -28,6 +30,7 @@ final class SimulatedPoll {
         let socket = descriptor == waker.descriptor ? nil : network.socket(descriptor)
         precondition(descriptor == waker.descriptor || socket != nil, "a simulated loop waits for a real descriptor")
         socket?.polled.poll = self
+        socket?.polled.mayHaveEvents = true
         watches.append(Watch(descriptor: descriptor, socket: socket, events: events, key: key))
     }
 
@@ -36,6 +39,7 @@ final class SimulatedPoll {
             preconditionFailure("a poll does not know a descriptor that is registered")
         }
         watches[index].events = events
+        watches[index].socket?.polled.mayHaveEvents = true
     }
 
     func remove(_ descriptor: Int32) { watches.removeAll { $0.descriptor == descriptor } }
@@ -44,7 +48,11 @@ final class SimulatedPoll {
 
     private func events(of watch: Watch) -> UInt32 {
         guard let socket = watch.socket else { return waker.isSignalled ? EventPoll.input : 0 }
-        return watch.isOpen ? network.events(of: socket) & (watch.events | EventPoll.trouble) : 0
+        let polled = socket.polled
+        guard polled.mayHaveEvents, polled.isOpen else { return 0 }
+        let events = network.events(of: socket) & (watch.events | EventPoll.trouble)
+        polled.mayHaveEvents = events != 0
+        return events
     }
 
     /// Puts all events into the room, from a place on that the seed gives.

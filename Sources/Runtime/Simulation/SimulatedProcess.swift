@@ -1,4 +1,5 @@
 import Bytes
+import Synchronization
 
 /// A process of a `Simulation`.
 public final class SimulatedProcess {
@@ -10,8 +11,13 @@ public final class SimulatedProcess {
     /// It makes no steps, as after SIGSTOP. Its sockets still take what arrives.
     public var isPaused = false
 
-    var steppers: [any Stepper] = []
+    var steppers: [any Stepper] = [] {
+        didSet { activity.raise() }
+    }
     var random: SeededGenerator
+    let activity = ActivityFlag()
+    /// None of its loops and pools has anything to do before this time, unless `activity` is raised.
+    private var idleUntil = MonotonicTime.atOnce
 
     init(name: String, address: SocketAddress, seed: UInt64) {
         self.name = name
@@ -22,11 +28,44 @@ public final class SimulatedProcess {
     /// Stops the steps of one thread, as a call does that hangs in the kernel, or lets it go on.
     public func setHanging(_ isHanging: Bool, thread name: String) {
         for case let loop as SimulatedLoop in steppers where loop.name == name { loop.isHanging = isHanging }
+        activity.raise()
+    }
+
+    /// Calls `ready` with each loop and pool that has something to do now.
+    ///
+    /// - Returns: when the first of the others will.
+    func findSteppers(at now: MonotonicTime, ready: (any Stepper) -> Void) -> MonotonicTime {
+        guard activity.lower() || idleUntil <= now else { return idleUntil }
+        var (next, isReady) = (MonotonicTime.distantFuture, false)
+        for stepper in steppers {
+            let due = stepper.nextStep
+            if due <= now {
+                isReady = true
+                ready(stepper)
+            } else {
+                next = min(next, due)
+            }
+        }
+        idleUntil = isReady ? .atOnce : next
+        return next
     }
 
     func kill() {
         for stepper in steppers { stepper.kill() }
         steppers = []
+    }
+}
+
+/// Raised whenever a loop or pool of a simulated process may have got work, so that a step need not ask the idle processes.
+final class ActivityFlag: Sendable {
+    private let isRaised = Atomic(true)
+
+    func raise() { isRaised.store(true, ordering: .relaxed) }
+
+    /// Returns whether it was raised.
+    func lower() -> Bool {
+        defer { isRaised.store(false, ordering: .relaxed) }
+        return isRaised.load(ordering: .relaxed)
     }
 }
 

@@ -78,10 +78,7 @@ public final class Simulation {
         var next = limit
         ready.removeAll(keepingCapacity: true)
         for process in processes where !process.isPaused {
-            for stepper in process.steppers {
-                let due = stepper.nextStep
-                if due <= now { ready.append((process, stepper)) } else { next = min(next, due) }
-            }
+            next = min(next, process.findSteppers(at: now) { ready.append((process, $0)) })
         }
         guard !ready.isEmpty else {
             next = min(next, network.nextArrival)
@@ -95,6 +92,7 @@ public final class Simulation {
         stepping = stepper
         run(in: process) { stepper.step() }
         stepping = outer
+        process.activity.raise()
         if stepper.isOver { process.steppers.removeAll { $0 === stepper } }
         // From a nanosecond to a millisecond: steps follow each other at any pace.
         pass(.nanoseconds(1 << Int64.random(in: 0...20, using: &generator)))
@@ -159,6 +157,7 @@ public final class Simulation {
 
     /// The address of the process whose code runs.
     var callerAddress: SocketAddress { caller.address }
+    var callerActivity: ActivityFlag { caller.activity }
     var callerID: ObjectIdentifier { ObjectIdentifier(caller) }
 
     func randomNumber() -> UInt64 { caller.random.next() }

@@ -85,7 +85,7 @@ extension ClusterModelRun {
         defer { simulation.kill(reader) }
         try passSome()
         if generator.chance(0.5) { member.kill() }
-        try mend()
+        try repair()
         guard try isMet(within: ClusterModelRun.patience, { !damage.isThere(on: member.disk) }) else {
             throw ModelFailure("repair: \(damage.path) of broker \(member.id) stays damaged")
         }
@@ -164,9 +164,9 @@ extension ClusterModelRun {
     }
 
     /// Ends all disturbances.
-    func mend() throws {
+    func repair() throws {
         etcd.setAway(false)
-        simulation.withNetworkFaults { $0.mendLinks() }
+        simulation.withNetworkFaults { $0.restoreLinks() }
         for member in members { try member.repair() }
         note("all is mended")
     }

@@ -122,7 +122,7 @@ package struct ClusterModelRun: ModelRun {
             try passSome()
             // Long enough for leases, lags, sessions and idle connections to end, and for leaders to be balanced.
             if generator.chance(0.08) { try pass(.seconds(Int64.random(in: 10...900, using: &generator))) }
-            if generator.chance(0.3) { try mend() }
+            if generator.chance(0.3) { try repair() }
         }
         try heal()
         if let workload { try settle(workload) } else { try readEverything() }
@@ -131,7 +131,7 @@ package struct ClusterModelRun: ModelRun {
 
     /// Waits until all brokers serve, and each replica is in sync.
     func heal() throws {
-        try mend()
+        try repair()
         let problem = { [metadata, members] () -> String? in
             let image = metadata.image
             for member in members where !member.hasStarted || image.brokers[member.node]?.isFenced != false {

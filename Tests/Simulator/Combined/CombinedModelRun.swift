@@ -9,19 +9,29 @@ import Runtime
 ///
 /// `east` has three or four brokers. `west` begins as a single broker, and grows and shrinks. One has a mirror of the other, or
 /// both have. After each life all faults end, and every replica is read and compared with the model.
+///
+/// Every fourth seed also has quiet periods of minutes, for what only happens after a long time.
 package final class CombinedModelRun: ModelRun {
     package static let lives = 4
+    /// Lets producers, transactional ids and idle connections expire within a quiet period.
+    private static let shortExpiry = [
+        "producer.id.expiration.ms": "60000", "producer.id.expiration.check.interval.ms": "10000",
+        "transactional.id.expiration.ms": "60000",
+        "transaction.remove.expired.transaction.cleanup.interval.ms": "10000",
+        "connections.max.idle.ms": "60000", "log.cleaner.backoff.ms": "1000",
+    ]
 
-    let driver: SimulationDriver
-    let sites: [Site]
+    private let driver: SimulationDriver
+    private let sites: [Site]
     /// The mirror in `target` has the name of its source.
-    let mirrors: [(source: Site, target: Site)]
-    let history = Shared(RecordHistory())
-    var catalogs: [Catalog]
-    var generator: SeededGenerator
-    private(set) var life = 0
+    private let mirrors: [(source: Site, target: Site)]
+    private let history = Shared(RecordHistory())
+    private var catalogs: [Catalog]
+    private var generator: SeededGenerator
+    private var life = 0
     /// Each run has its own mixture, so that what is frequent does not hide what needs peace.
     private let operations: [Operation]
+    private let hasQuietPeriods: Bool
     private var writers: [SiteClient] = []
 
     package var trace: [String] { driver.trace }
@@ -34,21 +44,25 @@ package final class CombinedModelRun: ModelRun {
     package init(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         driver = SimulationDriver(seed: generator.next())
-        let east = try Site("east", firstID: 1, size: generator.chance(0.5) ? 3 : 4, driver, seed: generator.next())
-        let west = try Site("west", firstID: 11, size: 1, driver, seed: generator.next())
+        hasQuietPeriods = seed.isMultiple(of: 4)
+        let settings = hasQuietPeriods ? CombinedModelRun.shortExpiry : [:]
+        let east = try Site(
+            "east", firstID: 1, size: generator.chance(0.5) ? 3 : 4, settings, driver, seed: generator.next())
+        let west = try Site("west", firstID: 11, size: 1, settings, driver, seed: generator.next())
         sites = [east, west]
         mirrors = Array([(east, west), (west, east)].shuffled(using: &generator).prefix(generator.chance(0.5) ? 1 : 2))
         catalogs = sites.map(Catalog.init)
         operations = Operation.allCases.filter { _ in generator.chance(0.5) } + [.slowDisk, .addToCatalog]
         self.generator = generator
-        driver.check = { [sites, history] in
-            for site in sites { try site.check() }
+        driver.check = { [sites] in for site in sites { try site.checkDurability() } }
+        driver.checkLasting = { [sites, history] in
+            for member in sites.flatMap(\.members) { try member.check() }
             if let failure = history.change({ $0.failure }) { throw failure }
         }
     }
 
     deinit {
-        driver.check = {}
+        (driver.check, driver.checkLasting) = ({}, {})
         for client in writers + sites.map(\.client) { client.kill() }
         for member in sites.flatMap(\.members) { member.kill() }
     }
@@ -67,8 +81,10 @@ package final class CombinedModelRun: ModelRun {
                 try passSome()
                 if generator.chance(0.25) { try repair() }
             }
+            try passQuietly()
             try repair()
             try passSome()
+            try passQuietly()
             try settle()
             try compare()
         } catch let obstacle as NotYet {
@@ -76,11 +92,22 @@ package final class CombinedModelRun: ModelRun {
         }
     }
 
-    func passSome() throws { try driver.pass(.milliseconds(1 << Int64.random(in: 4...12, using: &generator))) }
+    private func passSome() throws { try driver.pass(.milliseconds(1 << Int64.random(in: 4...12, using: &generator))) }
 
-    func repair() throws {
+    /// Lets minutes pass in which each writer writes about every half minute, and then has all of them write at full speed again.
+    private func passQuietly() throws {
+        guard hasQuietPeriods else { return }
+        let seconds = 1 << Int64.random(in: 7...11, using: &generator)
+        driver.note("\(seconds) quiet seconds")
+        history.change { $0.isQuiet = true }
+        try driver.pass(.seconds(Int64(seconds)))
+        history.change { $0.isQuiet = false }
+        try passSome()
+    }
+
+    private func repair() throws {
         driver.note("all faults end")
-        driver.simulation.withNetworkFaults { $0.mendLinks() }
+        driver.simulation.withNetworkFaults { $0.restoreLinks() }
         for site in sites { try site.repair() }
     }
 
@@ -120,6 +147,147 @@ package final class CombinedModelRun: ModelRun {
             try driver.eventually("settling") {
                 _ = try target.client.send(MirrorCommand(.alter, source.name, settings: running))
             }
+        }
+    }
+}
+
+// MARK: - Operations
+
+extension CombinedModelRun {
+    /// What an operator does, or what happens to a machine. Faults last until `repair`.
+    fileprivate enum Operation: CaseIterable {
+        case kill, losePower, restart, pause, isolate, etcdAway
+        /// Only one broker of a site is left, while `min.insync.replicas` is lowered.
+        case lowerMinimum
+        case slowDisk, fullDisk, brieflyFullDisk, failingDisk
+        case move
+        /// A partition is moved off a broker that is down, and back.
+        case moveAwayAndBack
+        case deleteRecords, changeSetting, limitRetention
+        case throttleMirror, pauseMirror
+        case addToCatalog, removeFromCatalog
+    }
+
+    /// A request may fail because of the faults that are there. That is noted, and the run goes on.
+    private func perform(_ operation: Operation) throws {
+        let index = Int.random(in: sites.indices, using: &generator)
+        let (site, member) = (sites[index], any(sites[index].members))
+        driver.note("\(operation): \(site.name), broker \(member.id)")
+        do {
+            switch operation {
+            case .kill: member.kill()
+            case .losePower: member.losePower(using: &generator)
+            case .restart:
+                try site.stop(member)
+                try member.start()
+            case .pause: member.isPaused = true
+            case .isolate:
+                driver.simulation.withNetworkFaults { $0.isolate(member.address) }
+                member.setCutOff(true)
+            case .etcdAway: site.etcd.setAway(true)
+            case .lowerMinimum: try lowerMinimum(in: site, leaving: member)
+            case .slowDisk: trouble(member, .slow(.milliseconds(Int64.random(in: 6...60, using: &generator))))
+            case .fullDisk: trouble(member, .full)
+            case .brieflyFullDisk: trouble(member, .brieflyFull(seed: generator.next()))
+            case .failingDisk: trouble(member, .failing)
+            case .move: try move(anyPartition(in: site), in: site)
+            case .moveAwayAndBack: try moveAwayAndBack(anyPartition(in: site), from: member, in: site)
+            case .deleteRecords: try deleteRecords(in: site)
+            case .changeSetting: try changeSetting(in: site)
+            case .limitRetention: try limitRetention(in: site)
+            case .throttleMirror: try throttleMirror(in: site)
+            case .pauseMirror: try alterMirror(in: site, ["state": "paused"])
+            case .addToCatalog: try catalogs[index].add(any(Catalog.Kind.allCases), in: life, through: member, driver)
+            case .removeFromCatalog:
+                try catalogs[index].remove(any(Catalog.Kind.allCases), in: life, through: member, driver)
+            }
+        } catch let obstacle as NotYet {
+            driver.note("\(operation) fails: \(obstacle.reason)")
+        }
+    }
+
+    private func any<Element>(_ elements: [Element]) -> Element {
+        elements[Int.random(in: elements.indices, using: &generator)]
+    }
+
+    /// Of any topic, also of a copy or an internal one.
+    private func anyPartition(in site: Site) throws -> TopicPartition {
+        let all = try site.client.partitions().keys.sorted()
+        guard !all.isEmpty else { throw NotYet("a broker knows no topic") }
+        return any(all)
+    }
+
+    private func trouble(_ member: ClusterMember, _ trouble: ClusterMember.DiskTrouble) {
+        if member.hasStarted, member.diskTrouble == nil { member.diskTrouble = trouble }
+    }
+
+    private func move(_ partition: TopicPartition, in site: Site) throws {
+        let count = partition.topic.hasPrefix("_") ? 3 : Int.random(in: 1...3, using: &generator)
+        let replicas = Array(site.brokers.shuffled(using: &generator).prefix(count))
+        driver.note("\(partition) moves to \(replicas)")
+        try site.client.move(partition, to: replicas)
+    }
+
+    private func moveAwayAndBack(_ partition: TopicPartition, from member: ClusterMember, in site: Site) throws {
+        let others = site.brokers.filter { $0 != member.node.rawValue }.shuffled(using: &generator).prefix(2)
+        guard others.count == 2, !partition.topic.hasPrefix("_") else { return }
+        driver.note("\(partition) moves to \(others), and back")
+        member.kill()
+        try site.client.move(partition, to: Array(others))
+        try driver.pass(.seconds(Int64.random(in: 1...10, using: &generator)))
+        try site.client.move(partition, to: [member.node.rawValue] + others)
+    }
+
+    private func lowerMinimum(in site: Site, leaving member: ClusterMember) throws {
+        for other in site.members where other !== member {
+            try site.stop(other)
+            try passSome()
+        }
+        let value = any(["1", "1", "2"])
+        try site.client.set("min.insync.replicas", value, of: .topic(site.topics.retained))
+        try alterMirror(in: site, ["topic.min.insync.replicas": value])
+    }
+
+    private func deleteRecords(in site: Site) throws {
+        let partition = TopicPartition(topic: site.topics.retained, partition: 0)
+        let bounds = try site.client.bounds(of: partition)
+        let offset = Int64.random(in: bounds.lowerBound...bounds.upperBound, using: &generator)
+        driver.note("the records of \(partition) before \(offset) are deleted")
+        changeDeletions(of: partition) { $0.allowedStart = max($0.allowedStart, offset) }
+        try site.client.deleteRecords(of: partition, before: offset)
+        changeDeletions(of: partition) { $0.acknowledgedStart = max($0.acknowledgedStart, offset) }
+    }
+
+    private func limitRetention(in site: Site) throws {
+        changeDeletions(of: TopicPartition(topic: site.topics.retained, partition: 0)) { $0.allowedStart = .max }
+        let (name, value) = any([("retention.bytes", "4000"), ("retention.ms", "3000"), ("retention.ms", "-1")])
+        try site.client.set(name, value, of: .topic(site.topics.retained))
+    }
+
+    private func changeDeletions(of partition: TopicPartition, _ change: (inout RecordHistory.Deletions) -> Void) {
+        history.change { change(&$0.deletions[partition, default: .init()]) }
+    }
+
+    private func changeSetting(in site: Site) throws {
+        let (name, values) = any([
+            ("min.insync.replicas", ["1", "2", "3"]), ("segment.ms", ["50", "5000"]),
+            ("index.interval.bytes", ["1", "4096"]), ("min.compaction.lag.ms", ["0", "500"]),
+        ])
+        let (topic, value) = (any([site.topics.compacted, site.topics.retained]), any(values))
+        driver.note("\(topic) gets \(name)=\(value)")
+        try site.client.set(name, value, of: .topic(topic))
+    }
+
+    /// Lasts until the mirror's fetches are further apart than the source keeps its markers.
+    private func throttleMirror(in site: Site) throws {
+        guard mirrors.contains(where: { $0.target === site }) else { return }
+        try alterMirror(in: site, ["bytes.per.second": any(["500", "2000", "5000"])])
+        try driver.pass(.seconds(Int64.random(in: 4...16, using: &generator)))
+    }
+
+    private func alterMirror(in site: Site, _ settings: [String: String?]) throws {
+        for (source, target) in mirrors where target === site {
+            try site.client.send(MirrorCommand(.alter, source.name, settings: settings))
         }
     }
 }

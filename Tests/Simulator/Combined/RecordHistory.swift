@@ -31,6 +31,8 @@ struct RecordHistory: Sendable {
     var deletions: [TopicPartition: Deletions] = [:]
     /// While this is set, writers end their transactions and begin no others.
     var isPaused = true
+    /// While this is set, writers begin few transactions.
+    var isQuiet = false
     var busyWriters = 0
     var failure: ModelFailure?
 

@@ -25,8 +25,9 @@ final class RecordWriter {
 
     /// Writes for as long as the process lives.
     func run() {
-        later(upTo: 9) { [self] in
-            guard history.change({ !$0.isPaused }) else { return run() }
+        let isQuiet = history.change { $0.isQuiet }
+        later(upTo: isQuiet ? 12 : 9) { [self] in
+            guard history.change({ !$0.isPaused }), !isQuiet || generator.chance(0.02) else { return run() }
             history.change { $0.busyWriters += 1 }
             withProducer { [self] producer in
                 let transaction = transactionalID.map { _ in history.change { $0.beginTransaction() } }

@@ -6,6 +6,8 @@ final class SimulationDriver {
     let simulation: Simulation
     /// Runs after every step, and throws if an invariant is broken.
     var check: () throws -> Void = {}
+    /// Throws for a failure that does not go away. It runs now and then, and at the end of every wait.
+    var checkLasting: () throws -> Void = {}
     private(set) var trace: [String] = []
 
     init(seed: UInt64) { simulation = Simulation(seed: seed) }
@@ -21,12 +23,18 @@ final class SimulationDriver {
     /// - Returns: whether the condition was met in time. It is evaluated after every step.
     func wait(atMost time: Interval, until condition: () -> Bool) throws -> Bool {
         let end = simulation.now + time
-        while !condition() {
-            guard simulation.now < end else { return false }
+        var isMet = condition()
+        while !isMet, simulation.now < end {
+            let steps = simulation.steps
             simulation.step(until: end)
+            // Nothing changes while only time passes.
+            guard simulation.steps > steps else { continue }
             try check()
+            if simulation.steps.isMultiple(of: 256) { try checkLasting() }
+            isMet = condition()
         }
-        return true
+        try checkLasting()
+        return isMet
     }
 
     /// Repeats `attempt` until it does not throw `NotYet`.

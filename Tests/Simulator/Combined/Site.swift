@@ -15,6 +15,7 @@ final class Site {
     /// nil while the first broker is alone, or about to be.
     private var metadata: CurrentMetadata?
     private let audit = Shared(DurabilityAudit())
+    private let settings: [String: String]
     private let driver: SimulationDriver
     private var generator: SeededGenerator
     private var nextID: Int
@@ -27,9 +28,13 @@ final class Site {
         [(topics.compacted, 0), (topics.compacted, 1), (topics.retained, 0)].map(TopicPartition.init)
     }
 
-    /// - Parameter size: the number of brokers. A single one runs without etcd.
-    init(_ name: String, firstID: Int, size: Int, _ driver: SimulationDriver, seed: UInt64) throws {
-        (self.name, self.driver, nextID) = (name, driver, firstID)
+    /// - Parameters:
+    ///   - size: the number of brokers. A single one runs without etcd.
+    ///   - settings: override those that the site chooses for each broker.
+    init(
+        _ name: String, firstID: Int, size: Int, _ settings: [String: String], _ driver: SimulationDriver, seed: UInt64
+    ) throws {
+        (self.name, self.settings, self.driver, nextID) = (name, settings, driver, firstID)
         generator = SeededGenerator(seed: seed)
         client = try SiteClient(
             on: firstID + 100, bootstrap: Array(firstID..<firstID + size), driver, seed: generator.next())
@@ -39,7 +44,7 @@ final class Site {
 
     private func addMember() throws {
         let backoff = [20, 100, 1_000].randomElement(using: &generator) ?? 0
-        let settings = [
+        let own = [
             ("martlet.shards", "\(Int.random(in: 1...4, using: &generator))"), ("min.insync.replicas", "2"),
             ("offsets.topic.num.partitions", "1"), ("transaction.state.log.num.partitions", "2"),
             ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"),
@@ -48,6 +53,7 @@ final class Site {
             ("replica.lag.time.max.ms", "3000"), ("auto.create.topics.enable", "false"),
             ("authorizer.class.name", BrokerKeys.standardAuthorizer), ("super.users", "User:ANONYMOUS"),
         ]
+        let settings = own.filter { self.settings[$0.0] == nil } + settings.sorted(by: <).map { ($0.key, $0.value) }
         let member = try ClusterMember(
             nextID, settings: settings, isAlone: !isCluster, in: driver.simulation, etcd, using: &generator
         ) { [audit] replica in audit.change { $0.observe(replica) } }
@@ -69,9 +75,8 @@ final class Site {
         }
     }
 
-    /// Throws if a broker has given up, or if one may lead that lacks committed records.
-    func check() throws {
-        for member in members { try member.check() }
+    /// Throws if a broker may lead that lacks committed records.
+    func checkDurability() throws {
         guard let metadata else { return }
         let hasChanged = metadata.update()
         try audit.change { if hasChanged || $0.hasNews { try $0.check(metadata.image) } }
