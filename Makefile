@@ -50,9 +50,9 @@ TEST_ENVIRONMENT = SWIFT_DETERMINISTIC_HASHING=1 PYTHONDONTWRITEBYTECODE=1 MARTL
 	$(foreach name,KAFKA_HOME WIRE_HOME SERVERS_HOME JSON_SCHEMA_TEST_SUITE,$(name)='$($(name))')
 PYTEST = $(TEST_ENVIRONMENT) $(PYTHON) -m pytest -rs
 RUN_TIER = @$(TEST_ENVIRONMENT) exec $(PYTHON) Tests/Runner/run.py
-SOURCES := Package.swift Sources Tests Fuzz/Sources Fuzz/Tests
+SOURCES := Package.swift Sources Tests Tools Fuzz/Sources Fuzz/Tests
 EXAMPLES := $(patsubst Examples/%/run.py,%,$(wildcard Examples/*/run.py))
-COMMIT_SOURCE := Sources/CProgram/commit.c
+COMMIT_SOURCE := Sources/System/CProgram/commit.c
 
 # The first line is needed by the Swift toolchain, the second by Martlet.
 BUILD_PACKAGES := git binutils libc6-dev libstdc++-12-dev libncurses6 libsqlite3-0 libcurl4 libxml2 tzdata \
@@ -192,8 +192,8 @@ damage: toolchain build-packages ## Damage stored files at every byte and bit; t
 simulate: build-simulators ## Run whole brokers and their clients in the simulator, with 1,000 seeds (SEEDS, SEED: others; MODEL: another model)
 	SWIFT_DETERMINISTIC_HASHING=1 .build/planted/release/Simulate $(or $(MODEL),broker) $(or $(SEED),1) $(or $(SEEDS),1000)
 
-campaign: build-simulators ## Simulate HOURS (10) of MODEL (cluster), behind its last seed in Tests/Simulate/CAMPAIGNS.md, and add a row there
-	python3 Tests/Simulate/campaign.py .build/planted/release/Simulate Tests/Simulate/CAMPAIGNS.md $(or $(MODEL),cluster) $(or $(HOURS),10)
+campaign: build-simulators ## Simulate HOURS (10) of MODEL (cluster), behind its last seed in Tools/Simulate/CAMPAIGNS.md, and add a row there
+	python3 Tools/Simulate/campaign.py .build/planted/release/Simulate Tools/Simulate/CAMPAIGNS.md $(or $(MODEL),cluster) $(or $(HOURS),10)
 
 planted: build-simulators ## Plant one bug after the other, and show which seed of the simulation finds it (BUG: only this one, or those of this model)
 	SWIFT_DETERMINISTIC_HASHING=1 .build/planted/release/PlantedBugs $(BUG)
@@ -204,7 +204,7 @@ reference: kafka-home java-packages $(VENV) ## Run the acceptance tests against 
 wire: wire-home build test-packages $(VENV) ## Compare every answer with Apache Kafka's (WIRE_HOME names the comparison tool)
 	$(PYTEST) Tests/Acceptance/test_wire.py $(PYTEST_FLAGS)
 
-generate: toolchain build-packages ## Write the Swift files of the protocol's messages from Sources/MessageGenerator
+generate: toolchain build-packages ## Write the Swift files of the protocol's messages from Tools/MessageGenerator
 	swift run MessageGenerator
 
 compatibility: ## Write docs/COMPATIBILITY.md from the list of accepted differences

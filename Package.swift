@@ -1,24 +1,194 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
+// docs/ARCHITECTURE.md has a diagram of these layers, and says which modules each target may import.
+
 let strict: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
+/// A library is linked where it is first named, and libssl has to come before libcrypto.
+let openSSL = [":libssl.a", ":libcrypto.a"]
 
-/// A library in `Sources/<name>`. docs/ARCHITECTURE.md lists which modules each library may import.
-func room(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-    .target(name: name, dependencies: dependencies, exclude: ["README.md"], swiftSettings: strict)
+/// A target has the name of its folder.
+func name(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
+
+func library(_ path: String, _ dependencies: [Target.Dependency] = [], links: [String] = []) -> Target {
+    .target(name: name(path), dependencies: dependencies, path: "Sources/\(path)", exclude: ["README.md"], swiftSettings: strict, linkerSettings: links.map { .linkedLibrary($0) })
 }
 
-func tests(
-    _ subject: String, _ dependencies: [Target.Dependency], exclude: [String] = [], resources: [Resource] = []
-) -> Target {
-    .testTarget(
-        name: "\(subject)Tests", dependencies: [.byName(name: subject), "TestSupport"] + dependencies, exclude: exclude,
-        resources: resources, swiftSettings: strict)
+func cLibrary(_ path: String, _ dependencies: [Target.Dependency] = [], links: [String] = [], exclude: [String] = []) -> Target {
+    .target(name: name(path), dependencies: dependencies, path: "Sources/\(path)", exclude: ["README.md"] + exclude, cSettings: [.define("_GNU_SOURCE")], linkerSettings: links.map { .linkedLibrary($0) })
 }
+
+func systemLibrary(_ path: String) -> Target { .systemLibrary(name: name(path), path: "Sources/\(path)") }
+
+func executable(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
+    .executableTarget(name: name(path), dependencies: dependencies, path: path, exclude: exclude, swiftSettings: strict)
+}
+
+/// The tests of a target, at the same path below `Tests/Unit`.
+func tests(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [], resources: [Resource] = []) -> Target {
+    .testTarget(name: "\(name(path))Tests", dependencies: [.byName(name: name(path)), "TestSupport"] + dependencies, path: "Tests/Unit/\(path)Tests", exclude: exclude, resources: resources, swiftSettings: strict)
+}
+
+func testSupport(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
+    .target(name: name(path), dependencies: dependencies, path: "Tests/\(path)", exclude: exclude, swiftSettings: strict)
+}
+
+/// C code and C libraries.
+let systemTargets: [Target] = [
+    cLibrary("System/CMartletSystem"),
+    systemLibrary("System/CZlib"),
+    systemLibrary("System/CZstd"),
+    systemLibrary("System/CLz4"),
+    systemLibrary("System/CSnappy"),
+    systemLibrary("System/CMd"),
+    systemLibrary("System/COpenSSL"),
+    cLibrary("System/CProgram"),
+    cLibrary("System/CMicrohttpd", ["CMartletSystem"]),
+    cLibrary("System/CCurl", ["CMartletSystem"]),
+    cLibrary("System/CRe2", links: [":libre2.a", "stdc++"]),
+    cLibrary("System/CProtobuf", links: [":libprotobuf.a", "stdc++"], exclude: ["built_in_files.py"]),
+]
+
+/// Libraries that know nothing of Kafka.
+let supportTargets: [Target] = [
+    library("Support/Bytes", ["CMartletSystem"]),
+    tests("Support/Bytes"),
+    library("Support/MartletCollections"),
+    tests("Support/MartletCollections"),
+    library("Support/MartletLogging", ["CMartletSystem"]),
+    tests("Support/MartletLogging"),
+    library("Support/MartletMetrics"),
+    tests("Support/MartletMetrics"),
+    library("Support/TextFormats"),
+    tests("Support/TextFormats"),
+    library("Support/RegularExpressions", ["CRe2"]),
+    library("Support/Cryptography", ["COpenSSL"], links: openSSL),
+    library("Support/Files", ["Bytes", "CMartletSystem"]),
+    tests("Support/Files"),
+    library("Support/Runtime", ["Bytes", "CMartletSystem", "MartletCollections", "MartletLogging", "MartletMetrics"]),
+    tests("Support/Runtime", ["Bytes", "CAllocations", "CThreadSanitizer"]),
+    library("Support/TLS", ["COpenSSL", "Files", "RegularExpressions", "Runtime"], links: openSSL),
+    tests("Support/TLS"),
+    library("Support/HTTPServer", ["CMicrohttpd", "MartletLogging", "Runtime"]),
+    tests("Support/HTTPServer", ["Runtime"]),
+    library("Support/HTTPClient", ["CCurl", "Runtime"]),
+    tests("Support/HTTPClient", ["HTTPServer", "Runtime"]),
+]
+
+/// Kafka's protocol and record format.
+let wireTargets: [Target] = [
+    library("Wire/KafkaProtocol", ["Bytes"]),
+    tests("Wire/KafkaProtocol", ["Bytes", "CAllocations"]),
+    library("Wire/KafkaMessages", ["Bytes", "KafkaProtocol"]),
+    tests("Wire/KafkaMessages", ["Bytes", "CAllocations", "KafkaProtocol", "MessageCodecs", "MessageGenerator"], resources: [.copy("Resources/vectors.txt")]),
+    library("Wire/Records", ["Bytes", "CLz4", "CMartletSystem", "CSnappy", "CZlib", "CZstd"], links: [":libzstd.a", ":liblz4.a", ":libsnappy.a", ":libz.a", "stdc++"]),
+    tests("Wire/Records", ["Bytes", "CAllocations", "CMartletSystem"], resources: [.copy("Interop")]),
+    library("Wire/SASL", ["Cryptography", "TextFormats"]),
+    tests("Wire/SASL", ["TextFormats"]),
+]
+
+/// Logs and their replication.
+let storageTargets: [Target] = [
+    library("Storage/LogStorage", ["Bytes", "Files", "MartletCollections", "Records"]),
+    tests("Storage/LogStorage", ["Bytes", "Files", "Records", "Simulator"]),
+    library("Storage/DiskScheduler", ["Bytes", "Files", "LogStorage", "MartletMetrics", "Runtime"]),
+    library("Storage/Replication", ["Bytes", "Files", "LogStorage", "MartletCollections", "Metadata", "Records"]),
+    tests("Storage/Replication", ["Bytes", "Records", "Simulator"]),
+    library("Storage/Partitions", ["Bytes", "DiskScheduler", "Files", "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "Metadata", "Records", "Replication", "Runtime"]),
+    tests("Storage/Partitions", ["Bytes", "DiskScheduler", "Files", "LogStorage", "MartletConfiguration", "Metadata", "Records", "Replication", "Runtime"]),
+]
+
+/// Settings, metadata, the controller, and where the metadata is stored.
+let clusterTargets: [Target] = [
+    library("Cluster/MartletConfiguration", ["Cryptography", "SASL"]),
+    tests("Cluster/MartletConfiguration"),
+    library("Cluster/Metadata", ["Bytes", "Cryptography", "KafkaProtocol", "MartletCollections", "MartletConfiguration", "SASL"]),
+    tests("Cluster/Metadata", ["Bytes"]),
+    library("Cluster/Controller", ["Authorization", "Bytes", "Files", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "SASL"]),
+    tests("Cluster/Controller", ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "Simulator"]),
+    library("Cluster/EmbeddedStore", ["Bytes", "CMartletSystem", "Files", "Metadata"]),
+    tests("Cluster/EmbeddedStore", ["Bytes", "Files", "Metadata", "Simulator"]),
+    library("Cluster/EtcdStore", ["Bytes", "CMartletSystem", "Files", "Metadata"]),
+    tests("Cluster/EtcdStore", ["Bytes", "Metadata", "Simulator"]),
+    library("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"]),
+    tests("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "MartletTesting", "Metadata", "Runtime", "TextFormats"]),
+]
+
+/// The broker.
+let serverTargets: [Target] = [
+    library("Server/Authorization", ["Bytes", "KafkaMessages", "KafkaProtocol", "Metadata"]),
+    library("Server/Quotas", ["Metadata"]),
+    tests("Server/Quotas", ["Metadata"]),
+    library("Server/Coordination", ["Bytes", "KafkaProtocol", "MartletCollections"]),
+    tests("Server/Coordination", ["Bytes", "KafkaProtocol"]),
+    library("Server/Broker", ["Authorization", "Bytes", "Controller", "Coordination", "Cryptography", "DiskScheduler", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Quotas", "Re2Patterns", "Records", "RegularExpressions", "Replication", "Runtime", "SASL", "SchemaCore", "SchemaRegistry", "TLS", "TransactionCoordinator"]),
+    tests("Server/Broker", ["Bytes", "Files", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "MartletTesting", "Metadata", "Mirroring", "Partitions", "Records", "Replication", "Runtime", "SchemaRegistry", "ScriptedLinks", "Simulator"]),
+]
+
+/// What the broker offers besides Produce and Fetch.
+let featuresTargets: [Target] = [
+    library("Features/Groups/GroupCoordinator", ["Bytes", "Coordination", "Files", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration", "Metadata"]),
+    tests("Features/Groups/GroupCoordinator", ["Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration", "Metadata", "Re2Patterns", "Transcripts"], exclude: ["README.md", "Stories"]),
+    library("Features/Groups/Re2Patterns", ["GroupCoordinator", "RegularExpressions"]),
+    library("Features/Transactions/TransactionCoordinator", ["Bytes", "Coordination", "Files", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration"]),
+    tests("Features/Transactions/TransactionCoordinator", ["Bytes", "Coordination", "KafkaProtocol", "Transcripts"], exclude: ["Stories"]),
+    library("Features/Mirrors/Mirroring", ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"]),
+    tests("Features/Mirrors/Mirroring", ["Bytes", "KafkaProtocol", "Metadata", "Records"]),
+    library("Features/Registry/SchemaCore", ["TextFormats"]),
+    library("Features/Registry/AvroSchemas", ["SchemaCore", "TextFormats"]),
+    tests("Features/Registry/AvroSchemas", ["Bytes", "SchemaCore", "TextFormats"], exclude: ["Tables"]),
+    library("Features/Registry/ProtobufSchemas", ["CProtobuf", "MartletCollections", "SchemaCore", "TextFormats"]),
+    tests("Features/Registry/ProtobufSchemas", ["SchemaCore", "TextFormats"], exclude: ["Tables"]),
+    library("Features/Registry/JSONSchemas", ["RegularExpressions", "SchemaCore", "TextFormats"]),
+    tests("Features/Registry/JSONSchemas", ["SchemaCore", "TextFormats"], exclude: ["Tables"]),
+    library("Features/Registry/SchemaRegistry", ["AvroSchemas", "Bytes", "CMd", "JSONSchemas", "MartletCollections", "MartletConfiguration", "ProtobufSchemas", "Records", "SchemaCore", "TextFormats"], links: [":libmd.a"]),
+]
+
+/// The client of the commands and of mirrors.
+let clientTargets: [Target] = [
+    library("Client/KafkaConnections", ["Bytes", "Cryptography", "Files", "HTTPClient", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration", "Runtime", "SASL", "TLS", "TextFormats"]),
+    tests("Client/KafkaConnections", ["Bytes", "KafkaProtocol", "Runtime"]),
+    library("Client/KafkaClientCore", ["Authorization", "Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections", "Metadata", "Mirroring", "Records", "Runtime", "SASL"]),
+    tests("Client/KafkaClientCore", ["Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Records", "ReferenceKafka", "Runtime", "ScriptedLinks"]),
+]
+
+/// The `martlet` executable.
+let cliTargets: [Target] = [
+    library("CLI/ArgumentParsing"),
+    tests("CLI/ArgumentParsing"),
+    executable("Sources/CLI/martlet", ["ArgumentParsing", "Authorization", "Broker", "Bytes", "CMartletSystem", "CProgram", "Cryptography", "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Mirroring", "ProtobufSchemas", "Records", "RegularExpressions", "Runtime", "SASL", "SchemaCore", "SchemaRegistry", "TLS", "TextFormats"], exclude: ["README.md"]),
+    tests("CLI/martlet", ["ArgumentParsing", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaProtocol", "MartletConfiguration", "MartletTesting", "ReferenceKafka", "Runtime"]),
+]
+
+/// For the tests of this package and of others.
+let testingTargets: [Target] = [
+    library("Testing/MartletTesting", ["Broker", "MartletConfiguration"]),
+]
+
+/// Programs for those who work on Martlet.
+let toolTargets: [Target] = [
+    executable("Tools/MessageGenerator", exclude: ["README.md"]),
+    tests("Tools/MessageGenerator"),
+    executable("Tools/PlantedBugs", ["Files", "MartletLogging", "Simulator"]),
+    executable("Tools/Simulate", ["MartletLogging", "Runtime", "Simulator"], exclude: ["CAMPAIGNS.md", "campaign.py"]),
+]
+
+/// What several test targets share, and the checks of the source code.
+let testTargets: [Target] = [
+    .target(name: "CAllocations", path: "Tests/Support/CAllocations"),
+    .target(name: "CThreadSanitizer", path: "Tests/Support/CThreadSanitizer"),
+    testSupport("Support/TestSupport", ["Bytes"]),
+    testSupport("Support/MessageCodecs", ["Bytes", "KafkaMessages", "KafkaProtocol"]),
+    testSupport("Support/ReferenceKafka", ["MartletTesting", "TestSupport"]),
+    testSupport("Support/ScriptedLinks", ["Bytes", "KafkaConnections", "Runtime"]),
+    testSupport("Support/Transcripts", ["Bytes", "Coordination", "KafkaProtocol"], exclude: ["README.md"]),
+    testSupport("Simulator", ["Broker", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore", "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "Records", "Replication", "Runtime", "SchemaRegistry", "TransactionCoordinator"], exclude: ["README.md"]),
+    .testTarget(name: "TidyTests", swiftSettings: strict),
+]
 
 let package = Package(
     name: "martlet",
@@ -27,256 +197,15 @@ let package = Package(
         .library(name: "MartletTesting", targets: ["MartletTesting"]),
     ],
     targets: [
-        // C libraries
-        .target(name: "CSystem", exclude: ["README.md"], cSettings: [.define("_GNU_SOURCE")]),
-        .systemLibrary(name: "CZlib"),
-        .systemLibrary(name: "CZstd"),
-        .systemLibrary(name: "CLz4"),
-        .systemLibrary(name: "CSnappy"),
-        .systemLibrary(name: "CMd"),
-        .systemLibrary(name: "COpenSSL"),
-        .target(name: "CProgram", exclude: ["README.md"]),
-        .target(
-            name: "CMicrohttpd", dependencies: ["CSystem"], exclude: ["README.md"],
-            cSettings: [.define("_GNU_SOURCE")]),
-        .target(
-            name: "CCurl", dependencies: ["CSystem"], exclude: ["README.md"], cSettings: [.define("_GNU_SOURCE")]),
-        .target(
-            name: "CRe2", exclude: ["README.md"],
-            linkerSettings: [.linkedLibrary(":libre2.a"), .linkedLibrary("stdc++")]),
-        .target(
-            name: "CProtobuf", exclude: ["README.md", "built_in_files.py"],
-            linkerSettings: [.linkedLibrary(":libprotobuf.a"), .linkedLibrary("stdc++")]),
-
-        // Libraries without knowledge of Kafka
-        room("Collections"),
-        room("CommandLine"),
-        room("Metrics"),
-        room("TextFormats"),
-        room("RegularExpressions", ["CRe2"]),
-        room("Bytes", ["CSystem"]),
-        room("Logging", ["CSystem"]),
-        .target(
-            name: "Cryptography", dependencies: ["COpenSSL"], exclude: ["README.md"], swiftSettings: strict,
-            // A library is linked where it is first named, and that of TLS has to come before this one.
-            linkerSettings: [.linkedLibrary(":libssl.a"), .linkedLibrary(":libcrypto.a")]),
-        room("Files", ["Bytes", "CSystem"]),
-
-        // Protocol and records
-        room("KafkaProtocol", ["Bytes"]),
-        room("KafkaProtocolMore", ["Bytes", "KafkaProtocol"]),
-        .executableTarget(name: "MessageGenerator", exclude: ["README.md"], swiftSettings: strict),
-        .target(
-            name: "Records", dependencies: ["Bytes", "CSystem", "CZlib", "CZstd", "CLz4", "CSnappy"],
-            exclude: ["README.md"], swiftSettings: strict,
-            linkerSettings: [
-                .linkedLibrary(":libzstd.a"), .linkedLibrary(":liblz4.a"), .linkedLibrary(":libsnappy.a"),
-                .linkedLibrary(":libz.a"), .linkedLibrary("stdc++"),
-            ]),
-
-        // Schemas
-        room("Schemas", ["TextFormats"]),
-        room("AvroSchemas", ["Schemas", "TextFormats"]),
-        room("ProtobufSchemas", ["CProtobuf", "Collections", "Schemas", "TextFormats"]),
-        room("JSONSchemas", ["RegularExpressions", "Schemas", "TextFormats"]),
-
-        // Cores and their shells
-        room("SASL", ["Cryptography", "TextFormats"]),
-        room("Configuration", ["Cryptography", "SASL"]),
-        room("Runtime", ["Bytes", "CSystem", "Collections", "Logging", "Metrics"]),
-        .target(
-            name: "TLS", dependencies: ["COpenSSL", "Files", "RegularExpressions", "Runtime"], exclude: ["README.md"],
-            swiftSettings: strict, linkerSettings: [.linkedLibrary(":libssl.a"), .linkedLibrary(":libcrypto.a")]),
-        room("HTTPServer", ["CMicrohttpd", "Logging", "Runtime"]),
-        room("HTTPClient", ["CCurl", "Runtime"]),
-        room("LogStorage", ["Bytes", "Collections", "Records", "Files"]),
-        room("DiskScheduler", ["Bytes", "Files", "LogStorage", "Metrics", "Runtime"]),
-        room("Metadata", ["Bytes", "Collections", "KafkaProtocol", "Configuration", "Cryptography", "SASL"]),
-        .target(
-            name: "SchemaRegistry",
-            dependencies: [
-                "AvroSchemas", "Bytes", "CMd", "Collections", "Configuration", "JSONSchemas", "ProtobufSchemas",
-                "Records",
-                "Schemas", "TextFormats",
-            ], exclude: ["README.md"], swiftSettings: strict, linkerSettings: [.linkedLibrary(":libmd.a")]),
-        room("Authorization", ["Bytes", "KafkaProtocol", "KafkaProtocolMore", "Metadata"]),
-        room("Quotas", ["Metadata"]),
-        room("Mirroring", ["Bytes", "Configuration", "KafkaProtocol", "KafkaProtocolMore", "Metadata", "Records"]),
-        room(
-            "Controller",
-            [
-                "Authorization", "Bytes", "Metadata", "Mirroring", "SASL", "KafkaProtocol", "KafkaProtocolMore",
-                "Configuration", "Files",
-            ]),
-        room("EmbeddedStore", ["Bytes", "CSystem", "Files", "Metadata"]),
-        room("EtcdStore", ["Bytes", "CSystem", "Files", "Metadata"]),
-        room("EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"]),
-        room("Coordination", ["Bytes", "Collections", "KafkaProtocol"]),
-        room(
-            "GroupCoordinator",
-            [
-                "Bytes", "Collections", "Configuration", "Coordination", "Files", "KafkaProtocol", "KafkaProtocolMore",
-                "Metadata",
-            ]),
-        room(
-            "TransactionCoordinator",
-            ["Bytes", "Collections", "Configuration", "Coordination", "Files", "KafkaProtocol", "KafkaProtocolMore"]),
-        room("Replication", ["Bytes", "Collections", "Files", "Records", "LogStorage", "Metadata"]),
-        room(
-            "Partitions",
-            [
-                "Bytes", "Collections", "Configuration", "DiskScheduler", "Files", "KafkaProtocol", "LogStorage",
-                "Logging", "Metadata", "Records", "Replication", "Runtime",
-            ]),
-        room("Re2Patterns", ["GroupCoordinator", "RegularExpressions"]),
-        room(
-            "BrokerLinks",
-            [
-                "Bytes", "Collections", "Configuration", "Cryptography", "Files", "HTTPClient", "KafkaProtocol",
-                "KafkaProtocolMore",
-                "Runtime", "SASL", "TLS", "TextFormats",
-            ]),
-        room(
-            "KafkaClientCore",
-            [
-                "Authorization", "Metadata", "Mirroring", "BrokerLinks", "Bytes", "Collections", "KafkaProtocol",
-                "KafkaProtocolMore", "Records", "Runtime", "SASL",
-            ]),
-        room(
-            "Broker",
-            [
-                "Authorization",
-                "BrokerLinks", "Bytes", "Collections", "Configuration", "Controller", "Coordination", "DiskScheduler",
-                "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer",
-                "KafkaClientCore", "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Metadata", "Metrics",
-                "Mirroring", "Partitions",
-                "Quotas", "Re2Patterns", "Records", "RegularExpressions", "Replication", "Runtime", "SchemaRegistry",
-                "Schemas", "Cryptography", "SASL", "TLS",
-                "TransactionCoordinator",
-            ]),
-        room("MartletTesting", ["Broker", "Configuration"]),
-        .executableTarget(
-            name: "martlet",
-            dependencies: [
-                "Authorization", "Broker", "BrokerLinks", "Bytes", "CProgram", "CSystem", "CommandLine",
-                "Configuration", "Cryptography", "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaClientCore",
-                "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging", "Mirroring", "ProtobufSchemas",
-                "Records", "RegularExpressions", "Runtime", "SASL",
-                "SchemaRegistry", "Schemas", "TLS", "TextFormats",
-            ],
-            exclude: ["README.md"], swiftSettings: strict),
-
-        // Tests
-        .target(name: "TestSupport", dependencies: ["Bytes"], path: "Tests/TestSupport", swiftSettings: strict),
-        tests("Bytes", []),
-        tests(
-            "Broker",
-            [
-                "BrokerLinks", "Bytes", "Configuration", "Files", "KafkaProtocol", "KafkaProtocolMore",
-                "MartletTesting",
-                "Metadata", "Mirroring", "Partitions", "Records", "Replication", "Runtime", "SchemaRegistry",
-                "ScriptedLinks",
-                "Simulator",
-            ]),
-        tests("CommandLine", []),
-        tests("Logging", []),
-        tests("Metrics", []),
-        .target(
-            name: "ScriptedLinks", dependencies: ["BrokerLinks", "Bytes", "Runtime"], path: "Tests/ScriptedLinks",
-            swiftSettings: strict),
-        tests("BrokerLinks", ["Bytes", "KafkaProtocol", "Runtime"]),
-        tests(
-            "KafkaClientCore",
-            [
-                "BrokerLinks", "Bytes", "KafkaProtocol", "KafkaProtocolMore", "Records", "ReferenceKafka", "Runtime",
-                "ScriptedLinks",
-            ]),
-        tests(
-            "martlet",
-            [
-                "BrokerLinks", "Bytes", "CommandLine", "Configuration", "KafkaClientCore", "KafkaProtocol",
-                "MartletTesting", "ReferenceKafka", "Runtime",
-            ]),
-        .target(
-            name: "Simulator",
-            dependencies: [
-                "Broker", "BrokerLinks", "Bytes", "Configuration", "Coordination", "DiskScheduler", "EmbeddedStore",
-                "EtcdStore", "Files", "KafkaClientCore", "KafkaProtocol", "KafkaProtocolMore", "LogStorage", "Logging",
-                "Metadata", "Mirroring", "Records", "Replication", "Runtime", "SchemaRegistry",
-                "TransactionCoordinator",
-            ],
-            path: "Tests/Simulator", exclude: ["README.md"], swiftSettings: strict),
-        .executableTarget(
-            name: "PlantedBugs", dependencies: ["Files", "Logging", "Simulator"], path: "Tests/PlantedBugs",
-            swiftSettings: strict),
-        .executableTarget(
-            name: "Simulate", dependencies: ["Logging", "Runtime", "Simulator"], path: "Tests/Simulate",
-            exclude: ["CAMPAIGNS.md", "campaign.py"], swiftSettings: strict),
-        .target(
-            name: "ReferenceKafka", dependencies: ["MartletTesting", "TestSupport"], path: "Tests/ReferenceKafka",
-            swiftSettings: strict),
-        .testTarget(name: "TidyTests", swiftSettings: strict),
-        tests("Files", []),
-        tests("TLS", []),
-        tests("EmbeddedStore", ["Bytes", "Files", "Metadata", "Simulator"]),
-        tests("EtcdStore", ["Bytes", "Metadata", "Simulator"]),
-        tests("EtcdGateway", ["EtcdStore", "HTTPClient", "MartletTesting", "Metadata", "Runtime", "TextFormats"]),
-        tests("HTTPClient", ["HTTPServer", "Runtime"]),
-        tests("TextFormats", []),
-        tests("SASL", ["TextFormats"]),
-        tests("AvroSchemas", ["Bytes", "Schemas", "TextFormats"], exclude: ["Tables"]),
-        tests("ProtobufSchemas", ["Schemas", "TextFormats"], exclude: ["Tables"]),
-        tests("JSONSchemas", ["Schemas", "TextFormats"], exclude: ["Tables"]),
-        tests("Collections", []),
-        tests("Configuration", []),
-        tests("Runtime", ["Bytes", "CAllocations", "CThreadSanitizer"]),
-        tests("HTTPServer", ["Runtime"]),
-        tests("Metadata", ["Bytes"]),
-        tests(
-            "Partitions",
-            [
-                "Bytes", "Configuration", "DiskScheduler", "Files", "LogStorage", "Metadata", "Records", "Replication",
-                "Runtime",
-            ]),
-        tests("Mirroring", ["Bytes", "KafkaProtocol", "Metadata", "Records"]),
-        tests("Quotas", ["Metadata"]),
-        tests("Coordination", ["Bytes", "KafkaProtocol"]),
-        .target(
-            name: "Transcripts", dependencies: ["Bytes", "Coordination", "KafkaProtocol"], path: "Tests/Transcripts",
-            exclude: ["README.md"], swiftSettings: strict),
-        tests("LogStorage", ["Bytes", "Files", "Records", "Simulator"]),
-        tests("Replication", ["Bytes", "Records", "Simulator"]),
-        tests(
-            "GroupCoordinator",
-            [
-                "Bytes", "Collections", "Configuration", "Coordination", "KafkaProtocol", "KafkaProtocolMore",
-                "Metadata", "Re2Patterns", "Transcripts",
-            ], exclude: ["README.md", "Stories"]),
-        tests(
-            "TransactionCoordinator", ["Bytes", "Coordination", "KafkaProtocol", "Transcripts"], exclude: ["Stories"]),
-        tests("Records", ["Bytes", "CAllocations", "CSystem"], resources: [.copy("Interop")]),
-        .target(name: "CAllocations", path: "Tests/CAllocations"),
-        .target(name: "CThreadSanitizer", path: "Tests/CThreadSanitizer"),
-        .target(
-            name: "MessageCodecs", dependencies: ["Bytes", "KafkaProtocol", "KafkaProtocolMore"],
-            path: "Tests/MessageCodecs", swiftSettings: strict),
-        tests("MessageGenerator", []),
-        tests("KafkaProtocol", ["Bytes", "CAllocations"]),
-        tests(
-            "KafkaProtocolMore",
-            ["Bytes", "KafkaProtocol", "MessageCodecs", "MessageGenerator", "CAllocations"],
-            resources: [.copy("Resources/vectors.txt")]),
-        tests(
-            "Controller",
-            ["Bytes", "Configuration", "KafkaProtocol", "KafkaProtocolMore", "Metadata", "Mirroring", "Simulator"]),
-    ],
+        systemTargets, supportTargets, wireTargets, storageTargets, clusterTargets, serverTargets, featuresTargets, clientTargets, cliTargets, testingTargets, toolTargets, testTargets,
+    ].flatMap { $0 },
     swiftLanguageModes: [.v6]
 )
 
 // The sources in Fuzz are a program that links only with libFuzzer, which contains the main function, or else a part of its tests;
 // see Fuzz/README.md.
 let fuzzed: [Target.Dependency] = [
-    "Bytes", "Configuration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaProtocol",
+    "Bytes", "MartletConfiguration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaProtocol",
     "LogStorage", "MessageCodecs", "Metadata", "Records", "SASL", "TLS", "TextFormats",
 ]
 if Context.environment["MARTLET_FUZZ"] != nil {

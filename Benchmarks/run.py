@@ -35,8 +35,8 @@ CELLS = {
 
 
 def build(folder):
-    crc = HERE.parent / "Sources/CSystem/crc32c.c"
-    include = HERE.parent / "Sources/CSystem/include"
+    crc = HERE.parent / "Sources/System/CMartletSystem/crc32c.c"
+    include = HERE.parent / "Sources/System/CMartletSystem/include"
     for name in ("limit", "load"):
         subprocess.run(["cc", "-O2", "-D_GNU_SOURCE", f"-I{include}", "-o", folder / name, HERE / f"{name}.c", crc], check=True)
 

@@ -165,7 +165,7 @@ def compaction(options, data):
     try:
         run.build(folder)
         library = folder / "crc.so"
-        source = HERE.parent / "Sources/CSystem"
+        source = HERE.parent / "Sources/System/CMartletSystem"
         subprocess.run(["cc", "-O2", "-shared", "-fPIC", f"-I{source}/include", "-o", library, source / "crc32c.c"], check=True)
         wire.use(library)
         return compact(options, data, folder)

@@ -40,7 +40,7 @@ PARTITIONS = 16
 
 class Clients:
     def __init__(self, folder, stack):
-        self.program, system, libraries = folder / "transact", HERE.parent / "Sources/CSystem", f"{brokers.KAFKA_HOME}/libs/*"
+        self.program, system, libraries = folder / "transact", HERE.parent / "Sources/System/CMartletSystem", f"{brokers.KAFKA_HOME}/libs/*"
         subprocess.run(
             ["cc", "-O2", "-D_GNU_SOURCE", f"-I{system}/include", "-o", self.program, HERE / "transact.c", system / "crc32c.c"],
             check=True)

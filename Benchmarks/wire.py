@@ -16,7 +16,7 @@ native = None
 
 
 def use(library):
-    """Has a shared library made of Sources/CSystem/crc32c.c compute the checksums, where there are many."""
+    """Has a shared library made of Sources/System/CMartletSystem/crc32c.c compute the checksums, where there are many."""
     global native
     native = ctypes.CDLL(str(library)).martlet_crc32c
     native.restype = ctypes.c_uint32

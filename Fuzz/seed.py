@@ -39,14 +39,14 @@ def part(content):
 def messages(seeds):
     """Every message in every version, behind a header."""
     keys, flexible = {}, {}
-    for path in sorted((ROOT / "Schemas").glob("*.message")):
+    for path in sorted((ROOT / "Protocol").glob("*.message")):
         text = path.read_text()
         api = re.search(r"^api (\d+) (\w+)", text, re.M)
         if api:
             keys[api[2]] = int(api[1])
             for kind, first in re.findall(r"^(request|response) .*?flexible (\d+)\+", text, re.M):
                 flexible[api[2] + kind.capitalize()] = int(first)
-    stored = ROOT / "Tests/KafkaProtocolMoreTests/Resources/vectors.txt"
+    stored = ROOT / "Tests/Unit/Wire/KafkaMessagesTests/Resources/vectors.txt"
     vectors = [line.split() for line in stored.read_text().splitlines()]
     vectors = [(words[0], int(words[1]), words[2] if len(words) > 2 else "") for words in vectors if words[0] != "#"]
     if os.environ.get("WIRE_HOME"):
@@ -185,7 +185,7 @@ def properties(seeds, files):
         for path in Path(os.environ["KAFKA_HOME"], "config").glob("*.properties"):
             seeds.add("properties", path.read_bytes())
     keys = set()
-    for path in (ROOT / "Sources/Configuration").glob("*.swift"):
+    for path in (ROOT / "Sources/Cluster/MartletConfiguration").glob("*.swift"):
         keys.update(re.findall(r'"([a-z]+(?:\.[a-z0-9]+)+)"', path.read_text()))
     for key in sorted(keys):
         for value in ("1", "true", "PLAINTEXT://:9092"):

@@ -1,4 +1,4 @@
-import Configuration
+import MartletConfiguration
 
 /// A `server.properties`, and what a broker makes of it.
 enum Properties {

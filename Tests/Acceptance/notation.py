@@ -1,10 +1,10 @@
-"""The messages of Schemas/*.message: requests made at random from the notation, answers read by it."""
+"""The messages of Protocol/*.message: requests made at random from the notation, answers read by it."""
 import re
 import struct
 from dataclasses import dataclass, field
 from pathlib import Path
 
-SCHEMAS = Path(__file__).resolve().parents[2] / "Schemas"
+SCHEMAS = Path(__file__).resolve().parents[2] / "Protocol"
 NUMBERS = {
     "int8": ">b", "int16": ">h", "int32": ">i", "int64": ">q", "uint16": ">H", "uint32": ">I", "float64": ">d",
     "bool": ">?"}

@@ -1,4 +1,4 @@
-"""The requests as Schemas/ has them: encoded with their defaults, except where a test puts something else."""
+"""The requests as Protocol/ has them: encoded with their defaults, except where a test puts something else."""
 import re
 import struct
 from dataclasses import dataclass, field

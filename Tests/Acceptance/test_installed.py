@@ -323,7 +323,7 @@ def git(place, *arguments):
 def test_the_commit_is_written_only_where_it_is_another(tmp_path):
     shutil.copy(brokers.ROOT / "Makefile", tmp_path)
     shutil.copy(brokers.ROOT / ".gitignore", tmp_path)
-    written = tmp_path / "Sources/CProgram/commit.c"
+    written = tmp_path / "Sources/System/CProgram/commit.c"
     written.parent.mkdir(parents=True)
 
     def make_commit():
@@ -350,7 +350,7 @@ def test_the_commit_is_written_only_where_it_is_another(tmp_path):
 def test_an_archive_knows_its_commit(tmp_path):
     if not (brokers.ROOT / ".git").exists():
         pytest.skip("this is no checkout")
-    folder = "Sources/CProgram"
+    folder = "Sources/System/CProgram"
     archive = subprocess.run(
         ["git", "archive", "HEAD", folder], cwd=brokers.ROOT, capture_output=True, check=True, timeout=60).stdout
     subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True, timeout=60)

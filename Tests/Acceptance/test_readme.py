@@ -59,8 +59,8 @@ def test_the_broker_of_the_tour_lets_the_first_member_of_a_group_read_at_once():
 
 
 def test_swift_example_is_tested():
-    tested = (brokers.ROOT / "Tests/BrokerTests/ExampleTests.swift").read_text()
-    for readme in (*TOUR, "Sources/MartletTesting/README.md"):
+    tested = (brokers.ROOT / "Tests/Unit/Server/BrokerTests/ExampleTests.swift").read_text()
+    for readme in (*TOUR, "Sources/Testing/MartletTesting/README.md"):
         example, = re.findall(r"^```swift\n(.*?)^```$", (brokers.ROOT / readme).read_text(), re.MULTILINE | re.DOTALL)
         imports, test = example.split("\n\n", 1)
         assert test in tested

@@ -24,7 +24,7 @@ DAMAGE = "Damage|TornTailTests"
 LONG_SIMULATIONS = r"^BrokerTests\.(Cluster|Combined|Transaction)ModelTests|\.(Log|Compaction)ModelTests|EtcdLogRunTests"
 SINGLE_THREADED = (
     r"ModelTests|DamageTests|CrashTests|ProducerLossTests|LogCommandTests|"
-    r"^(AvroSchemas|Controller|EtcdStore|Fuzz|GroupCoordinator|JSONSchemas|KafkaProtocolMore|LogStorage|Metadata|Records|Tidy)Tests\.")
+    r"^(AvroSchemas|Controller|EtcdStore|Fuzz|GroupCoordinator|JSONSchemas|KafkaMessages|LogStorage|Metadata|Records|Tidy)Tests\.")
 ADDRESS_SANITIZER = {"ASAN_OPTIONS": "detect_leaks=0"}
 # The nightly acceptance tests by part. The part `acceptance` has those of all other files.
 ACCEPTANCE_FILES = {

@@ -87,8 +87,7 @@ struct BannedWordTests {
     }
 
     @Test func outputGoesThroughTheLoggerOrTheCommandLine() {
-        let mayPrint: Set = ["martlet", "MessageGenerator"]
-        for file in Repository.sources where !mayPrint.contains(file.module) {
+        for file in Repository.sources where file.module != "martlet" {
             for use in file.uses(of: ["print", "debugPrint", "dump", "fputs", "puts", "printf"]) {
                 Issue.record("\(file):\(use.line) \(use.word)")
             }

@@ -25,7 +25,7 @@ struct DocumentTests {
             $0.offset % 2 == 1
         }
         let named = quoted.map { String($0.element) }.filter { name in
-            ["Sources/", "Tests/", "docs/"].contains { name.hasPrefix($0) } && !name.contains("<")
+            ["Sources/", "Tests/", "Tools/", "docs/"].contains { name.hasPrefix($0) } && !name.contains("<")
         }
         let links = text.components(separatedBy: "](").dropFirst().compactMap {
             $0.split(separator: ")").first.map(String.init)

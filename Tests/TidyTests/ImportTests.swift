@@ -6,7 +6,7 @@ struct ImportTests {
 
     @Test func everyTargetHasARow() {
         #expect(!Repository.modules.isEmpty)
-        #expect(Set(ImportTable.current.rows.keys) == Set(Repository.modules))
+        #expect(Set(ImportTable.current.rows.keys) == Set(Repository.modules.keys))
     }
 
     @Test func everyImportIsAllowed() {

@@ -5,8 +5,8 @@ struct Repository {
     static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         .deletingLastPathComponent()
 
-    /// Every Swift file below `Sources` and `Tests`.
-    static let swiftFiles: [SwiftFile] = ["Sources", "Tests"].flatMap { folder in
+    /// Every Swift file below `Sources`, `Tests` and `Tools`.
+    static let swiftFiles: [SwiftFile] = ["Sources", "Tests", "Tools"].flatMap { folder in
         let names = FileManager.default.enumerator(atPath: root.appending(path: folder).path)
         return (names?.compactMap { $0 as? String } ?? []).filter { $0.hasSuffix(".swift") }.sorted().map { name in
             SwiftFile(path: "\(folder)/\(name)", text: text(of: "\(folder)/\(name)"))
@@ -15,11 +15,16 @@ struct Repository {
 
     static let sources = swiftFiles.filter(\.isSource)
 
-    /// The folders in `Sources`.
-    static let modules: [String] = {
-        let names = try? FileManager.default.contentsOfDirectory(atPath: root.appending(path: "Sources").path)
-        return (names ?? []).filter { !$0.hasPrefix(".") }.sorted()
+    /// The folders of the targets in `Sources`, by the targets' names. They lie in the folder of their layer, or of their feature.
+    static let modules: [String: String] = {
+        let layers = folders(in: "Sources").flatMap { $0 == "Sources/Features" ? folders(in: $0) : [$0] }
+        return Dictionary(uniqueKeysWithValues: layers.flatMap(folders).map { (URL(filePath: $0).lastPathComponent, $0) })
     }()
+
+    private static func folders(in path: String) -> [String] {
+        let names = try? FileManager.default.contentsOfDirectory(atPath: root.appending(path: path).path)
+        return (names ?? []).filter { !$0.contains(".") }.map { "\(path)/\($0)" }
+    }
 
     /// The text of a file, empty if there is none.
     static func text(of path: String) -> String {

@@ -1,6 +1,6 @@
 import Testing
 
-/// Rooms one can see across. Generated files are exempt.
+/// Limits on the size of files, functions and types. Generated files are exempt.
 struct SizeTests {
     static let maximumFileLines = 800
     static let maximumFunctionLines = 70
@@ -50,10 +50,10 @@ struct SizeTests {
     }
 
     @Test func everyModuleExplainsItself() {
-        for module in Repository.modules {
-            let lines = Repository.text(of: "Sources/\(module)/README.md").split(separator: "\n")
+        for (module, folder) in Repository.modules {
+            let lines = Repository.text(of: "\(folder)/README.md").split(separator: "\n")
             #expect(lines.first == "# \(module)")
-            #expect(lines.count >= 2, "Sources/\(module)/README.md says nothing about \(module)")
+            #expect(lines.count >= 2, "\(folder)/README.md says nothing about \(module)")
         }
     }
 }

@@ -2,8 +2,10 @@ import Foundation
 
 /// A Swift file of this package and what can be read off its tokens.
 struct SwiftFile: CustomStringConvertible {
-    /// From the package's folder, as in `Sources/Bytes/UUID.swift`.
+    /// From the package's folder, as in `Sources/Support/Bytes/UUID.swift`.
     let path: String
+    /// The target of a file in `Sources`; empty for other files.
+    let module: String
     let lines: Int
     let tokens: [Token]
     let comments: String
@@ -24,6 +26,7 @@ struct SwiftFile: CustomStringConvertible {
 
     init(path: String, text: String) {
         self.path = path
+        module = Repository.modules.first { path.hasPrefix("\($0.value)/") }?.key ?? ""
         lines = text.utf8.count { $0 == .newline }
         let source = SourceText(text)
         tokens = SwiftFile.tokens(in: source.code)
@@ -31,7 +34,6 @@ struct SwiftFile: CustomStringConvertible {
     }
 
     var description: String { path }
-    var module: String { String(path.split(separator: "/")[1]) }
     var isSource: Bool { path.hasPrefix("Sources/") }
     var isGenerated: Bool { path.contains("/Generated/") }
 

@@ -1,6 +1,6 @@
 import Bytes
 import KafkaProtocol
-import KafkaProtocolMore
+import KafkaMessages
 
 /// Turns the broker into the first one of a cluster, then into one that is alone, and so on. Takes etcd away now and then.
 struct GrowthMachine: ClientMachine {

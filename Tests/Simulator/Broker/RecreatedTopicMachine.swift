@@ -1,6 +1,6 @@
 import Bytes
 import KafkaProtocol
-import KafkaProtocolMore
+import KafkaMessages
 import Records
 
 /// Creates a topic, writes to it, reads it, deletes it, and creates another topic with the same name. No other client uses the topic.

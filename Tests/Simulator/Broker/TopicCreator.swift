@@ -1,6 +1,6 @@
 import Bytes
 import KafkaProtocol
-import KafkaProtocolMore
+import KafkaMessages
 
 /// Creates topics, one after the other.
 struct TopicCreator: ClientMachine {

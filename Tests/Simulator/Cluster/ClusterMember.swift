@@ -1,5 +1,5 @@
 import Bytes
-import Configuration
+import MartletConfiguration
 import Files
 import Replication
 import Runtime

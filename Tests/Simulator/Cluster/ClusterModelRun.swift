@@ -1,7 +1,7 @@
 import Bytes
-import Configuration
+import MartletConfiguration
 import Files
-import Logging
+import MartletLogging
 import Metadata
 import Runtime
 

@@ -1,6 +1,6 @@
 import Bytes
 import KafkaProtocol
-import KafkaProtocolMore
+import KafkaMessages
 
 /// Moves partitions to other brokers now and then, two or three of them.
 struct ReassignmentMachine: ClientMachine {

@@ -1,7 +1,7 @@
 import Bytes
 import KafkaClientCore
 import KafkaProtocol
-import KafkaProtocolMore
+import KafkaMessages
 import Mirroring
 import Runtime
 

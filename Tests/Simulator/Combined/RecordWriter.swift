@@ -1,4 +1,4 @@
-import BrokerLinks
+import KafkaConnections
 import Bytes
 import KafkaClientCore
 import Records

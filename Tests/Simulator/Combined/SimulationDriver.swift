@@ -1,4 +1,4 @@
-import Logging
+import MartletLogging
 import Runtime
 
 /// Steps a simulation for a workload that is written as a sequence of blocking calls, and checks invariants between the steps.

@@ -1,8 +1,8 @@
 import Bytes
-import Configuration
+import MartletConfiguration
 import KafkaClientCore
 import KafkaProtocol
-import KafkaProtocolMore
+import KafkaMessages
 import Metadata
 import Runtime
 

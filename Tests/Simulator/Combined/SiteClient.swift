@@ -1,8 +1,8 @@
-import BrokerLinks
+import KafkaConnections
 import Bytes
 import KafkaClientCore
 import KafkaProtocol
-import KafkaProtocolMore
+import KafkaMessages
 import Runtime
 import Synchronization
 

@@ -1,7 +1,7 @@
 import Bytes
 import Coordination
 import KafkaProtocol
-import KafkaProtocolMore
+import KafkaMessages
 import TransactionCoordinator
 
 /// One request of a transactional producer.

@@ -1,0 +1,167 @@
+import Authorization
+import Bytes
+import ArgumentParsing
+import KafkaClientCore
+import Metadata
+
+struct AclGrantCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "grant", abstract: "Give somebody a role",
+            discussion: """
+                A reader reads topics and subjects, is a member of groups, and sees the cluster's state and settings. A writer \
+                writes to topics, registers schemas, and uses transactional ids. An admin may do everything with the \
+                resources that are named; the admin of the cluster can grant any right.
+                """,
+            examples: [
+                Example("a consumer", "martlet acl grant alice reader 'orders.*' --group 'billing*'"),
+                Example("a transactional producer", "martlet acl grant shop writer orders --transactional-id 'shop-*'"),
+                Example("a team that manages its own topics", "martlet acl grant Group:search admin 'search.*'"),
+            ], seeAlso: ["martlet acl revoke"])
+    }
+
+    @OptionGroup var arguments: AclRuleArguments
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func run() throws {
+        let rules = try arguments.rules(.allow)
+        try ClusterSession.run(connection) { session in
+            session.add(rules) {
+                if arguments.role == .reader, !arguments.topics.isEmpty, arguments.scope.group.isEmpty {
+                    let command =
+                        "martlet acl grant \(arguments.principal.argumentText.shellWord) reader --group 'NAME'"
+                    session.terminal.writeError("A member of a consumer group also needs: \(session.hint(command))\n")
+                }
+                session.noteIfUnknown(arguments.principal) { session.finish() }
+            }
+        }
+    }
+}
+
+struct AclDenyCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "deny", abstract: "Forbid a role, whatever is granted",
+            examples: [Example("make an exception", "martlet acl deny alice reader orders.cards")],
+            seeAlso: ["martlet acl revoke"])
+    }
+
+    @OptionGroup var arguments: AclRuleArguments
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func run() throws {
+        let rules = try arguments.rules(.deny)
+        try ClusterSession.run(connection) { session in
+            session.add(rules) { session.noteIfUnknown(arguments.principal) { session.finish() } }
+        }
+    }
+}
+
+struct AclRevokeCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "revoke", abstract: "Take back a grant or a denial",
+            discussion:
+                "Removes the rules that the same arguments have made. The status is 1 if one of them does not exist.",
+            examples: [Example("take a role back", "martlet acl revoke alice reader 'orders.*'")],
+            seeAlso: ["martlet acl list"])
+    }
+
+    @OptionGroup var arguments: AclRuleArguments
+    @Flag(help: "Take back a denial.")
+    var deny = false
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func run() throws {
+        let rules = try arguments.rules(deny ? .deny : .allow)
+        try ClusterSession.run(connection) { session in
+            let done = session.orFail { (removed: [AclBinding]) in
+                for rule in removed { session.write("removed: \(rule.text.printable)\n") }
+                for rule in rules where !removed.contains(rule) {
+                    session.terminal.writeError("there is no rule to \(rule.text.printable)\n")
+                }
+                session.finish(removed == rules ? .success : .failure)
+            }
+            session.client.deleteAcls(rules, completion: done)
+        }
+    }
+}
+
+struct AclSuggestCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "suggest", abstract: "Make rules from what clients do",
+            discussion: """
+                With martlet.authorizer.mode=observe each broker remembers, until it stops, what it would have refused. This prints \
+                the commands that allow it. Read them first: they allow whatever anybody has tried. Nothing is suggested \
+                against a rule that denies. Rules for clients without a login, for changes of the cluster and for topics \
+                that begin with _ are only printed as comments.
+                """,
+            examples: [Example("print the commands", "martlet acl suggest")], seeAlso: ["martlet acl grant"])
+    }
+
+    @Flag(help: "Add the rules.")
+    var apply = false
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func run() throws {
+        try ClusterSession.run(connection) { session in
+            AccessPolicy.read(session) { policy in
+                guard policy.isOfMartlet else {
+                    session.terminal.writeError("error: only brokers of Martlet observe what they would refuse\n")
+                    return session.finish(.failure)
+                }
+                collect(from: policy.brokers[...], [], session) {
+                    suggest(Authorizer(policy.authorizer.acls).missing(of: $0), session)
+                }
+            }
+        }
+    }
+
+    private func collect(
+        from brokers: ArraySlice<Int32>, _ found: [AclBinding], _ session: ClusterSession,
+        then: @escaping ([AclBinding]) -> Void
+    ) {
+        guard let broker = brokers.first else { return then(found) }
+        session.readRules(withSubjects: true, suggestedBy: broker) {
+            collect(from: brokers.dropFirst(), found + $0, session, then: then)
+        }
+    }
+
+    private func suggest(_ rules: [AclBinding], _ session: ClusterSession) {
+        if rules.isEmpty { session.terminal.writeError("no rule is missing for what was observed\n") }
+        for rule in rules where !rule.isSafeToSuggest { session.write("# not suggested: \(rule.text.printable)\n") }
+        let safe = rules.filter(\.isSafeToSuggest)
+        if apply { return session.add(safe) { session.finish() } }
+        for rule in safe { session.write(session.hint("martlet acl grant \(rule.arguments)") + "\n") }
+        session.finish()
+    }
+}
+
+extension AclBinding {
+    /// Clients choose what is observed. So a name must not be read as a wider pattern or as an option, and no right may
+    /// lead to others.
+    fileprivate var isSafeToSuggest: Bool {
+        let name = pattern.name.text
+        guard principal != .anonymous, !name.contains("*"), name.first != "-" else { return false }
+        switch pattern.type {
+        case .cluster: return [.describe, .describeConfigs, .idempotentWrite].contains(operation)
+        case .topic: return name.first != "_"
+        case .group, .transactionalID, .subject: return true
+        case .user, .delegationToken: return false
+        }
+    }
+}
+
+extension ClusterSession {
+    /// Adds rules and prints them, or fails the command.
+    fileprivate func add(_ rules: [AclBinding], then: @escaping () -> Void) {
+        guard !rules.isEmpty else { return then() }
+        let part = Array(rules.prefix(1_000))
+        let added = orFail { [self] (_: Void) in
+            for rule in part { write("added: \(rule.text.printable)\n") }
+            add(Array(rules.dropFirst(part.count)), then: then)
+        }
+        client.createAcls(part, completion: added)
+    }
+}

@@ -1,0 +1,73 @@
+import KafkaConnections
+import ArgumentParsing
+import KafkaClientCore
+import Runtime
+import TextFormats
+
+struct ClusterBrokersCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "brokers", abstract: "Show what each broker leads and has, and whether it lags behind",
+            discussion: """
+                A fenced broker is one that the others take for dead: it leads nothing until it is back. A broker is behind \
+                with a partition if its replica is not in sync.
+                """,
+            examples: [
+                Example("all brokers", "martlet cluster brokers"),
+                Example("one JSON object per line", "martlet cluster brokers --json"),
+                Example("wait before the next broker is restarted", "martlet cluster brokers --wait"),
+            ], seeAlso: ["martlet cluster balance", "martlet topic describe"])
+    }
+
+    @Flag(help: "Wait until all brokers run and all replicas are in sync.")
+    var wait = false
+    @Flag(help: "Write one JSON object per line.")
+    var json = false
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func run() throws {
+        try ClusterSession.run(connection) { show($0, WaitNotice($0.terminal)) }
+    }
+
+    private func show(_ session: ClusterSession, _ notice: WaitNotice) {
+        ClusterLayout.read(session) { layout in
+            if wait, !layout.shortcomings.isEmpty {
+                notice.tell(layout.shortcomings)
+                session.shard.schedule(after: .seconds(1)) { show(session, notice) }
+                return
+            }
+            session.write(json ? layout.brokerLines : Array(layout.brokerTable.text.utf8))
+            session.finish()
+        }
+    }
+}
+
+extension ClusterLayout {
+    fileprivate var brokerTable: TextTable {
+        let loads = loads
+        var table = TextTable(["broker", "address", "rack", "leads", "partitions", "size", "behind", ""])
+        for broker in brokers {
+            let load = loads[broker.id] ?? BrokerLoad()
+            table.append([
+                "\(broker.id)", "\(broker.endpoint)", broker.rack ?? "-", "\(load.leaders)",
+                "\(partitionCount(of: broker.id))",
+                byteCountText(load.size), "\(load.behind)", broker.isFenced ? "fenced" : "",
+            ])
+        }
+        return table
+    }
+
+    fileprivate var brokerLines: [UInt8] {
+        let loads = loads
+        return brokers.reduce(into: []) { output, broker in
+            let load = loads[broker.id] ?? BrokerLoad()
+            output.append(contentsOf: "{\"id\":\(broker.id),\"host\":".utf8)
+            output.appendJSON(broker.endpoint.host.utf8)
+            output.append(contentsOf: ",\"port\":\(broker.endpoint.port),\"rack\":".utf8)
+            output.appendJSON(optional: broker.rack)
+            output.append(contentsOf: ",\"fenced\":\(broker.isFenced),\"leads\":\(load.leaders)".utf8)
+            output.append(contentsOf: ",\"partitions\":\(partitionCount(of: broker.id)),\"size\":\(load.size)".utf8)
+            output.append(contentsOf: ",\"behind\":\(load.behind)}\n".utf8)
+        }
+    }
+}

@@ -1,0 +1,51 @@
+import Broker
+import Bytes
+import ArgumentParsing
+import MartletConfiguration
+import EtcdStore
+import Files
+import LogStorage
+import Metadata
+
+struct ClusterExportCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "export", abstract: "Write what 'cluster recover' needs of a stopped broker into a file",
+            discussion: """
+                Run it on the machine of each broker, with the settings of that broker. The file has the broker's copy of the \
+                metadata, and where each of its logs ends. It has no records. It has the credentials of users and the \
+                passwords of mirrors: only its owner may read it, and it should be deleted after the recovery.
+
+                The log directories are not changed.
+                """,
+            examples: [
+                Example(
+                    "for the broker of this machine",
+                    "martlet cluster export broker-1.export --config /etc/martlet/server.properties")
+            ], seeAlso: ["martlet cluster recover"])
+    }
+
+    @Argument(valueName: "FILE", kind: .file, help: "The file to write.")
+    var file: String
+    @OptionGroup(title: "Settings of the broker") var broker: BrokerOptions
+
+    func run() throws {
+        let (terminal, fileSystem) = (Terminal.current(), RealFileSystem())
+        // The file is replaced by a rename, which would remove a device or a pipe of that name, or a file given by mistake.
+        if try fileSystem.status(file) != nil, try !isExport(fileSystem) {
+            throw ValidationError("\(file) exists, and is no export of a broker: choose another name")
+        }
+        let stopped = StoppedBroker(try BrokerConfiguration(try broker.configurationInput()), fileSystem)
+        let export = try stopped.export { terminal.writeError("warning: \($0)\n") }
+        try fileSystem.replacePrivate(file, with: export.encoded)
+        let metadata = export.copy.map { "the metadata up to record \($0.newest.position.offset)" }
+        try terminal.write(
+            "\(file) has broker \(export.node): \(metadata ?? "no copy of the metadata"), and the ends of "
+                + "\(counted(export.logs.count, "log"))\n")
+    }
+
+    private func isExport(_ fileSystem: RealFileSystem) throws -> Bool {
+        guard try fileSystem.status(file)?.size != 0, let bytes = try fileSystem.readAll(file) else { return false }
+        return (try? BrokerExport(bytes)) != nil
+    }
+}

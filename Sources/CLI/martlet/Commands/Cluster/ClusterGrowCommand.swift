@@ -1,0 +1,69 @@
+import ArgumentParsing
+import KafkaClientCore
+
+struct ClusterGrowCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "grow", abstract: "Turn a running broker that is alone into the first one of a cluster",
+            discussion: """
+                The broker moves its metadata into etcd, and goes on serving its clients meanwhile. Its later starts find \
+                the metadata there by themselves. If the command is interrupted, run it again: it waits for the same move.
+
+                Nothing is changed if etcd does not answer, or if it has a cluster of this name already. If etcd asks for \
+                a login or a certificate, start the broker with the settings martlet.metadata.store.* first, but without \
+                martlet.metadata.store itself.
+                """,
+            examples: [
+                Example(
+                    "let other brokers join the one at localhost:9092",
+                    "martlet cluster grow --store etcd://localhost:2379/orders")
+            ], seeAlso: ["martlet cluster move", "martlet server"])
+    }
+
+    @Option(
+        valueName: "ADDRESS",
+        help: "Where the cluster keeps its metadata: etcd://HOST:PORT,HOST:PORT/NAME, with a name of your choice.")
+    var store: String
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func run() throws {
+        try ClusterSession.run(connection) { session in
+            session.client.describeCluster(topics: []) { result in
+                switch result {
+                case .failure(let error): session.fail(error)
+                case .success(let cluster): grow(cluster.brokers.keys.sorted(), session)
+                }
+            }
+        }
+    }
+
+    private func grow(_ brokers: [Int32], _ session: ClusterSession) {
+        guard let broker = brokers.first, brokers.count == 1 else {
+            session.terminal.writeError(
+                "\(session.terminal.errorStyle.red("error")): there are \(brokers.count) brokers: this is a cluster already\n"
+            )
+            return session.finish(.failure)
+        }
+        let change = SettingOverride(name: "martlet.metadata.store", value: store)
+        session.client.alterSettings(of: .broker(broker), [change]) { result in
+            switch result {
+            case .failure(let error): session.fail(error)
+            case .success:
+                session.write(advice(after: broker, session))
+                session.finish()
+            }
+        }
+    }
+
+    private func advice(after broker: Int32, _ session: ClusterSession) -> String {
+        """
+        broker \(broker) is the first one of a cluster now: its metadata is in \(store)
+
+        Start more brokers, each with a node.id and a data directory of its own:
+          martlet server --listen HOST:9092 --data DIR --set node.id=\(broker + 1) --set martlet.metadata.store=\(store)
+        Then copy topics to them, for example:
+          \(session.hint("martlet cluster move TOPIC --to \(broker),\(broker + 1)"))
+
+        """
+    }
+}

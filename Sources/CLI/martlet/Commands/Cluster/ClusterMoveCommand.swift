@@ -1,0 +1,80 @@
+import Bytes
+import ArgumentParsing
+import KafkaClientCore
+import KafkaProtocol
+
+struct ClusterMoveCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "move", abstract: "Move topics or partitions to named brokers",
+            discussion: """
+                Each partition gets a replica on each of the named brokers, and none elsewhere. So this command also changes \
+                the number of replicas. The brokers of a topic take turns in leading its partitions. For named partitions, \
+                the first broker is the preferred leader.
+                """,
+            examples: [
+                Example("give a topic three replicas", "martlet cluster move orders --to 1,2,3"),
+                Example("copy at most 50 MiB in a second", "martlet cluster move orders --to 1,2,3 --throttle 50M"),
+                Example("move two partitions, with broker 4 as leader", "martlet cluster move orders:0,5 --to 4,2,3"),
+            ], seeAlso: ["martlet cluster balance", "martlet topic describe"])
+    }
+
+    @Argument(isRequired: true, valueName: "TOPIC[:N,…]", help: "Topics, or some partitions of them.")
+    var topics: [PartitionsArgument]
+    @Option(valueName: "NODE,…", help: "The brokers, by their node.id.")
+    var to: BrokersArgument
+    @OptionGroup var plan: PlanOptions
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func run() throws {
+        let names = topics.map(\.argumentText).joined(separator: ", ")
+        let verb = topics.count == 1 ? "is" : "are"
+        try ReassignmentRun.run(
+            connection, options: plan, conclusion: "\(names) \(verb) on \(to.argumentText)",
+            follows: { partition in topics.contains { !$0.chosen(from: [partition]).isEmpty } }
+        ) { plan, _ in
+            for argument in topics {
+                let chosen = argument.chosen(from: plan.before.partitions.keys)
+                if let absence = argument.absence(among: chosen.map(\.partition)) { throw absence }
+                try plan.move(chosen, to: to.ids, isExact: argument.partitions != nil)
+            }
+        }
+    }
+}
+
+extension PartitionsArgument {
+    /// Says what the argument names that does not exist; nil if all of it exists.
+    ///
+    /// - Parameter existing: partitions that the topic has.
+    func absence(among existing: [Int32]) -> ReassignmentPlan.Impossible? {
+        let missing = partitions?.first { !existing.contains($0) }
+        guard existing.isEmpty || missing != nil else { return nil }
+        let what = missing.map { "partition \($0) of topic" } ?? "topic"
+        return ReassignmentPlan.Impossible(
+            reason: "there is no \(what) \(topic)", advice: "'martlet topic list' shows the existing topics.")
+    }
+}
+
+/// The options of commands that move partitions.
+struct PlanOptions: ParsableArguments {
+    @Flag(help: "Only show what would move, and how many bytes would be copied.")
+    var dryRun = false
+    @Option(
+        valueName: "RATE",
+        help: "Bytes per second that each broker copies at most, such as 500K or 50M, until all have moved.")
+    var throttle: ByteRateArgument?
+}
+
+/// Different brokers, separated by commas: `1,2,3`.
+struct BrokersArgument: ExpressibleByArgument, Equatable {
+    let ids: [Int32]
+
+    init(argument: String) throws(InvalidArgument) {
+        let ids = argument.split(separator: ",", omittingEmptySubsequences: false).map { Int32($0) ?? -1 }
+        guard ids.allSatisfy({ $0 >= 0 }) else { throw InvalidArgument("must be ids of brokers such as 1,2,3") }
+        guard Set(ids).count == ids.count else { throw InvalidArgument("names a broker twice") }
+        self.ids = ids
+    }
+
+    var argumentText: String { ids.map { "\($0)" }.joined(separator: ",") }
+}

@@ -1,0 +1,35 @@
+import ArgumentParsing
+import KafkaClientCore
+
+struct ClusterRemoveCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "remove", abstract: "Remove a broker that was stopped for good",
+            discussion: """
+                Move its partitions to other brokers first, with 'martlet cluster drain'. If the broker is started again, it \
+                joins the cluster again.
+                """,
+            examples: [Example("remove broker 4", "martlet cluster remove 4")], seeAlso: ["martlet cluster drain"])
+    }
+
+    @Argument(valueName: "NODE", help: "The broker, by its node.id.")
+    var node: Int32
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func run() throws {
+        try ClusterSession.run(connection) { session in
+            ClusterLayout.read(session) { layout in
+                let count = layout.partitionCount(of: node)
+                guard count == 0 else {
+                    return session.refuse(
+                        "broker \(node) has \(counted(count, "partition"))",
+                        "Move them to other brokers first: \(session.hint("martlet cluster drain \(node)"))")
+                }
+                session.ask({ session.client.unregisterBroker(node, completion: $0) }) {
+                    session.write("removed broker \(node)\n")
+                    session.finish()
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,26 @@
+import ArgumentParsing
+
+struct GroupCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "group",
+            abstract: "List, describe and explain consumer groups, and move or delete their offsets",
+            discussion: """
+                These commands support both protocols: groups whose members assign the partitions among themselves \
+                (classic), and groups whose broker assigns them (consumer, KIP-848).
+                """,
+            examples: [
+                Example("list all groups", "martlet group list"),
+                Example("show members, offsets and lag", "martlet group describe billing"),
+                Example("see why a group rebalanced", "martlet group explain billing"),
+                Example(
+                    "read a topic again from the beginning",
+                    "martlet group reset-offsets billing --topic orders --to-earliest --execute"),
+            ],
+            subcommands: [
+                GroupListCommand.self, GroupDescribeCommand.self, GroupExplainCommand.self,
+                GroupResetOffsetsCommand.self,
+                GroupDeleteCommand.self, GroupDeleteOffsetsCommand.self,
+            ], seeAlso: ["martlet consume", "martlet topic describe"])
+    }
+}

@@ -1,0 +1,116 @@
+import Bytes
+import ArgumentParsing
+import KafkaClientCore
+
+struct GroupDescribeCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "describe",
+            abstract: "Show the members, offsets and lag of groups",
+            discussion: """
+                The lag is shown as the number of unread records and as the age of the oldest one, by its timestamp. A \
+                partition without a committed offset has no lag, because brokers do not know the auto.offset.reset of \
+                its reader. Such partitions are counted separately, with all their records. If the end of a partition \
+                is unknown, the command prints an error and ends with status 1.
+                """,
+            examples: [
+                Example("one group", "martlet group describe billing"),
+                Example("all groups, one JSON object per line", "martlet group describe --json"),
+            ], seeAlso: ["martlet group list", "martlet group explain"])
+    }
+
+    @Argument(isRequired: false, valueName: "GROUP", help: "Names of the groups. (default: all)")
+    var groups: [String]
+    @Flag(help: "Write one JSON object per line.")
+    var json = false
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func run() throws {
+        try ClusterSession.run(connection) { session in
+            guard groups.isEmpty else { return describe(groups[...], session, hasFailed: false) }
+            session.client.listGroups { result in
+                switch result {
+                case .failure(let error): session.fail(error)
+                case .success(let all):
+                    // Groups of other types cannot be described.
+                    let known = all.filter { GroupDescription.Kind(rawValue: $0.type ?? "classic") != nil }
+                    describe(known.map(\.name)[...], session, hasFailed: false)
+                }
+            }
+        }
+    }
+
+    /// Describes one group after another, so that many groups do not burden the brokers.
+    private func describe(_ names: ArraySlice<String>, _ session: ClusterSession, hasFailed: Bool) {
+        guard let name = names.first else { return session.finish(hasFailed ? .failure : .success) }
+        session.examine(name) { result in
+            var hasFailed = hasFailed
+            switch result {
+            case .success(let report):
+                var output: [UInt8] = []
+                json
+                    ? output.appendReport(report)
+                    : output.append(contentsOf: report.text(session.terminal.outputStyle).utf8)
+                guard session.write(output) else { return session.finish() }
+                if session.reportProblems(of: report) { hasFailed = true }
+            case .failure(let error):
+                hasFailed = true
+                session.report(error)
+            }
+            describe(names.dropFirst(), session, hasFailed: hasFailed)
+        }
+    }
+}
+
+extension GroupDescription {
+    /// The state as readable text: `preparing rebalance`.
+    var stateText: String { state.lowercasedWords }
+}
+
+extension GroupReport {
+    func text(_ style: Style) -> String {
+        var head = [style.bold(description.name.printable), description.stateText, description.kind.rawValue]
+        if description.protocolType != "consumer", !description.protocolType.isEmpty {
+            head.append("protocol \(description.protocolType.printable)")
+        }
+        if let epoch = description.epoch { head.append("epoch \(epoch)") }
+        if !description.assignor.isEmpty { head.append("assignor \(description.assignor.printable)") }
+        head.append("coordinator \(description.coordinator)")
+        var text = head.joined(separator: "  ") + "\n"
+        if !rows.isEmpty { text += table }
+        for member in description.members where member.assignment.isEmpty {
+            text += "  \(member.id.printable) (\(member.whereabouts)) has no partitions\n"
+        }
+        if lag > 0, rows.count > 1 {
+            let age = lagMilliseconds.map { ", the oldest for \(Waiting.text($0))" } ?? ""
+            text += "  \(counted(lag, "record")) \(lag == 1 ? "waits" : "wait")\(age)\n"
+        }
+        if let uncommittedText { text += "  \(uncommittedText)\n" }
+        return text
+    }
+
+    /// The table has a column for instance IDs only if a member has one.
+    private var table: String {
+        let hasInstances = description.members.contains { $0.instanceId != nil }
+        let headings = ["topic", "partition", "committed", "end", "lag", "behind", "member"]
+        var table = TextTable(headings + (hasInstances ? ["instance"] : []) + ["client", "host"], indentation: 2)
+        for row in rows {
+            let cells = [
+                row.partition.topic, "\(row.partition.partition)", row.committed.map { "\($0.offset)" },
+                row.end.map { "\($0)" }, row.lag.map { "\($0)" }, row.lagMilliseconds(now: now).map(Waiting.text),
+                row.member?.id,
+            ]
+            let instance = hasInstances ? [row.member?.instanceId] : []
+            table.append((cells + instance + [row.member?.clientId, row.member?.host]).map { $0 ?? "-" })
+        }
+        return table.text
+    }
+}
+
+extension GroupDescription.Member {
+    /// The member's client ID and host as readable text: `app on 10.0.0.7`. The instance ID follows if there is one.
+    var whereabouts: String {
+        let instance = instanceId.map { ", instance \($0)" } ?? ""
+        return "\(clientId) on \(host)\(instance)".printable
+    }
+}

@@ -1,0 +1,87 @@
+import Bytes
+import ArgumentParsing
+import KafkaClientCore
+import Runtime
+
+struct GroupResetOffsetsCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "reset-offsets", abstract: "Change the offsets of a group without members",
+            discussion: """
+                Shows the new offsets, and sets them only with --execute. An offset outside of a partition's log is \
+                replaced by the nearer end of the log, with a remark. A group that does not exist is created. All \
+                members must be stopped first, because they would overwrite the new offsets.
+                """,
+            examples: [
+                Example(
+                    "show the new offsets for reading a topic again",
+                    "martlet group reset-offsets billing --topic orders --to-earliest"),
+                Example(
+                    "set these offsets", "martlet group reset-offsets billing --topic orders --to-earliest --execute"),
+                Example(
+                    "go back ten records in two partitions",
+                    "martlet group reset-offsets billing --topic orders:0,3 --shift-by -10 --execute"),
+                Example(
+                    "read all records of the last two hours again",
+                    "martlet group reset-offsets billing --all-topics --by-duration 2h --execute"),
+                Example(
+                    "save the present offsets to a file",
+                    "martlet group reset-offsets billing --all-topics --to-current --export billing.csv"),
+                Example(
+                    "restore the offsets from the file",
+                    "martlet group reset-offsets billing --from-file billing.csv --execute"),
+            ], seeAlso: ["martlet group describe", "martlet group delete-offsets"])
+    }
+
+    @Argument(valueName: "GROUP", help: "The name of the group.")
+    var group: String
+    @Option(name: .long(short: "t"), valueName: "TOPIC[:N,…]", help: "A topic, or some partitions of it.")
+    var topic: [PartitionsArgument]
+    @Flag(help: "All partitions for which the group has an offset.")
+    var allTopics = false
+    @OptionGroup(title: "Where to") var target: OffsetTargetOptions
+    @Flag(help: "Set the offsets. Without this option they are only shown.")
+    var execute = false
+    @Flag(help: "Only show the new offsets. This is the default.")
+    var dryRun = false
+    @Option(
+        valueName: "FILE", kind: .file,
+        help: "Write the new offsets to a file, in the format of kafka-consumer-groups; - is standard output.")
+    var export: String?
+    @Flag(help: "Write one JSON object per line.")
+    var json = false
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func validate() throws {
+        if allTopics, !topic.isEmpty { throw ValidationError("--topic and --all-topics exclude each other") }
+        if target.fromFile != nil {
+            if allTopics || !topic.isEmpty {
+                throw ValidationError("--from-file excludes --topic and --all-topics: the file names the partitions")
+            }
+        } else if !allTopics, topic.isEmpty {
+            throw ValidationError("no topic is given: use --topic or --all-topics")
+        }
+        if dryRun, execute { throw ValidationError("--dry-run and --execute exclude each other") }
+        if json, export == "-" { throw ValidationError("--json and --export - exclude each other") }
+    }
+
+    func run() throws {
+        let listed = try target.fromFile.map(readOffsets)
+        try ClusterSession.run(connection) { session in
+            let reset = OffsetReset(
+                session: session, group: group, topics: topic,
+                target: listed.map(OffsetTarget.listed) ?? target.target(now: session.shard.wallClockMs) ?? .current,
+                output: OffsetReset.Output(isJSON: json, export: export), executes: execute)
+            reset.start()
+        }
+    }
+
+    private func readOffsets(_ path: String) throws(UnreadableFile) -> [TopicPartition: Int64] {
+        let text = try readText(path)
+        do throws(OffsetFile.Problem) {
+            return try OffsetFile.offsets(text, of: group)
+        } catch {
+            throw UnreadableFile(path: path, reason: "\(error)")
+        }
+    }
+}

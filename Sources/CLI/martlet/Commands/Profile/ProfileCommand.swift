@@ -1,0 +1,98 @@
+import ArgumentParsing
+
+struct ProfileCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "profile", abstract: "Give clusters names, and choose the one that commands use",
+            discussion: """
+                A profile has the address of a cluster and the file with its client settings. Commands use the current \
+                profile unless they are given --profile, --bootstrap, --command-config or MARTLET_BOOTSTRAP. The \
+                profiles are in ~/.config/martlet/profiles.toml.
+                """,
+            examples: [Example("work with another cluster", "martlet profile use production")],
+            subcommands: [ProfileListCommand.self, ProfileAddCommand.self, ProfileUseCommand.self])
+    }
+}
+
+struct ProfileListCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "list", abstract: "Show the profiles",
+            examples: [Example("the current one has a star", "martlet profile list")])
+    }
+
+    func run() throws {
+        let (profiles, terminal) = (try Profiles(), Terminal.current())
+        var table = TextTable([" ", "profile", "bootstrap", "command-config"])
+        for profile in profiles.all {
+            let mark = profile.name == profiles.current ? "*" : " "
+            table.append([mark, profile.name, profile.bootstrap ?? "-", profile.commandConfig ?? "-"])
+        }
+        if table.isEmpty { return terminal.writeError("there is no profile; 'martlet profile add' makes one\n") }
+        try terminal.write(table.text)
+    }
+}
+
+struct ProfileAddCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "add", abstract: "Add a profile",
+            examples: [
+                Example(
+                    "a secured cluster",
+                    "martlet profile add production -b kafka:9093 --command-config client.properties")
+            ])
+    }
+
+    @Argument(help: "The name of the profile: letters, digits, - and _.")
+    var name: String
+    @Option(
+        name: .customLong("bootstrap", short: "b", aliases: ["bootstrap-server"]), valueName: "HOST:PORT",
+        help: "Brokers to connect to first, separated by commas.")
+    var bootstrap: BootstrapServers?
+    @Option(valueName: "FILE", kind: .file, help: "Kafka's client settings, for TLS and the login.")
+    var commandConfig: String?
+
+    func validate() throws {
+        guard !name.isEmpty, name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }) else {
+            throw ValidationError("the name of a profile consists of letters, digits, - and _")
+        }
+    }
+
+    func run() throws {
+        let settings = try commandConfig.map(ClientSettings.init)
+        guard bootstrap != nil || settings?["bootstrap.servers"] != nil else {
+            throw ValidationError("a profile needs --bootstrap, or a --command-config with bootstrap.servers")
+        }
+        try Profiles().save(
+            adding: .init(
+                name: name, bootstrap: bootstrap?.argumentText, commandConfig: commandConfig.map(absolutePath)))
+        try Terminal.current().write(
+            "added the profile \(name); 'martlet profile use \(name)' makes it the current one\n")
+    }
+}
+
+struct ProfileUseCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "use", abstract: "Choose the current profile",
+            examples: [
+                Example("work with another cluster", "martlet profile use production"),
+                Example("go back to localhost:9092", "martlet profile use --none"),
+            ])
+    }
+
+    @Argument(help: "The name of the profile.")
+    var name: String?
+    @Flag(help: "Use no profile.")
+    var none = false
+
+    func validate() throws {
+        guard none == (name == nil) else { throw ValidationError("give the name of a profile, or --none") }
+    }
+
+    func run() throws {
+        try Profiles().save(using: name)
+        try Terminal.current().write("commands use \(name.map { "the profile \($0)" } ?? "no profile") now\n")
+    }
+}

@@ -1,0 +1,145 @@
+import Broker
+import ArgumentParsing
+import MartletConfiguration
+import Glibc
+import MartletLogging
+import Runtime
+
+/// Runs a broker until SIGTERM, SIGINT or SIGHUP, then stops it cleanly.
+///
+/// - Parameter logFormat: the format of log lines, and of the error if the broker does not start.
+/// - Throws: the exit status of the process, unless it is success.
+func serve(_ options: BrokerOptions, logFormat: LogFormat) throws {
+    ProcessSetup.tuneAllocator()
+    // Records, credentials and the audit are not for the other users of the machine.
+    umask(umask(0) | 0o007)
+    _ = ProcessSetup.raiseDescriptorLimit()
+    ProcessSetup.block(endingSignals)
+    let manager = ServiceManager()
+    do {
+        try run(options, manager)
+    } catch let error as StartupError where error.kind == .interrupted {
+        log.info("stopped before the broker had started")
+    } catch {
+        let failure = ServerFailure(error)
+        failure.report(as: logFormat)
+        notify { () throws(SystemError) in try manager.hasFailed(failure.reasons[0]) }
+        throw failure.exitCode
+    }
+}
+
+private func run(_ options: BrokerOptions, _ manager: ServiceManager) throws {
+    let terminal = Terminal.current()
+    let configuration = try BrokerConfiguration(try options.configurationInput())
+    if let refusal = SecurityFolder.refusal(of: configuration) { throw ForgottenSecurity(description: refusal) }
+    log.info("starting", metadata: ["version": "\(Version.text)"])
+    notify(manager.isOpening)
+    let interruption = StartInterruption()
+    let end = try Rendezvous<Bool>()
+    let signals = try Shard.start(name: "signals") { awaitSignal(on: $0, interruption, end) }
+    defer {
+        signals.stop()
+        signals.join()
+    }
+    let server = try BrokerServer.start(
+        configuration, build: Version.build, interruption: interruption, failed: { _ in kill(getpid(), SIGTERM) })
+    let open = configuration.openListeners().map(\.name)
+    for endpoint in server.endpoints where open.contains(endpoint.name) && !isLoopback(endpoint) {
+        log.warning(
+            "every client that can connect may do everything: see 'martlet secure'",
+            metadata: ["listener": "\(endpoint)"])
+    }
+    notify { () throws(SystemError) in try manager.isReady(on: server.endpoints.map(\.description)) }
+    for endpoint in server.endpoints { announce("martlet ready on \(endpoint)", terminal) }
+    for endpoint in server.httpEndpoints { announce("martlet http on \(endpoint)", terminal) }
+    _ = end.wait()
+    notify(manager.isStopping)
+    server.stop()
+    if let failure = server.failure { throw failure }
+}
+
+/// The data directory was prepared by `martlet secure`, and the broker was started without those settings.
+private struct ForgottenSecurity: Error, CustomStringConvertible {
+    let description: String
+}
+
+/// Why the broker did not start, or ended.
+private struct ServerFailure {
+    /// Never empty.
+    let reasons: [String]
+    let exitCode: ExitCode
+    /// Another process is the broker with this id. The systemd unit does not restart the broker after this status.
+    private static let sameIdentity = ExitCode(3)
+
+    init(_ error: any Error) {
+        switch error {
+        case let problems as ConfigurationProblems:
+            reasons = problems.problems.map(\.description)
+            exitCode = .usage
+        case let error as ForgottenSecurity:
+            reasons = [error.description]
+            exitCode = .usage
+        case let error as UnreadableFile:
+            reasons = ["--config: \(error)"]
+            exitCode = .usage
+        case let error as StartupError where error.kind == .configuration:
+            reasons = [error.description]
+            exitCode = .usage
+        case let error as StartupError where error.kind == .identity:
+            reasons = [error.description]
+            exitCode = ServerFailure.sameIdentity
+        default:
+            reasons = ["\(error)"]
+            exitCode = .failure
+        }
+    }
+
+    /// Prints the reasons: as text, or as JSON log lines if that is the log format.
+    func report(as format: LogFormat) {
+        switch format {
+        case .text:
+            let terminal = Terminal.current()
+            terminal.writeError("\(terminal.errorStyle.red("error")): \(reasons.joined(separator: "\n"))\n")
+        case .json:
+            for reason in reasons { log.critical(reason) }
+        }
+    }
+}
+
+/// Sends a message to the service manager. An error is only logged; the broker continues.
+private func notify(_ tell: () throws(SystemError) -> Void) {
+    do throws(SystemError) {
+        try tell()
+    } catch {
+        log.warning("the broker's state could not be reported to the service manager", metadata: ["error": "\(error)"])
+    }
+}
+
+private let log = Logger(label: "martlet")
+
+/// Prints a line on standard output. An error is only logged; the broker continues.
+private func announce(_ line: String, _ terminal: Terminal) {
+    do throws(OutputError) {
+        try terminal.write(line + "\n")
+    } catch {
+        log.warning("the output cannot be written", metadata: ["line": "\(line)", "error": "\(error)"])
+    }
+}
+
+/// Whether only clients on this machine can connect to the listener.
+private func isLoopback(_ endpoint: BoundListener) -> Bool {
+    let addresses = try? HostPort(host: endpoint.host, port: endpoint.port).resolve()
+    return addresses?.allSatisfy(\.isLoopback) ?? false
+}
+
+private let endingSignals = [SIGTERM, SIGINT, SIGHUP]
+
+/// Waits for the first signal that asks the broker to stop. The signal also ends a start that waits for etcd.
+private func awaitSignal(on shard: Shard, _ interruption: StartInterruption, _ arrived: Rendezvous<Bool>) {
+    let end = { (_: Int32) in
+        interruption.interrupt()
+        arrived.put(true)
+        shard.stop()
+    }
+    do throws(SystemError) { try shard.onSignal(endingSignals, end) } catch { end(0) }
+}

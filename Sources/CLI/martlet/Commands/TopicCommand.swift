@@ -1,0 +1,18 @@
+import ArgumentParsing
+
+struct TopicCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "topic", abstract: "Create, list, describe, alter and delete topics",
+            examples: [
+                Example("create a topic with three partitions", "martlet topic create orders --partitions 3"),
+                Example("list all topics", "martlet topic list"),
+                Example("show partitions and their leaders", "martlet topic describe orders"),
+                Example("add partitions", "martlet topic alter orders --partitions 12"),
+            ],
+            subcommands: [
+                TopicCreateCommand.self, TopicListCommand.self, TopicDescribeCommand.self, TopicAlterCommand.self,
+                TopicDeleteCommand.self,
+            ], seeAlso: ["martlet produce", "martlet consume"])
+    }
+}

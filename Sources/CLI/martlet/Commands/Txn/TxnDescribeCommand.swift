@@ -1,0 +1,76 @@
+import Bytes
+import ArgumentParsing
+import KafkaClientCore
+import Runtime
+import TextFormats
+
+struct TxnDescribeCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "describe", abstract: "Show transactional ids, or the open transactions of a topic",
+            discussion: """
+                With --topic, the first row of each partition is the transaction that holds its last stable offset \
+                back: consumers with read_committed wait at its start offset. The age of the last record is taken \
+                from its timestamp, which the producer may have set.
+                """,
+            examples: [
+                Example("one id, with the partitions of its transaction", "martlet txn describe billing-1"),
+                Example("see what the consumers of a topic wait for", "martlet txn describe --topic orders"),
+            ], seeAlso: ["martlet txn list", "martlet txn abort"])
+    }
+
+    @Argument(isRequired: false, valueName: "ID", help: "Transactional ids.")
+    var ids: [String]
+    @Flag(help: "Write one JSON object per line.")
+    var json = false
+    @OptionGroup(title: "Partition options") var scope: PartitionOptions
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func validate() throws {
+        if ids.isEmpty == (scope.topic == nil) {
+            throw ValidationError("give either transactional ids or --topic", hint: "'martlet txn list' shows the ids.")
+        }
+    }
+
+    func run() throws {
+        try ClusterSession.run(connection) { session in
+            guard ids.isEmpty else { return describe(ids[...], session, hasFailed: false) }
+            session.survey(scope) { survey in
+                session.show(survey.rows, json: json)
+                for problem in survey.problems { session.report(problem) }
+                guard survey.problems.isEmpty else { return session.finish(.failure) }
+                if survey.rows.isEmpty, !json { session.terminal.writeError("no open transactions\n") }
+                session.finish()
+            }
+        }
+    }
+
+    private func describe(_ ids: ArraySlice<String>, _ session: ClusterSession, hasFailed: Bool) {
+        guard let id = ids.first else { return session.finish(hasFailed ? .failure : .success) }
+        session.client.describeTransaction(id) { result in
+            switch result {
+            case .failure(let error) where error.code == .closed || error.isOfConnection:
+                session.fail(error)
+            case .failure(let error):
+                session.report(error)
+                describe(ids.dropFirst(), session, hasFailed: true)
+            case .success(let transaction):
+                let found = session.orFail { (open: OpenTransactions) in
+                    show(transaction, open, session)
+                    describe(ids.dropFirst(), session, hasFailed: hasFailed || !open.problems.isEmpty)
+                }
+                session.client.openTransactions(in: transaction.partitions, completion: found)
+            }
+        }
+    }
+
+    private func show(_ transaction: TransactionDescription, _ found: OpenTransactions, _ session: ClusterSession) {
+        let open = Dictionary(grouping: found.transactions, by: \.partition)
+        let now = session.shard.wallClockMs
+        session.write(
+            json
+                ? "\(transaction.json(open, now: now))\n"
+                : transaction.text(open, now: now, session.terminal.outputStyle))
+        for problem in found.problems { session.report(problem) }
+    }
+}

@@ -1,0 +1,146 @@
+import KafkaConnections
+import ArgumentParsing
+import Cryptography
+import Glibc
+import KafkaClientCore
+import KafkaProtocol
+import SASL
+import TextFormats
+
+struct UserCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "user", abstract: "Add, list and delete the users who log in with a password",
+            discussion: "One password serves SCRAM-SHA-256, SCRAM-SHA-512, PLAIN and the schema registry.",
+            examples: [Example("asks for the password", "martlet user add alice")],
+            subcommands: [UserAddCommand.self, UserListCommand.self, UserDeleteCommand.self])
+    }
+}
+
+struct UserAddCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "add", abstract: "Add a user, or give one a new password",
+            discussion: "The password is asked for on a terminal; otherwise it is the first line of standard input.",
+            examples: [
+                Example("asks for the password", "martlet user add alice"),
+                Example("takes it from a file", "martlet user add alice < password.txt"),
+            ])
+    }
+
+    @Argument(help: "The name of the user.")
+    var user: String
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func run() throws {
+        let password = try readPassword()
+        try ClusterSession.run(connection) { session in
+            session.change(ScramMechanism.allCases[...], saying: "the user \(user.printable) has the password now") {
+                mechanism, then in
+                let salting = ScramSalting(randomBytes: .secureRandom(count: 17))
+                session.client.setPassword(password, of: user, for: mechanism, salting, completion: then)
+            }
+        }
+    }
+
+    private func readPassword() throws -> String {
+        func ask(_ prompt: String) -> String? { getpass(prompt).map { String(cString: $0) } }
+        let isAsked = Terminal.current().isInputInteractive
+        guard let password = isAsked ? ask("Password for \(user.printable): ") : readLine(), !password.isEmpty else {
+            throw ValidationError("the password is empty")
+        }
+        guard !isAsked || ask("Once more: ") == password else { throw ValidationError("the passwords differ") }
+        return password
+    }
+}
+
+struct UserListCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "list", abstract: "Show the users", examples: [Example("all users", "martlet user list")])
+    }
+
+    @Flag(help: "Write one JSON object per line.")
+    var json = false
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func run() throws {
+        try ClusterSession.run(connection) { session in
+            session.client.describeUsers(completion: session.orFail { show($0, session) })
+        }
+    }
+
+    private func show(_ users: [String: [ScramMechanism]], _ session: ClusterSession) {
+        let rows = users.mapValues { $0.map(\.sasl.rawValue).sorted() }.sorted { $0.key < $1.key }
+        if json {
+            for (user, mechanisms) in rows {
+                let row = JSON(members: ["user": .string(user), "mechanisms": .array(mechanisms.map(JSON.string))])
+                session.write("\(row)\n")
+            }
+        } else if rows.isEmpty {
+            session.terminal.writeError("there is no user\n")
+        } else {
+            var table = TextTable(["user", "mechanisms"])
+            for (user, mechanisms) in rows { table.append([user, mechanisms.joined(separator: ", ")]) }
+            session.write(table.text)
+        }
+        session.finish()
+    }
+}
+
+struct UserDeleteCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "delete", abstract: "Delete a user",
+            discussion: """
+                The user's ACLs stay. Open connections last until they have to log in again (connections.max.reauth.ms). \
+                Before it deletes the user that it logs in as, the command asks, or needs --yes.
+                """,
+            examples: [Example("no more logins", "martlet user delete alice")])
+    }
+
+    @Argument(help: "The name of the user.")
+    var user: String
+    @OptionGroup var confirmation: ConfirmationOptions
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    /// Whoever deletes another user keeps the right to add one, so only this can leave a cluster without an administrator.
+    private func confirmOwnDeletion() throws {
+        guard connection.settings.security.passwordUser == user else { return }
+        try confirmation.requireConfirmation(
+            warning: """
+                \(user.printable) is the user that you log in as. If there is no other administrator, nobody can add a user \
+                afterwards (docs/security/LOCKED-OUT.md has the way back)
+                """)
+    }
+
+    func run() throws {
+        try confirmOwnDeletion()
+        try ClusterSession.run(connection) { session in
+            session.client.describeUsers(
+                completion: session.orFail { users in
+                    guard let mechanisms = users[user] else {
+                        return session.fail(
+                            ClientError(.broker(.resourceNotFound), "there is no user \(user.printable)"))
+                    }
+                    session.change(mechanisms[...], saying: "deleted the user \(user.printable)") {
+                        session.client.deletePassword(of: user, for: $0, completion: $1)
+                    }
+                })
+        }
+    }
+}
+
+extension ClusterSession {
+    /// Makes a change for one mechanism after the other, and ends the command.
+    fileprivate func change(
+        _ mechanisms: ArraySlice<ScramMechanism>, saying success: String,
+        _ one: @escaping (ScramMechanism, @escaping (Result<Void, ClientError>) -> Void) -> Void
+    ) {
+        guard let mechanism = mechanisms.first else {
+            write(success + "\n")
+            return finish()
+        }
+        one(mechanism, orFail { self.change(mechanisms.dropFirst(), saying: success, one) })
+    }
+}

@@ -1,0 +1,152 @@
+import Bytes
+import ArgumentParsing
+import MartletConfiguration
+import KafkaClientCore
+import KafkaProtocol
+import Runtime
+
+/// Collects the facts about a cluster for a diagnosis, with one request after another. Facts whose request fails stay
+/// unknown.
+final class ClusterExamination {
+    private let session: ClusterSession
+    private let configuration: ClientConfiguration
+    private var facts: ClusterFacts
+    /// One client for each broker. It connects only to the address that the cluster advertises for that broker.
+    private var clients: [Client] = []
+
+    private init(_ session: ClusterSession, _ configuration: ClientConfiguration) {
+        self.session = session
+        self.configuration = configuration
+        facts = ClusterFacts(bootstrap: configuration.bootstrapServers)
+    }
+
+    static func facts(_ options: ConnectionOptions) throws -> ClusterFacts {
+        var examination: ClusterExamination?
+        try ClusterSession.run(options) { session in
+            let started = ClusterExamination(session, options.clientConfiguration)
+            examination = started
+            started.start()
+        }
+        return examination?.facts ?? ClusterFacts(bootstrap: options.bootstrap.endpoints)
+    }
+
+    private func start() {
+        // A refusal is a finding here.
+        session.client.onRefusal = nil
+        session.client.describeCluster { result in
+            switch result {
+            case .failure(let error):
+                self.facts.failure = error
+                self.end()
+            case .success(let cluster):
+                self.facts.id = cluster.clusterId
+                self.facts.nodes = cluster.brokers.values.sorted { $0.nodeId < $1.nodeId }.map {
+                    var node = ClusterFacts.Node(id: $0.nodeId, endpoint: $0.endpoint)
+                    node.replicaCount = cluster.replicaCount(of: node.id)
+                    return node
+                }
+                self.askFenced(cluster)
+            }
+        }
+    }
+
+    private func askFenced(_ cluster: ClusterMetadata) {
+        session.client.describeBrokers { result in
+            if case .success(let brokers) = result { self.facts.fenced = brokers.filter(\.isFenced) }
+            self.session.client.describeAcls { result in
+                self.facts.acls = (try? result.get()) ?? []
+                self.askMinimums(cluster)
+            }
+        }
+    }
+
+    private func end() {
+        for client in clients { client.close() }
+        session.finish()
+    }
+
+    private func askMinimums(_ cluster: ClusterMetadata) {
+        session.readMinimums(of: cluster.topics.keys.sorted()) { minimums in
+            self.facts.partitions = ClusterFacts.Partitions(cluster, minimums: minimums)
+            self.session.client.awaitedBrokers(of: cluster.offlineTopics) { awaited in
+                self.facts.partitions.awaited = awaited
+                self.askTime()
+            }
+        }
+    }
+
+    private func askTime() {
+        let (sentAt, sentTime) = (MonotonicTime.current(), session.shard.wallClockMs)
+        session.client.controllerTime { result in
+            if case .success(let answer?) = result {
+                let half = (MonotonicTime.current() - sentAt).milliseconds / 2
+                self.facts.skew = ClusterFacts.Skew(
+                    controller: answer.controller, ahead: answer.time - (sentTime + half), uncertainty: half + 2)
+            }
+            self.askNode(0)
+        }
+    }
+
+    private func askNode(_ index: Int) {
+        guard index < facts.nodes.count else { return end() }
+        var configuration = configuration
+        configuration.bootstrapServers = [facts.nodes[index].endpoint]
+        let client = Client(loop: session.loop, configuration: configuration, seed: .random(in: 0 ... .max))
+        clients.append(client)
+        // This request reaches whatever broker answers at the address, because the client knows no other address yet.
+        client.describeFeatures { result in
+            switch result {
+            case .failure(let error):
+                self.facts.nodes[index].failure = error
+                self.askNode(index + 1)
+            case .success(let features):
+                self.facts.nodes[index].features = features
+                self.askIdentity(index, client)
+            }
+        }
+    }
+
+    private func askIdentity(_ index: Int, _ client: Client) {
+        client.describeCluster(topics: []) { result in
+            if case .success(let cluster) = result { self.facts.nodes[index].clusterId = cluster.clusterId }
+            guard self.facts.nodes[index].clusterId == self.facts.id else { return self.askNode(index + 1) }
+            self.askSettings(index, client)
+        }
+    }
+
+    /// Asks for the settings of the expected broker. Any other broker refuses to describe them, so this shows whether
+    /// the address leads to the right one.
+    private func askSettings(_ index: Int, _ client: Client) {
+        let id = facts.nodes[index].id
+        client.describeSettings(of: [.broker(id)], names: ["node.id", BrokerKeys.authorizerMode]) { results in
+            switch results.first {
+            case .success(let settings)?:
+                self.facts.nodes[index].isItself = true
+                if settings.contains(where: { $0.value == "observe" }) { self.facts.observesAcls = true }
+            case .failure(let error)? where error.code == .broker(.invalidRequest):
+                self.facts.nodes[index].isItself = false
+            case .failure?, nil: break
+            }
+            client.describeLogDirectories(of: id) { result in
+                switch result {
+                case .success(let directories): self.facts.nodes[index].directories = directories
+                case .failure(let error): self.facts.nodes[index].directoryFailure = error
+                }
+                self.askEtcd(index, client)
+            }
+        }
+    }
+
+    private func askEtcd(_ index: Int, _ client: Client) {
+        client.etcdProblems(of: facts.nodes[index].id) { result in
+            if case .success(let problems) = result { self.facts.nodes[index].etcdProblems = problems }
+            self.askNode(index + 1)
+        }
+    }
+}
+
+extension ClusterMetadata {
+    fileprivate func replicaCount(of node: Int32) -> Int {
+        topics.values.reduce(0) { count, topic in count + topic.partitions.count { $0.replicas.contains(node) } }
+    }
+}

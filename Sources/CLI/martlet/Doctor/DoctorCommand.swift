@@ -1,0 +1,91 @@
+import ArgumentParsing
+import MartletConfiguration
+import Runtime
+
+struct DoctorCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "doctor", abstract: "Find out what is wrong with a machine, a configuration or a cluster",
+            discussion: """
+                Without --bootstrap this command checks the machine for a broker with the given options: limits, \
+                memory, the clock, the disk and the duration of its syncs, addresses, and conflicting settings. It can \
+                run while the broker runs, and leaves nothing behind. With --bootstrap it checks a running cluster: \
+                whether its advertised addresses can be reached, clocks, versions, partitions and disks. With \
+                --bootstrap and options of a broker it checks both.
+                Each finding comes with a solution. The command ends with status 1 if there is an error.
+                """,
+            examples: [
+                Example("check before a broker starts", "martlet doctor --listen localhost:9092 --data ./data"),
+                Example("check the installed service", "sudo martlet doctor --config /etc/martlet/server.properties"),
+                Example(
+                    "check a running cluster, for monitoring", "martlet doctor --bootstrap localhost:9092 --json"),
+            ], seeAlso: ["martlet server", "martlet cluster", "martlet log verify"])
+    }
+
+    @OptionGroup var broker: BrokerOptions
+    @Option(
+        name: .customLong("bootstrap", short: "b", aliases: ["bootstrap-server"]), valueName: "HOST:PORT",
+        help: "A running cluster to check: one broker, or several separated by commas.")
+    var bootstrap: BootstrapServers?
+    @Option(valueName: "FILE", kind: .file, help: "Kafka's client settings for the cluster to check.")
+    var commandConfig: String?
+    @Option(valueName: "NAME", help: "A cluster of 'martlet profile list' to check.")
+    var profile: String?
+    @Option(valueName: "SECONDS", help: "How long to wait for each broker.")
+    var timeout = 10
+    @Flag(help: "End with status 1 for warnings, too.")
+    var strict = false
+    @Flag(help: "Write a JSON object.")
+    var json = false
+
+    func validate() throws {
+        guard timeout > 0 else { throw ValidationError("--timeout must be at least 1") }
+    }
+
+    func run() throws {
+        var diagnosis = Diagnosis()
+        let namesCluster = bootstrap != nil || commandConfig != nil || profile != nil
+        if !namesCluster || !broker.isEmpty { diagnosis.examineHere(broker) }
+        if namesCluster {
+            var connection = ConnectionOptions()
+            (connection.commandConfig, connection.profile, connection.timeout) = (commandConfig, profile, timeout)
+            try connection.chooseCluster(given: bootstrap)
+            diagnosis.examine(try ClusterExamination.facts(connection))
+        }
+        let terminal = Terminal.current()
+        try terminal.write(json ? diagnosis.json : Array(diagnosis.text(terminal.outputStyle).utf8))
+        if !diagnosis.isHealthy(isStrict: strict) { throw ExitCode.failure }
+    }
+}
+
+extension Diagnosis {
+    /// Checks this machine for a broker with these options.
+    mutating func examineHere(_ options: BrokerOptions) {
+        let configuration = readConfiguration(options)
+        let paths = configuration?.logDirectories ?? options.data?.split(separator: ",").map(String.init) ?? []
+        let directories = paths.map { DirectoryFacts.read(absolutePath($0)) }
+        let machine = MachineFacts.read()
+        examine(machine, configuration, partitionCount: directories.reduce(0) { $0 + $1.partitionCount })
+        if let configuration { examine(configuration) }
+        examine(directories, configuration, now: machine.clock.now)
+        if let configuration {
+            examine(
+                ListenerFacts.read(configuration), holders: directories.compactMap(\.holder),
+                hasOptions: !options.isEmpty)
+            examine(SecurityFacts.read(configuration), now: machine.clock.now / 1_000)
+        }
+    }
+
+    private mutating func readConfiguration(_ options: BrokerOptions) -> BrokerConfiguration? {
+        do {
+            return try BrokerConfiguration(try options.configurationInput())
+        } catch let problems as ConfigurationProblems {
+            examine(problems)
+        } catch {
+            find(
+                .error, "settings.file", "--config: \(error)", why: "The broker does not start.",
+                fix: "name a file that this user can read")
+        }
+        return nil
+    }
+}

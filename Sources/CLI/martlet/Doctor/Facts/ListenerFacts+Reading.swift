@@ -1,0 +1,56 @@
+import MartletConfiguration
+import Glibc
+import Runtime
+
+extension ListenerFacts {
+    /// Reads the facts about all addresses on which a broker would listen, for Kafka's protocol and for HTTP.
+    static func read(_ configuration: BrokerConfiguration) -> [ListenerFacts] {
+        var all: [ListenerFacts] = []
+        for listener in configuration.listeners {
+            var facts = ListenerFacts(
+                name: listener.name, key: "listeners", address: HostPort(host: listener.host, port: listener.port))
+            facts.probe()
+            facts.isEncrypted = listener.securityProtocol.usesTLS
+            facts.authenticates = configuration.settings.authenticates(on: listener)
+            facts.advertised = configuration.advertisedAddress(of: listener).map { address in
+                let told = HostPort(host: address.isWildcard ? ProcessSetup.hostName : address.host, port: address.port)
+                return Advertised(
+                    address: told, addresses: (try? told.resolve()) ?? [],
+                    isNamed: configuration.advertisedListeners != nil && !address.isWildcard)
+            }
+            all.append(facts)
+        }
+        for listener in configuration.observability.httpListeners {
+            var facts = ListenerFacts(
+                name: "HTTP", key: "martlet.http.listeners", address: HostPort(host: listener.host, port: listener.port)
+            )
+            facts.probe()
+            all.append(facts)
+        }
+        for listener in configuration.registryListeners {
+            var facts = ListenerFacts(
+                name: "registry", key: "martlet.registry.listeners",
+                address: HostPort(host: listener.host, port: listener.port))
+            facts.probe()
+            (facts.isEncrypted, facts.authenticates) = (listener.usesTLS, !configuration.admitsAnonymous)
+            all.append(facts)
+        }
+        return all
+    }
+
+    /// Tries to listen on the address, and stops at once.
+    private mutating func probe() {
+        do throws(ResolutionError) {
+            addresses = try address.resolve()
+        } catch {
+            outcome = .unresolved(error.reason)
+            return
+        }
+        do throws(SystemError) {
+            let sockets = try ListeningSocket.listen(onAll: addresses, backlog: 1).sockets
+            for socket in sockets { socket.close() }
+        } catch {
+            outcome = error.code == EADDRINUSE ? .taken(.listening(onPort: address.port)) : .failed(error)
+        }
+    }
+}

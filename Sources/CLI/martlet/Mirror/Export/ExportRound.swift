@@ -1,0 +1,212 @@
+import Bytes
+import MartletConfiguration
+import KafkaClientCore
+import KafkaProtocol
+import Mirroring
+
+/// One round of an export: it surveys both clusters, creates and aligns the copies, hands new partitions to the copier, and commits
+/// the offsets of groups. No topic of the target is changed before it is known to have only this mirror's records.
+final class ExportRound {
+    /// A copy has so many replicas if the target has the brokers, or more if its source has.
+    private static let replicationFactor: Int16 = 3
+
+    /// A partition that both clusters have.
+    struct Pair {
+        let partition: TopicPartition
+        let topic: SourceTopic
+        let copy: SourceTopic
+        var source: Range<Int64> = 0..<0
+        var target: Range<Int64> = 0..<0
+    }
+
+    let copier: ExportCopier
+    /// The journal's tables that the copier has not got, by the partitions of the copies; nil until it was read.
+    var stored: [TopicPartition: OffsetTable]?
+    unowned let export: MirrorExport
+    /// The partitions whose positions the source had refused before this round asked for its bounds.
+    let outOfRange: Set<TopicPartition>
+    var topics: [(source: SourceTopic, copy: SourceTopic)] = []
+    var pairs: [Pair] = []
+    /// Whether every selected partition is being copied.
+    var isComplete = true
+    var reader: AnyObject?
+    private var completion: ((Result<Bool, ExportTrouble>) -> Void)?
+
+    init(_ export: MirrorExport, _ copier: ExportCopier, stored: [TopicPartition: OffsetTable]?) {
+        (self.export, self.copier, self.stored) = (export, copier, stored)
+        outOfRange = Set(copier.copies.filter(\.value.isOutOfRange).keys)
+    }
+
+    /// - Parameter completion: is told whether the round was complete. It is not called if the copier is closed before.
+    func run(completion: @escaping (Result<Bool, ExportTrouble>) -> Void) {
+        self.completion = completion
+        // The target's id and its brokers are needed from the first round on.
+        export.target.describeCluster(topics: [], completion: step(ExportTrouble.target) { [self] _ in surveySource() })
+    }
+
+    private func surveySource() {
+        export.source.survey(
+            export.settings.topics,
+            completion: step(ExportTrouble.source) { [self] cluster, topics in
+                guard cluster.clusterId == nil || cluster.clusterId != export.target.metadata.clusterId else {
+                    throw ExportTrouble.refusal(
+                        "\(export.settings.source) is the target itself", advice: "-b names the cluster to copy into.")
+                }
+                for remark in export.settings.topics.remarks(on: cluster.topics.keys) { export.note(remark) }
+                let selected = topics.filter(isNoLoop)
+                if stored == nil {
+                    takeOver { [self] in surveyCopies(of: selected) }
+                } else {
+                    surveyCopies(of: selected)
+                }
+            })
+    }
+
+    /// Returns a completion that goes on with the round, or ends it.
+    func step<Value>(_ side: @escaping (ClientError) -> ExportTrouble, _ next: @escaping (Value) throws -> Void) -> (
+        Result<Value, ClientError>
+    ) -> Void {
+        { [self] result in
+            guard !copier.isClosed, completion != nil else { return }
+            do { try next(result.mapError(side).get()) } catch {
+                finish(.failure(error as? ExportTrouble ?? .doubt("\(error)")))
+            }
+        }
+    }
+
+    func finish(_ result: Result<Bool, ExportTrouble>) {
+        reader = nil
+        completion.take()?(result)
+    }
+
+    private func isNoLoop(_ topic: SourceTopic) -> Bool {
+        let cluster = export.target.metadata.clusterId ?? ""
+        guard export.settings.topics.closesLoop(topic.name, settings: topic.settings, targetCluster: cluster) else {
+            return true
+        }
+        export.note("topic \(topic.name) is not copied: it has come from the target")
+        return false
+    }
+
+    /// Fences whoever ran the mirror before, which ends their transaction, and only then reads the journal.
+    private func takeOver(then: @escaping () -> Void) {
+        let settings = [
+            (TopicKey.cleanupPolicy.name, "compact"), (TopicKey.segmentBytes.name, "\(16 << 20)"),
+        ]
+        let journal = NewTopic(
+            name: export.journalName, partitionCount: 1, replicationFactor: replicas(atLeast: 1),
+            configuration: settings)
+        create([journal]) { [self] in
+            copier.producer.initTransactions(
+                completion: step(ExportRound.doubting) { [self] in
+                    reader = JournalReading(
+                        journal.name, client: export.target,
+                        completion: step(ExportRound.doubting) { [self] tables in
+                            stored = tables
+                            then()
+                        })
+                })
+        }
+    }
+
+    /// A producer is initialized only once, so the next attempt needs another copier.
+    private static func doubting(_ error: ClientError) -> ExportTrouble {
+        error.isRetriable ? .doubt("the target: \(error)") : .target(error)
+    }
+
+    private func replicas(atLeast count: Int16) -> Int16 {
+        min(max(count, ExportRound.replicationFactor), Int16(clamping: max(export.target.metadata.brokers.count, 1)))
+    }
+
+    private func create(_ new: [NewTopic], then: @escaping () -> Void) {
+        guard !new.isEmpty else { return then() }
+        export.target.createTopics(new) { [self] results in
+            var outcome = Result<Void, ClientError>.success(())
+            for case .failure(let error) in results.map(\.result) where error.code != .broker(.topicAlreadyExists) {
+                outcome = .failure(error)
+            }
+            step(ExportTrouble.target, then)(outcome)
+        }
+    }
+
+    /// A new copy gets its settings in the next round, when the target has told its keys and defaults, and before any record.
+    private func surveyCopies(of sources: [SourceTopic]) {
+        let selection = export.settings.topics
+        let names = Set(sources.map { selection.targetName(of: $0.name) })
+        if sources.isEmpty { export.note("no topic of the source matches \(selection.included)") }
+        export.target.survey(
+            where: names.contains,
+            completion: step(ExportTrouble.target) { [self] _, found in
+                let copies = Dictionary(found.map { ($0.name, $0) }) { first, _ in first }
+                for (partition, copy) in copier.copies
+                where copies[copy.name.topic]?.id.mayBe(copy.table.targetId) != true {
+                    throw ExportTrouble.doubt("\(partition.topic) or its copy was deleted")
+                }
+                var missing: [NewTopic] = []
+                for source in sources {
+                    let name = selection.targetName(of: source.name)
+                    if let copy = copies[name] {
+                        topics.append((source, copy))
+                    } else {
+                        let replicas = replicas(atLeast: source.replicationFactor)
+                        missing.append(
+                            NewTopic(name: name, partitionCount: source.partitionCount, replicationFactor: replicas))
+                    }
+                }
+                isComplete = missing.isEmpty
+                create(missing, then: findBounds)
+            })
+    }
+
+    private func findBounds() {
+        pairs = topics.flatMap { topic, copy in
+            (0..<min(topic.partitionCount, copy.partitionCount)).map {
+                Pair(partition: TopicPartition(topic: topic.name, partition: $0), topic: topic, copy: copy)
+            }
+        }
+        let partitions = pairs.map(\.partition)
+        export.source.bounds(
+            of: partitions,
+            completion: step(ExportTrouble.source) { [self] sources in
+                export.target.bounds(
+                    of: partitions.map(export.copyName),
+                    completion: step(ExportTrouble.target) { [self] targets in
+                        for (index, partition) in partitions.enumerated() {
+                            pairs[index].source = sources[partition] ?? 0..<0
+                            pairs[index].target = targets[export.copyName(of: partition)] ?? 0..<0
+                        }
+                        try checkPartitions()
+                    })
+            })
+    }
+
+    /// Gives the copies the settings and the number of partitions that their sources have.
+    func align(_ rest: ArraySlice<(source: SourceTopic, copy: SourceTopic)>, then: @escaping () -> Void) {
+        for (index, (source, copy)) in zip(rest.indices, rest) {
+            let (changes, remarks) = source.changes(ofExported: copy, overrides: export.settings.topicOverrides)
+            for remark in remarks { export.note(remark) }
+            let next = step(ExportRound.refusingSettings) { [self] in align(rest[(index + 1)...], then: then) }
+            let widen = { [self] in
+                guard source.partitionCount > copy.partitionCount else { return next(.success(())) }
+                isComplete = false
+                export.target.createPartitions(of: copy.name, count: source.partitionCount) { result in
+                    // A broker's metadata may not show yet what the round before has added.
+                    next(result.flatMapError { $0.code == .broker(.invalidPartitions) ? .success(()) : .failure($0) })
+                }
+            }
+            if !changes.isEmpty {
+                return export.target.alterSettings(
+                    of: .topic(copy.name), changes.map(SettingOverride.init),
+                    completion: step(ExportRound.refusingSettings, widen))
+            }
+            if source.partitionCount > copy.partitionCount { return widen() }
+        }
+        then()
+    }
+
+    private static func refusingSettings(_ error: ClientError) -> ExportTrouble {
+        [.broker(.invalidConfig), .broker(.policyViolation)].contains(error.code)
+            ? .refusal("\(error)", advice: "--set KEY=VALUE gives the copies another value than the source has.")
+            : .target(error)
+    }
+}

@@ -1,0 +1,213 @@
+import Bytes
+import ArgumentParsing
+import KafkaClientCore
+import KafkaMessages
+import Mirroring
+import Runtime
+
+struct MirrorPromoteCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "promote", abstract: "End the copying, and let the copies take records",
+            discussion: """
+                Stop the producers and consumers at the source first. The command waits until all records are copied, no \
+                transaction is open and the source has been quiet for a while; then it copies the offsets of groups once more, and \
+                promotes. Producers that have come here early wait until then. A promotion cannot be undone, and what is written \
+                to the source afterwards is not copied.
+                """,
+            examples: [
+                Example("all topics of a mirror", "martlet mirror promote kafka.example"),
+                Example("one topic, while the others are still copied", "martlet mirror promote kafka.example orders"),
+                Example("the source is lost: take what there is", "martlet mirror promote kafka.example --now"),
+            ], seeAlso: ["martlet mirror status"])
+    }
+
+    @Argument(valueName: "MIRROR", help: "The mirror.")
+    var name: String
+    @Argument(isRequired: false, valueName: "TOPIC", help: "Only these copies, by their names in this cluster.")
+    var topics: [String]
+    @Flag(help: "Do not wait for the source. Open transactions are aborted, and the command says what is missing.")
+    var now = false
+    @Option(valueName: "SECONDS", help: "For how long the source must have taken no record.")
+    var quiet: UInt16 = 3
+    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+
+    func run() throws {
+        try ClusterSession.runOnMirrors(connection) { session in
+            let promotion = Promotion(of: name, topics: topics, quietMs: Int64(quiet) * 1_000, session)
+            if now { promotion.promoteNow() } else { promotion.awaitEnd() }
+        }
+    }
+}
+
+/// One run of `martlet mirror promote`.
+private final class Promotion {
+    private let name: String
+    private let topics: [String]
+    private let quietMs: Int64
+    private let session: ClusterSession
+    private let notice: WaitNotice
+    private let progress: ProgressLine
+
+    init(of name: String, topics: [String], quietMs: Int64, _ session: ClusterSession) {
+        (self.name, self.topics, self.quietMs, self.session) = (name, topics, quietMs, session)
+        (notice, progress) = (WaitNotice(session.terminal), ProgressLine(session: session, verb: "copied"))
+    }
+
+    /// The status of the chosen topics alone.
+    private func chosen(_ status: MirrorStatus) -> MirrorStatus {
+        var chosen = status
+        chosen.topics.removeAll { !topics.isEmpty && !topics.contains($0.name) }
+        return chosen
+    }
+
+    // MARK: With the source
+
+    func awaitEnd() {
+        session.watch(mirror: name) { [self] all in
+            let status = chosen(all)
+            if refuse(status) { return true }
+            let reasons = status.obstacles(quietMs: quietMs)
+            let advice = "'\(session.hint("martlet mirror promote \(name) TOPIC --now"))' gives up waiting for a topic"
+            notice.tell(status.isTroubled ? reasons + [advice] : reasons, clearing: progress)
+            progress.show("\(counted(status.lag, "offset")) behind")
+            guard reasons.isEmpty else { return false }
+            session.synchronize(mirror: name) { [self] all in
+                // The last round may have found records, partitions or topics that are new.
+                let again = chosen(all)
+                let isSame = again.rows.map(\.partition.verifiedOffset) == status.rows.map(\.partition.verifiedOffset)
+                if isSame, again.problem == nil, again.obstacles(quietMs: quietMs).isEmpty {
+                    promote(after: again)
+                } else {
+                    awaitEnd()
+                }
+            }
+            return true
+        }
+    }
+
+    /// Ends the command if waiting cannot help.
+    private func refuse(_ status: MirrorStatus) -> Bool {
+        let states = Set(status.rows.map(\.partition.copyState))
+        guard status.mirrorState == .paused || states.contains(.halted) else { return false }
+        progress.clear()
+        if states.contains(.halted) {
+            session.refuse(
+                status.troubles.joined(separator: "; "), advice: String(status.haltAdvice(session.hint).dropLast()))
+        } else {
+            session.refuse(
+                "\(name) is paused",
+                advice: "Run '\(session.hint("martlet mirror resume \(name)"))' first, or add --now.")
+        }
+        return true
+    }
+
+    // MARK: Without the source
+
+    /// The producers of the source are forgotten with the promotion, so the leaders are asked for them before it.
+    func promoteNow() {
+        session.send(MirrorCommand(.describe, name)) { [self] mirrors in
+            let all = mirrors.first ?? MirrorStatus()
+            let status = chosen(all)
+            guard
+                status.rows.contains(where: {
+                    $0.partition.copyState != .promoted && !$0.partition.transactions.isEmpty
+                })
+            else {
+                return promote(after: status, warnings: status.losses)
+            }
+            let partitions = all.rows.filter { $0.partition.copyState != .promoted }.map {
+                TopicPartition(topic: $1.name, partition: $2.index)
+            }
+            session.client.openTransactions(
+                in: Set(partitions),
+                completion: session.orFail { [self] found in
+                    let torn = found.transactions.filter { open in
+                        status.topics.contains { $0.name == open.partition.topic }
+                    }.compactMap { open in
+                        let ended = found.partitions(pastTransaction: open).map(\.description)
+                        return ended.isEmpty
+                            ? nil
+                            : "the copy has only a part of a transaction of producer \(open.producerId): it has ended in \(named(ended)), "
+                                + "and not in \(open.partition)"
+                    }
+                    promote(after: status, warnings: status.losses + torn)
+                })
+        }
+    }
+
+    // MARK: The promotion
+
+    private func promote(after before: MirrorStatus, warnings: [String] = []) {
+        session.send(MirrorCommand(.promote, name, topics: topics)) { [self] _ in
+            let began = session.shard.now
+            session.watch(mirror: name) { [self] all in
+                let status = chosen(all)
+                let open = status.rows.filter { $0.partition.copyState != .promoted }.map(\.name)
+                if !open.isEmpty, session.shard.now - began > .seconds(2) {
+                    notice.tell(
+                        ["\(named(open)): a leader here and its in-sync replicas must store the end"],
+                        clearing: progress)
+                }
+                if open.isEmpty { report(status, warnings + status.gapLines + status.abortedLines + before.remarks) }
+                return open.isEmpty
+            }
+        }
+    }
+
+    private func report(_ status: MirrorStatus, _ warnings: [String]) {
+        progress.clear()
+        var table = TextTable(["partition", "copy ends at", "missing"], indentation: 2)
+        for (name, _, partition) in status.rows {
+            table.append([name, "\(partition.verifiedOffset)", partition.lag.map { "\($0)" } ?? "unknown"])
+        }
+        session.write(
+            "promoted \(counted(status.topics.count, "topic")) of \(name)\n" + (table.isEmpty ? "" : table.text))
+        session.write(warnings.map { "\($0.printable)\n" }.joined())
+        session.finish()
+    }
+}
+
+extension MirrorStatus {
+    /// Why the copy cannot be called complete yet.
+    ///
+    /// - Parameter quietMs: for how long the source must have taken no record.
+    func obstacles(quietMs: Int64) -> [String] {
+        guard !isTroubled else { return troubles }
+        let open = rows.filter { $0.partition.copyState == .copying }
+        let checks: [(reason: String, applies: (PartitionCopyStatus) -> Bool)] = [
+            ("the source does not answer", { $0.answerAgeMs > 2_000 }),
+            (
+                "records are still being copied, or the source's producers have only just stopped",
+                { $0.lag != 0 || $0.quietMs < quietMs }
+            ),
+            ("a transaction is open at the source", { !$0.transactions.isEmpty }),
+        ]
+        for check in checks {
+            let topics = Set(open.filter { check.applies($0.partition) }.map(\.topic.name)).sorted()
+            if !topics.isEmpty { return ["\(named(topics)): \(check.reason)"] }
+        }
+        return []
+    }
+
+    /// What may be missing beyond the offsets that the source was last seen to have.
+    fileprivate var losses: [String] {
+        let open = rows.filter { $0.partition.copyState != .promoted }
+        let (unknown, silent) = (
+            open.filter { $0.partition.answerAgeMs < 0 }, open.filter { $0.partition.answerAgeMs > 2_000 }
+        )
+        var lines: [String] = []
+        if let longest = silent.map(\.partition.answerAgeMs).max() {
+            lines.append(
+                "\(named(silent.map(\.name))): the source last answered \(Waiting.text(longest)) ago; what it took since is missing too"
+            )
+        }
+        if !unknown.isEmpty {
+            lines.append(
+                "\(named(unknown.map(\.name))): the source has not answered since the leader here began; how much is missing is not known"
+            )
+        }
+        return open.isEmpty
+            ? [] : lines + ["groups go on where they were at the mirror's last round, and may read records again"]
+    }
+}

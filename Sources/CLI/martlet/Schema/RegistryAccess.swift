@@ -1,0 +1,44 @@
+import KafkaConnections
+import HTTPClient
+import Runtime
+import SASL
+import TLS
+import TextFormats
+
+/// How a command trusts a registry and logs in there: as at the brokers, unless its settings say otherwise.
+struct RegistryAccess {
+    /// USER:PASSWORD, if the registry has a login of its own.
+    let userInfo: String?
+    private(set) var authorities: String?
+    private var inherited: (login: LoginMethod, pool: BlockingPool)?
+
+    init(to url: String, _ settings: ClientSettings) throws {
+        userInfo = settings["basic.auth.user.info"] ?? settings["schema.registry.basic.auth.user.info"]
+        // The brokers' password is never sent in the clear.
+        guard url.hasPrefix("https://") else { return }
+        let trusted = try TLSSettings { settings["schema.registry." + $0] ?? settings[$0] }.authorities()
+        if !trusted.isEmpty { authorities = trusted.map(\.pem).joined() }
+        if let login = settings.security.login, !url.contains("@") {
+            inherited = (login, try BlockingPool(name: "login", threads: 1))
+        }
+    }
+
+    /// May wait for a token.
+    func prepare(_ request: inout HTTPClientRequest) throws {
+        request.authorities = authorities
+        if let value = try authorization() { request.headers.append(("Authorization", value)) }
+    }
+
+    private func authorization() throws -> String? {
+        if let userInfo { return "Basic " + Base64.encode(userInfo.utf8) }
+        guard let inherited else { return nil }
+        var outcome: CredentialSource.Outcome?
+        try Shard.run(name: "login") { shard in
+            CredentialSource(inherited.login, on: shard, pool: inherited.pool).get {
+                outcome = $0
+                shard.stop()
+            }
+        }
+        return try outcome?.get().httpAuthorization
+    }
+}

@@ -1,0 +1,37 @@
+import ArgumentParsing
+
+/// For commands that delete something for good. They ask first on a terminal.
+struct ConfirmationOptions: ParsableArguments {
+    @Flag(name: .long(short: "y"), help: "Do not ask before deleting.")
+    var yes = false
+
+    /// To be called before the session begins, so that Ctrl-C still ends the command.
+    ///
+    /// - Parameter subject: what is deleted, as in "Delete the group billing?".
+    /// - Throws: `ExitCode.failure` unless the answer is yes.
+    func confirmDeletion(of subject: String, at cluster: String) throws {
+        let terminal = Terminal.current()
+        guard !yes, terminal.isInputInteractive, terminal.isErrorInteractive else { return }
+        try ask("Delete \(subject.printable), at \(cluster)? This cannot be undone.", on: terminal)
+    }
+
+    /// Like `confirmDeletion`, for what a script too must not do by accident: without a terminal it needs `--yes`.
+    func requireConfirmation(warning: String) throws {
+        let terminal = Terminal.current()
+        guard !yes else { return }
+        guard terminal.isInputInteractive else { throw ValidationError("\(warning). Add --yes to delete it") }
+        try ask("\(warning). Delete it?", on: terminal)
+    }
+
+    private func ask(_ question: String, on terminal: Terminal) throws {
+        terminal.writeError("\(question) [y/N] ")
+        if ["y", "yes"].contains(readLine()?.trimmingSpace.lowercased()) { return }
+        terminal.writeError("nothing is deleted\n")
+        throw ExitCode.failure
+    }
+}
+
+/// Names with their noun, all of them: "the topic a", "the topics a, b".
+func listed(_ noun: String, _ names: [String]) -> String {
+    "the \(noun)\(names.count == 1 ? "" : "s") \(names.joined(separator: ", "))"
+}

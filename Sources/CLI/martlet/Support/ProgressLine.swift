@@ -1,0 +1,68 @@
+import ArgumentParsing
+import Runtime
+
+/// Shows the progress of long work on a terminal, in one line that is overwritten.
+///
+/// Not to be used if the output goes to a terminal, too: the line would appear in the middle of it.
+final class ProgressLine {
+    private let session: ClusterSession
+    private let verb: String
+    private let startedAt: MonotonicTime
+    private var shownAt: MonotonicTime
+    private var isShown = false
+    private let isEnabled: Bool
+
+    /// - Parameters:
+    ///   - verb: what happens to the counted records: `written` or `read`.
+    ///   - isEnabled: false to show nothing.
+    init(session: ClusterSession, verb: String, isEnabled: Bool = true) {
+        self.session = session
+        self.verb = verb
+        self.isEnabled = isEnabled && session.terminal.showsProgress
+        startedAt = session.shard.now
+        shownAt = startedAt
+    }
+
+    /// Updates the count. It is shown at most once per second, and not in the first second.
+    func count(_ count: Int) {
+        guard isEnabled, session.shard.now - shownAt >= .seconds(1) else { return }
+        shownAt = session.shard.now
+        let seconds = Double((shownAt - startedAt).nanoseconds) / 1e9
+        let rate = Int(Double(count) / max(seconds, 0.001))
+        show("\(counted(count, "record")) \(verb), \(grouped(rate)) per second")
+    }
+
+    /// Shows another text at once.
+    func show(_ text: String) {
+        guard isEnabled else { return }
+        isShown = true
+        session.terminal.writeError(Terminal.lineEraser + session.terminal.errorStyle.dim(text))
+    }
+
+    /// Removes the line. To be called before anything else is printed.
+    func clear() {
+        if isShown { session.terminal.writeError(Terminal.lineEraser) }
+        isShown = false
+    }
+}
+
+/// `1 record`, `12,345 records`.
+func counted(_ count: some BinaryInteger, _ noun: String) -> String {
+    "\(grouped(count)) \(noun)\(count == 1 ? "" : "s")"
+}
+
+/// The first few names, and how many more there are.
+func named(_ names: [String]) -> String {
+    let shown = names.prefix(5).joined(separator: ", ")
+    return names.count > 5 ? "\(shown) and \(grouped(names.count - 5)) more" : shown
+}
+
+/// A number with commas between thousands.
+func grouped(_ number: some BinaryInteger) -> String {
+    var text = ""
+    for (index, digit) in String(number).reversed().enumerated() {
+        if index > 0, index % 3 == 0, digit != "-" { text.append(",") }
+        text.append(digit)
+    }
+    return String(text.reversed())
+}

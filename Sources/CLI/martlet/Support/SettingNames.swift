@@ -1,0 +1,39 @@
+import ArgumentParsing
+import MartletConfiguration
+import KafkaClientCore
+
+extension SettingsOwner {
+    /// The names of the settings that this owner can have. Empty if they depend on the broker.
+    private var knownSettings: [String] {
+        switch self {
+        case .topic: TopicKey.allCases.map(\.name)
+        case .group: GroupKey.all.map(\.name)
+        case .broker, .brokerDefaults: BrokerKeys.all.map(\.name)
+        case .brokerLoggers: []
+        }
+    }
+
+    /// `Did you mean retention.ms?`; nil if all names are known, or if no known name is similar.
+    func suggestion(for names: [String]) -> String? {
+        let known = knownSettings
+        let meant = names.filter { !known.contains($0) }.compactMap { nearest(to: $0, among: known) }
+        return meant.isEmpty ? nil : "Did you mean \(meant.joined(separator: ", "))?"
+    }
+}
+
+extension ClusterSession {
+    /// Prints why settings were refused, and suggests similar names.
+    func report(_ error: ClientError, changing names: [String], of resource: SettingsOwner) {
+        report(error)
+        guard case .broker = error.code, let suggestion = resource.suggestion(for: names) else { return }
+        terminal.writeError("\(suggestion)\n")
+    }
+
+    /// Prints what was changed, and suggests similar names: brokers accept unknown names for their own settings, and
+    /// unset any name.
+    func report(_ changes: [SettingOverride], of resource: SettingsOwner) {
+        write(changes.map { $0.report(for: resource) }.joined())
+        guard let suggestion = resource.suggestion(for: changes.map(\.name)) else { return }
+        terminal.writeError("There is no such setting. \(suggestion)\n")
+    }
+}

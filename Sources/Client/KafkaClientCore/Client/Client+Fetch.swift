@@ -1,0 +1,117 @@
+import KafkaConnections
+import Bytes
+import KafkaProtocol
+import Runtime
+
+/// A partition in a fetch request.
+package struct WantedRecords {
+    package let partition: TopicPartition
+    /// Zero if the cluster has no ids of topics.
+    let topicId: UUID
+    package let offset: Int64
+    /// The epoch in which the sender knows the leader; -1 if it knows none.
+    let leaderEpoch: Int32
+
+    package init(_ partition: TopicPartition, topicId: UUID, offset: Int64, leaderEpoch: Int32) {
+        (self.partition, self.topicId, self.offset, self.leaderEpoch) = (partition, topicId, offset, leaderEpoch)
+    }
+}
+
+extension Client {
+    package typealias Fetched = [TopicPartition: FetchResponseView.Partition]
+
+    /// Sends one fetch without a session, on the connection for fetches. A broker serves the partitions in this order, as far as
+    /// those of a topic stand together.
+    ///
+    /// - Parameter completion: is given records that are valid until the end of the tick.
+    package func fetch(
+        _ wanted: [WantedRecords], from node: Int32, _ parameters: FetchParameters, partitionMaximumBytes: Int32,
+        completion: @escaping (Result<Fetched, ClientError>) -> Void
+    ) {
+        let byName = Dictionary(grouping: wanted, by: \.partition.topic)
+        var seen: Set<String> = []
+        let topics = wanted.filter { seen.insert($0.partition.topic).inserted }
+        // Version 13 names topics by id only.
+        let versions = FetchRequestView.versions
+        let request = OutgoingRequest(
+            apiKey: .fetch, versions: topics.contains(where: \.topicId.isZero) ? versions.lowerBound...12 : versions,
+            deadline: loop.now + .milliseconds(Int64(parameters.maxWaitMs)) + configuration.requestTimeout,
+            encode: { (writer, version) throws(EncodeError) in
+                var request = try FetchRequestWriter(
+                    version: version, parameters: parameters, topicCount: topics.count, into: &writer)
+                for topic in topics {
+                    let entries = byName[topic.partition.topic] ?? []
+                    try request.beginTopic(
+                        name: topic.partition.topic, topicId: topic.topicId, partitionCount: entries.count,
+                        into: &writer)
+                    for entry in entries {
+                        var partition = FetchPartition(
+                            index: entry.partition.partition, fetchOffset: entry.offset,
+                            partitionMaxBytes: partitionMaximumBytes)
+                        partition.currentLeaderEpoch = entry.leaderEpoch
+                        request.partition(partition, into: &writer)
+                    }
+                    request.endTopic(into: &writer)
+                }
+                try request.beginForgottenTopics(count: 0, into: &writer)
+                try request.end(into: &writer)
+            },
+            complete: { completion($0.mapError(ClientError.init).flatMap { Client.read($0, of: topics) }) })
+        do throws(ClientError) {
+            try transmit(request, to: .node(node), purpose: .fetch)
+        } catch {
+            completion(.failure(error))
+        }
+    }
+
+    /// Fetches once from a partition's leader, who must be known, and does not wait for records. The last batch may be cut off.
+    package func batches(
+        of partition: TopicPartition, from offset: Int64, atMost bytes: Int32,
+        completion: @escaping (Result<(bytes: [UInt8], end: Int64), ClientError>) -> Void
+    ) {
+        let what = "reading \(partition.topic)"
+        guard let leader = metadata.leader(of: partition), let topic = metadata.topics[partition.topic] else {
+            return completion(.failure(ClientError(ErrorCode.leaderNotAvailable.rawValue, doing: what)))
+        }
+        let wanted = WantedRecords(partition, topicId: topic.id, offset: offset, leaderEpoch: -1)
+        fetch([wanted], from: leader.nodeId, FetchParameters(), partitionMaximumBytes: bytes) { result in
+            completion(
+                result.flatMap { fetched in
+                    // A broker that throttles answers without partitions.
+                    let code = fetched[partition]?.header.errorCode ?? .throttlingQuotaExceeded
+                    guard code == .none, let answer = fetched[partition] else {
+                        return .failure(ClientError(code.rawValue, doing: what))
+                    }
+                    return .success((answer.records.map(Array.init) ?? [], answer.header.highWatermark))
+                })
+        }
+    }
+
+    private static func read(_ received: ReceivedResponse, of topics: [WantedRecords]) -> Result<Fetched, ClientError> {
+        guard let response = try? FetchResponseView(received.body, version: received.version) else {
+            return .failure(ClientError(.malformedResponse, "an answer to Fetch that cannot be read"))
+        }
+        guard response.errorCode == .none else {
+            return .failure(ClientError(response.errorCode.rawValue, doing: "fetching"))
+        }
+        let names = Dictionary(topics.map { ($0.topicId, $0.partition.topic) }) { first, _ in first }
+        var fetched: Fetched = [:]
+        for topic in response.topics {
+            guard let name = response.version >= 13 ? names[topic.topicId] : String(decoding: topic.name, as: UTF8.self)
+            else { continue }
+            for answer in topic.partitions {
+                fetched[TopicPartition(topic: name, partition: answer.header.index)] = answer
+            }
+        }
+        return .success(fetched)
+    }
+
+    /// Learns where a partition is led, after an error in the answer to a fetch.
+    package func findLeader(of partition: TopicPartition, after answer: FetchResponsePartition) {
+        if let leader = answer.currentLeader {
+            learn(partition, leader: leader.leaderId, leaderEpoch: leader.leaderEpoch)
+        } else if answer.errorCode.invalidatesMetadata {
+            refreshMetadata()
+        }
+    }
+}

@@ -1,0 +1,51 @@
+import KafkaProtocol
+import KafkaMessages
+import Mirroring
+import Runtime
+
+extension Client {
+    /// Whether the brokers are Martlet's. Others close the connection when they are sent a command for mirrors.
+    public func hasMirrors(completion: @escaping (Result<Bool, ClientError>) -> Void) {
+        var request = DescribeClusterRequest()
+        request.asksForMirrors = true
+        send(request) { result in
+            if case .failure(let error) = result, error.code == .unsupportedVersion {
+                return completion(.success(false))
+            }
+            completion(result.map(\.hasMirrors))
+        }
+    }
+
+    /// Asks what a new mirror would do. The broker first reads the source's topics, groups and schemas, which may take minutes.
+    public func dryRun(
+        mirror name: String, _ settings: MirrorSettings,
+        completion: @escaping (Result<MirrorStatus, ClientError>) -> Void
+    ) {
+        var request = EnvelopeRequest()
+        request.mirror = MirrorCommand(.dryRun, name, settings: settings.texts)
+        attempt(request, to: .controller, timeout: .seconds(600)) { result in
+            completion(
+                result.flatMap { response in
+                    response.mirrors.first.map(Result.success)
+                        ?? .failure(
+                            ClientError(response.errorCode, response.errorMessage, doing: "a dry run of the mirror"))
+                })
+        }
+    }
+
+    /// Sends a command for mirrors to a broker of Martlet, and gives the mirrors that its answer describes.
+    public func send(
+        _ command: EnvelopeRequest.MirrorCommand, doing what: String,
+        completion: @escaping (Result<[EnvelopeResponse.MirrorStatus], ClientError>) -> Void
+    ) {
+        var request = EnvelopeRequest()
+        request.mirror = command
+        var mirrors: [EnvelopeResponse.MirrorStatus] = []
+        change(request, subject: "the mirror", doing: what) { response in
+            mirrors = response.mirrors
+            return ChangeAnswer(response.errorCode, response.errorMessage)
+        } completion: {
+            completion($0.map { mirrors })
+        }
+    }
+}

@@ -1,0 +1,54 @@
+import Bytes
+import KafkaProtocol
+import KafkaMessages
+import Runtime
+
+extension Client {
+    /// Gives a topic more partitions; brokers choose where they go.
+    ///
+    /// - Parameter count: of partitions altogether.
+    public func createPartitions(
+        of topic: String, count: Int32, completion: @escaping (Result<Void, ClientError>) -> Void
+    ) {
+        var request = CreatePartitionsRequest()
+        request.timeoutMs = Int32(clamping: configuration.requestTimeout.milliseconds)
+        var entry = CreatePartitionsRequest.CreatePartitionsTopic()
+        entry.name = topic
+        entry.count = count
+        entry.assignments = nil
+        request.topics = [entry]
+        change(
+            request, subject: topic, doing: "adding partitions to topic \(topic)",
+            answer: { $0.results.first.map { ChangeAnswer($0.errorCode, $0.errorMessage) } }, completion: completion)
+    }
+
+    /// Asks which brokers the partitions without a leader wait for. Any one of them leads when it is back; an empty list
+    /// means that no replica is known to have all records.
+    ///
+    /// - Parameter completion: gets what the first 2,000 partitions of the topics wait for, and nothing if the broker does
+    ///   not tell.
+    public func awaitedBrokers(of topics: [String], completion: @escaping ([TopicPartition: [Int32]]) -> Void) {
+        guard !topics.isEmpty else { return completion([:]) }
+        var request = DescribeTopicPartitionsRequest()
+        request.topics = topics.map { name in
+            var topic = DescribeTopicPartitionsRequest.TopicRequest()
+            topic.name = name
+            return topic
+        }
+        send(
+            request,
+            completion: { result in
+                var awaited: [TopicPartition: [Int32]] = [:]
+                for topic in (try? result.get())?.topics ?? [] {
+                    for row in topic.partitions where row.leaderId < 0 {
+                        let complete = row.isrNodes + (row.eligibleLeaderReplicas ?? [])
+                        // A last leader that runs and is not elected has lost its records.
+                        let last = (row.lastKnownElr ?? []).filter(row.offlineReplicas.contains)
+                        let partition = TopicPartition(topic: topic.name ?? "", partition: row.partitionIndex)
+                        awaited[partition] = (complete.isEmpty ? last : complete).sorted()
+                    }
+                }
+                completion(awaited)
+            })
+    }
+}

@@ -1,0 +1,58 @@
+import KafkaProtocol
+import KafkaMessages
+import SASL
+
+extension Client {
+    /// The users who have a password, with the mechanisms that it is kept for.
+    public func describeUsers(completion: @escaping (Result<[String: [ScramMechanism]], ClientError>) -> Void) {
+        var request = DescribeUserScramCredentialsRequest()
+        // Empty means all.
+        request.users = []
+        send(request) { result in
+            completion(
+                result.flatMap { response -> Result<[String: [ScramMechanism]], ClientError> in
+                    guard response.errorCode == 0 else {
+                        return .failure(
+                            ClientError(response.errorCode, response.errorMessage, doing: "listing the users"))
+                    }
+                    let users = response.results.map {
+                        ($0.user, $0.credentialInfos.compactMap { ScramMechanism(rawValue: $0.mechanism) })
+                    }
+                    return .success(Dictionary(users, uniquingKeysWith: +))
+                })
+        }
+    }
+
+    /// Sets a user's password for one mechanism, which is all that Kafka takes in a request. Salting it takes milliseconds.
+    public func setPassword(
+        _ password: String, of user: String, for mechanism: ScramMechanism, _ salting: ScramSalting,
+        completion: @escaping (Result<Void, ClientError>) -> Void
+    ) {
+        var row = AlterUserScramCredentialsRequest.ScramCredentialUpsertion()
+        (row.name, row.mechanism, row.iterations) = (user, mechanism.rawValue, salting.iterations)
+        (row.salt, row.saltedPassword) = (salting.salt, salting.salted(password, for: mechanism))
+        var request = AlterUserScramCredentialsRequest()
+        request.upsertions = [row]
+        alter(user, request, doing: "setting the password of \(user)", completion)
+    }
+
+    /// Deletes a user's password for one mechanism. Fails with RESOURCE_NOT_FOUND if there is none.
+    public func deletePassword(
+        of user: String, for mechanism: ScramMechanism, completion: @escaping (Result<Void, ClientError>) -> Void
+    ) {
+        var row = AlterUserScramCredentialsRequest.ScramCredentialDeletion()
+        (row.name, row.mechanism) = (user, mechanism.rawValue)
+        var request = AlterUserScramCredentialsRequest()
+        request.deletions = [row]
+        alter(user, request, doing: "deleting the user \(user)", completion)
+    }
+
+    private func alter(
+        _ user: String, _ request: AlterUserScramCredentialsRequest, doing what: String,
+        _ completion: @escaping (Result<Void, ClientError>) -> Void
+    ) {
+        change(
+            request, subject: "the user \(user)", doing: what,
+            answer: { $0.results.first.map { ChangeAnswer($0.errorCode, $0.errorMessage) } }, completion: completion)
+    }
+}

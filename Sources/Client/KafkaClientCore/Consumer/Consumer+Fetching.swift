@@ -1,0 +1,117 @@
+import KafkaConnections
+import Bytes
+import KafkaProtocol
+import Runtime
+
+extension Consumer {
+    private struct Asked {
+        let wanted: WantedRecords
+        let generation: Int
+
+        var partition: TopicPartition { wanted.partition }
+    }
+
+    /// Asks each leader that is not busy for all its partitions that are ready.
+    func fetch() {
+        let now = client.loop.now
+        var byLeader: [Int32: [Asked]] = [:]
+        for partition in order {
+            guard let position = positions[partition], !position.isPaused, isReady(partition, now) else { continue }
+            guard let leader = client.metadata.leader(of: partition) else {
+                client.refreshMetadata()
+                continue
+            }
+            guard !busyBrokers.contains(leader.nodeId) else { continue }
+            let wanted = WantedRecords(
+                partition, topicId: client.metadata.topics[partition.topic]?.id ?? .zero, offset: position.offset,
+                leaderEpoch: client.metadata.partition(partition)?.leaderEpoch ?? -1)
+            byLeader[leader.nodeId, default: []].append(Asked(wanted: wanted, generation: position.generation))
+        }
+        for (node, asked) in byLeader {
+            for entry in asked { positions[entry.partition]?.phase = .fetching }
+            transmit(asked, to: node)
+        }
+    }
+
+    private func isReady(_ partition: TopicPartition, _ now: MonotonicTime) -> Bool {
+        switch positions[partition]?.phase {
+        case .ready?: true
+        case .waiting(let until)?: until <= now
+        default: false
+        }
+    }
+
+    private func transmit(_ asked: [Asked], to node: Int32) {
+        busyBrokers.insert(node)
+        client.fetch(
+            asked.map(\.wanted), from: node, parameters, partitionMaximumBytes: configuration.partitionMaximumBytes
+        ) { [weak self] result in
+            guard let self else { return }
+            busyBrokers.remove(node)
+            switch result {
+            case .success(let fetched): settle(asked, fetched)
+            case .failure(let error): retry(asked, error)
+            }
+            scheduleStep()
+        }
+    }
+
+    private var parameters: FetchParameters {
+        var parameters = FetchParameters()
+        parameters.maxWaitMs = Int32(clamping: configuration.maximumWait.milliseconds)
+        parameters.minBytes = configuration.minimumBytes
+        parameters.maxBytes = configuration.maximumBytes
+        parameters.isolationLevel = configuration.isolationLevel.rawValue
+        return parameters
+    }
+
+    private func retry(_ asked: [Asked], _ error: ClientError) {
+        if error.isRetriable { client.refreshMetadata() }
+        for entry in asked where isCurrent(entry) {
+            error.isRetriable ? wait(entry.partition) : fail(entry.partition, error)
+        }
+    }
+
+    private func isCurrent(_ entry: Asked) -> Bool { positions[entry.partition]?.generation == entry.generation }
+
+    private func settle(_ asked: [Asked], _ fetched: Client.Fetched) {
+        for entry in asked where isCurrent(entry) {
+            if let answer = fetched[entry.partition] { settle(entry.partition, answer) } else { wait(entry.partition) }
+        }
+    }
+
+    private func settle(_ partition: TopicPartition, _ answer: FetchResponseView.Partition) {
+        let error = answer.header.errorCode
+        switch error {
+        case .none:
+            positions[partition]?.phase = .ready
+            positions[partition]?.backoff.reset()
+            deliver(partition, answer)
+        case .offsetOutOfRange:
+            let offset = positions[partition]?.offset ?? -1
+            if let reset = configuration.offsetReset {
+                positions[partition]?.phase = .unpositioned(reset)
+                delegate?.consumer(self, lost: offset, of: partition)
+            } else {
+                fail(partition, ClientError(error.rawValue, doing: "reading \(partition) from offset \(offset)"))
+            }
+        case .corruptMessage:
+            let offset = positions[partition]?.offset ?? -1
+            fail(partition, ClientError(error.rawValue, doing: "reading \(partition) from offset \(offset)"))
+        case _ where error.isRetriable:
+            client.findLeader(of: partition, after: answer.header)
+            wait(partition)
+        default:
+            fail(partition, ClientError(error.rawValue, doing: "reading \(partition)"))
+        }
+    }
+
+    /// Leaves the partition alone for a while.
+    private func wait(_ partition: TopicPartition) {
+        guard var position = positions[partition] else { return }
+        let delay = position.backoff.next(using: &client.generator)
+        position.phase = .waiting(until: client.loop.now + delay)
+        positions[partition] = position
+        _ = client.loop.schedule(after: delay) { [weak self] in self?.scheduleStep() }
+    }
+}

@@ -1,0 +1,96 @@
+import Bytes
+import KafkaProtocol
+import KafkaMessages
+import Runtime
+
+/// The requests of a transactional producer. Each follows the coordinator, and is repeated while it may still succeed.
+extension Client {
+    typealias IdentityHandler = (Result<ProducerIdentity, ClientError>) -> Void
+
+    func transactionVersion(completion: @escaping (Result<TransactionMachine.Version, ClientError>) -> Void) {
+        var request = ApiVersionsRequest()
+        request.clientSoftwareName = "martlet"
+        request.clientSoftwareVersion = "1"
+        send(request) { result in
+            completion(
+                result.map { response in
+                    let feature = response.finalizedFeatures.first { $0.name == "transaction.version" }
+                    return feature?.maxVersionLevel ?? 0 >= 2 ? .two : .one
+                })
+        }
+    }
+
+    /// - Parameter current: nil takes the id from whichever producer has it.
+    func initProducerId(
+        _ id: String, timeoutMs: Int32, current: ProducerIdentity? = nil, completion: @escaping IdentityHandler
+    ) {
+        var request = InitProducerIdRequest()
+        request.transactionalId = id
+        request.transactionTimeoutMs = timeoutMs
+        if let current { (request.producerId, request.producerEpoch) = (current.id, current.epoch) }
+        sendToCoordinator(of: .transaction(id), request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
+            completion(
+                result.flatMap { response in
+                    response.errorCode == 0
+                        ? .success(ProducerIdentity(id: response.producerId, epoch: response.producerEpoch))
+                        : .failure(ClientError(response.errorCode, doing: "initializing transactional id \(id)"))
+                })
+        }
+    }
+
+    func addPartitions(
+        _ partitions: [TopicPartition], to transaction: TransactionMachine, timeout: Interval,
+        completion: @escaping (ClientError?) -> Void
+    ) {
+        var request = AddPartitionsToTxnRequest()
+        request.v3AndBelowTransactionalId = transaction.id
+        request.v3AndBelowProducerId = transaction.identity.id
+        request.v3AndBelowProducerEpoch = transaction.identity.epoch
+        request.v3AndBelowTopics = partitions.byTopic.map { name, indexes in
+            var topic = AddPartitionsToTxnRequest.AddPartitionsToTxnTopic()
+            (topic.name, topic.partitions) = (name, indexes)
+            return topic
+        }
+        sendToCoordinator(
+            of: .transaction(transaction.id), request, timeout: timeout, versions: 0...3, refusal: \.refusal
+        ) { result in
+            switch result.map(\.refusal) {
+            case .success(.none): completion(nil)
+            case .success(let code):
+                completion(ClientError(code.rawValue, doing: "adding partitions to the transaction"))
+            case .failure(let error): completion(ClientError(error.code, error.message))
+            }
+        }
+    }
+
+    func end(
+        _ transaction: TransactionMachine, _ outcome: TransactionMachine.Outcome, timeout: Interval?,
+        willRetry: @escaping (ClientError) -> Void, completion: @escaping IdentityHandler
+    ) {
+        var request = EndTxnRequest()
+        request.transactionalId = transaction.id
+        request.producerId = transaction.identity.id
+        request.producerEpoch = transaction.identity.epoch
+        request.committed = outcome == .commit
+        let what = "\(outcome == .commit ? "committing" : "aborting") the transaction"
+        func identity(_ response: EndTxnResponse) -> Result<ProducerIdentity, ClientError> {
+            response.errorCode == 0
+                ? .success(ProducerIdentity(id: response.producerId, epoch: response.producerEpoch))
+                : .failure(ClientError(response.errorCode, doing: what))
+        }
+        sendToCoordinator(
+            of: .transaction(transaction.id), request, timeout: timeout, versions: transaction.version.endTxnVersions,
+            refusal: { ErrorCode(rawValue: $0.errorCode) },
+            willRetry: { if case .failure(let error) = $0.flatMap(identity) { willRetry(error) } },
+            completion: { completion($0.flatMap(identity)) })
+    }
+}
+
+extension AddPartitionsToTxnResponse {
+    /// All partitions are added or none; those that are not the cause were "not attempted".
+    fileprivate var refusal: ErrorCode {
+        let codes = resultsByTopicV3AndBelow.flatMap(\.resultsByPartition)
+            .map { ErrorCode(rawValue: $0.partitionErrorCode) }.filter { $0 != .none }
+        return codes.first { $0 != .operationNotAttempted } ?? codes.first ?? .none
+    }
+}

@@ -1,0 +1,45 @@
+import MartletConfiguration
+import SASL
+import TLS
+
+/// How connections to brokers are encrypted, and how they log in.
+public struct LinkSecurity: Sendable {
+    public static let plaintext = LinkSecurity(tls: nil, login: nil)
+
+    /// Is asked for each new connection, so that certificates can be renewed.
+    let tls: (@Sendable () -> TLSContext)?
+    package let login: LoginMethod?
+
+    /// The user whose password logs in; nil for any other login.
+    public var passwordUser: String? {
+        switch login {
+        case .password(.plain(let user, _))?, .password(.scram(_, let user, _, isDelegationToken: false))?: user
+        default: nil
+        }
+    }
+
+    package init(tls: (@Sendable () -> TLSContext)?, login: LoginMethod?) { (self.tls, self.login) = (tls, login) }
+
+    /// Takes `security.protocol`, `ssl.*` and `sasl.*` in the names of Java's client or of librdkafka. Reads files.
+    ///
+    /// - Throws: an error that names the setting, and no secret.
+    public init(clientProperties properties: [String: String]) throws {
+        let security = properties.filter { $0.key.hasPrefix("ssl.") || $0.key.hasPrefix("sasl.") }
+        if let key = security.filter({ Placeholder.occurs(in: $0.value) }).keys.min() {
+            throw TLSError("\(key) has a placeholder: providers serve only a broker's own settings")
+        }
+        let mechanism = properties["sasl.mechanism"] ?? properties["sasl.mechanisms"]
+        // Kafka would ignore these settings without a protocol, and speak plain text.
+        let name = properties["security.protocol"]?.uppercased() ?? (security.isEmpty ? "PLAINTEXT" : "")
+        guard let chosen = SecurityProtocol(rawValue: name) else {
+            throw TLSError("security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
+        }
+        login = chosen.usesSASL ? try LoginMethod(mechanism, setBy: "sasl.mechanism", { properties[$0] }) : nil
+        if chosen.usesTLS {
+            let context = try TLSContext(client: TLSSettings { properties[$0] })
+            tls = { context }
+        } else {
+            tls = nil
+        }
+    }
+}

@@ -1,0 +1,96 @@
+import Bytes
+import KafkaProtocol
+import KafkaMessages
+import SASL
+
+/// One login in Kafka's frames: SaslHandshake, then SaslAuthenticate until the mechanism is done. A pure machine.
+struct LoginExchange: Sendable {
+    enum Step: Sendable {
+        /// A frame with its length, and the exchange that takes the answer.
+        case send([UInt8], LoginExchange)
+        /// The lifetime is 0 for a session without an end.
+        case done(lifetimeMs: Int64)
+        case refused(String)
+    }
+
+    /// Of both requests. Every broker from Kafka 2.2 on has it.
+    private static let version: Int16 = 1
+    /// Answers to earlier requests may still come while a login is renewed. Those count from 0.
+    private static let correlationId: Int32 = -1
+
+    private let mechanism: SaslMechanism
+    private var client: SaslClient
+    private var isMechanismAgreed = false
+
+    private init(mechanism: SaslMechanism, client: SaslClient) { (self.mechanism, self.client) = (mechanism, client) }
+
+    static func begin(_ credentials: SaslCredentials, nonce: [UInt8]) -> Step {
+        var request = SaslHandshakeRequest()
+        request.mechanism = credentials.mechanism.rawValue
+        return LoginExchange(mechanism: credentials.mechanism, client: SaslClient(credentials, nonce: nonce)).send(
+            request)
+    }
+
+    /// The body of a frame; nil if it answers no request of a login.
+    static func answer(in frame: UnsafeRawBufferPointer) -> [UInt8]? {
+        var cursor = ByteCursor(frame)
+        return (try? cursor.int32()) == correlationId ? Array(frame.suffix(cursor.remaining)) : nil
+    }
+
+    /// May take milliseconds.
+    func received(_ answer: [UInt8]) -> Step {
+        var next = self
+        do {
+            return try answer.withUnsafeBytes { bytes in
+                var cursor = ByteCursor(bytes)
+                return try isMechanismAgreed
+                    ? next.take(SaslAuthenticateResponse(from: &cursor, version: Self.version))
+                    : next.take(SaslHandshakeResponse(from: &cursor, version: Self.version))
+            }
+        } catch {
+            return .refused("the login by \(mechanism.rawValue) failed: \(error)")
+        }
+    }
+
+    private mutating func take(_ response: SaslHandshakeResponse) throws(SaslError) -> Step {
+        switch ErrorCode(rawValue: response.errorCode) {
+        case .none:
+            isMechanismAgreed = true
+            return authenticate(client.firstMessage)
+        case .unsupportedSaslMechanism:
+            throw SaslError("the listener offers \(response.mechanisms.joined(separator: ", "))")
+        case let error: throw SaslError("the listener takes no login (\(error))")
+        }
+    }
+
+    private mutating func take(_ response: SaslAuthenticateResponse) throws(SaslError) -> Step {
+        guard response.errorCode == 0 else {
+            throw SaslError(response.errorMessage ?? "\(ErrorCode(rawValue: response.errorCode))")
+        }
+        guard let message = try client.receive(response.authBytes) else {
+            return .done(lifetimeMs: response.sessionLifetimeMs)
+        }
+        return authenticate(message)
+    }
+
+    private func authenticate(_ message: [UInt8]) -> Step {
+        var request = SaslAuthenticateRequest()
+        request.authBytes = message
+        return send(request)
+    }
+
+    private func send<Request: KafkaRequest>(_ request: Request) -> Step {
+        let header = RequestHeader(
+            apiKey: Request.apiKey, version: Self.version, correlationId: Self.correlationId, clientId: "martlet")
+        var writer = ByteWriter()
+        writer.write(Int32(0))
+        do throws(EncodeError) {
+            try header.encode(into: &writer)
+            try request.encode(into: &writer, version: Self.version)
+        } catch {
+            return .refused("the login cannot be written: \(error)")
+        }
+        writer.overwrite(Int32(clamping: writer.count - 4), at: 0)
+        return .send(writer.bytes, self)
+    }
+}

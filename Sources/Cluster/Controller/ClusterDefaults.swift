@@ -1,0 +1,85 @@
+import Bytes
+import MartletConfiguration
+import KafkaProtocol
+import Metadata
+
+/// Settings on which decisions depend. In a cluster every broker decides, so all must use the same values: the metadata has
+/// them as settings for all brokers. A broker that is alone uses its own configuration.
+enum ClusterDefaults {
+    static let partitionCount = "num.partitions"
+    static let replicationFactor = "default.replication.factor"
+    static let uncleanElection = "unclean.leader.election.enable"
+
+    /// The settings that the first broker of a cluster stores. Factors of internal topics are stored only if they are set.
+    private static let always = [partitionCount, replicationFactor, uncleanElection]
+
+    static let internalFactors = [
+        "__consumer_offsets": "offsets.topic.replication.factor", "_schemas": "martlet.registry.replication.factor",
+        "__transaction_state": "transaction.state.log.replication.factor",
+    ]
+
+    /// How many replicas an internal topic gets without a chosen factor, if there are as many brokers.
+    static let automaticFactor = 3
+
+    static let names = Set(always).union(internalFactors.values)
+
+    /// The values of a broker's own configuration.
+    static func values(of settings: BrokerSettings) -> [(name: String, text: String)] {
+        let live = LiveSettings(settings: settings)
+        let set = internalFactors.values.sorted().filter { settings.written[$0] != nil }
+        return (always + set).compactMap { name in live.text(of: name).map { (name, $0) } }
+    }
+
+    /// Checks a change of the settings for all brokers. Kafka's brokers have these settings in their files, so Kafka
+    /// refuses to change them while brokers run.
+    static func check(from before: [String: String], to after: [String: String]) throws(ControllerError) {
+        for name in names.sorted() where before[name] != after[name] {
+            guard let text = after[name] else {
+                throw ControllerError(.invalidConfig, "Cluster-level \(name) cannot be removed: set another value.")
+            }
+            do {
+                _ = try BrokerKeys.key(name)?.parse(text)
+            } catch {
+                throw ControllerError(.invalidConfig, error.message)
+            }
+        }
+    }
+}
+
+extension Controller {
+    var defaultPartitionCount: Int32 {
+        stored(ClusterDefaults.partitionCount).map { Int32(clamping: $0) } ?? configuration.topics.partitionCount
+    }
+
+    var defaultReplicationFactor: Int16 {
+        stored(ClusterDefaults.replicationFactor).map { Int16(clamping: $0) } ?? configuration.topics.replicationFactor
+    }
+
+    /// The number of replicas that somebody has chosen for an internal topic; nil if nobody has.
+    func chosenReplicationFactor(ofInternal topic: String) -> Int16? {
+        if let factor = ClusterDefaults.internalFactors[topic].flatMap(stored) { return Int16(clamping: factor) }
+        return image.isShared ? nil : configuration.topics.internalTopics[topic]?.replicationFactor
+    }
+
+    /// Forgets the factors of internal topics that only tell how many brokers are left after one was removed. Moving the
+    /// replicas off that broker has stored them, and they would keep the topics from growing with the cluster again.
+    ///
+    /// A factor that this broker's own configuration has too stays, if there are enough brokers for it.
+    func releaseInternalFactors() -> [MetadataRecord] {
+        let left = image.brokers.count
+        guard image.isShared, left < ClusterDefaults.automaticFactor else { return [] }
+        let own = ClusterDefaults.values(of: configuration.settings)
+        var update = SettingsUpdate(self)
+        for key in ClusterDefaults.internalFactors.values.sorted() {
+            guard let factor = stored(key), factor == left || left == 1 else { continue }
+            let isConfigured = factor == left && own.contains { $0.name == key && Int($0.text) == factor }
+            if !isConfigured { update.set(key, of: .allBrokers, to: nil) }
+        }
+        return update.records
+    }
+
+    private func stored(_ name: String) -> Int? {
+        guard let text = image.configuration(of: .allBrokers)[name] else { return nil }
+        return (try? BrokerKeys.key(name)?.parse(text)).map { Int(clamping: $0.integer) }
+    }
+}

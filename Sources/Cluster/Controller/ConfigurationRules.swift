@@ -1,0 +1,90 @@
+import Bytes
+import MartletConfiguration
+import KafkaProtocol
+import Metadata
+
+/// Checks the settings that a resource may have at run time.
+struct ConfigurationRules {
+    private let controller: Controller
+    private var image: ClusterImage { controller.image }
+
+    init(_ controller: Controller) { self.controller = controller }
+
+    /// Checks all settings that a resource has after a change.
+    func check(
+        _ resource: ConfigurationResource, from before: [String: String], to after: [String: String]
+    ) throws(ControllerError) {
+        for (name, text) in after where text.utf8.count > TopicSettings.maximumLength {
+            throw ControllerError(
+                .invalidConfig, "The value of \(name) is longer than \(TopicSettings.maximumLength) bytes")
+        }
+        switch resource.kind {
+        case .topic: try checkTopic(resource.name.text, after)
+        case .broker: try checkBroker(resource, from: before, to: after)
+        case .clientMetrics: try checkClientMetrics(resource.name.text, after)
+        case .group: try checkGroup(resource.name.text, after)
+        }
+    }
+
+    private func checkTopic(_ name: String, _ texts: [String: String]) throws(ControllerError) {
+        if name.isEmpty { throw ControllerError(.invalidRequest, "Default topic resources are not allowed.") }
+        if let problem = TopicName.problem(with: name) { throw ControllerError(.invalidTopicException, problem) }
+        do {
+            try controller.topicSettings.check(texts.map { ($0.key, $0.value) })
+        } catch {
+            throw ControllerError(.invalidConfig, error.message)
+        }
+        guard image.topics.id(of: name) != nil else {
+            throw ControllerError(.unknownTopicOrPartition, "The topic '\(name)' does not exist.")
+        }
+    }
+
+    private func checkBroker(
+        _ resource: ConfigurationResource, from before: [String: String], to after: [String: String]
+    ) throws(ControllerError) {
+        let isForAll = resource == .allBrokers
+        var checked = after
+        if isForAll, image.isShared {
+            try ClusterDefaults.check(from: before, to: after)
+            checked = after.filter { !ClusterDefaults.names.contains($0.key) }
+        }
+        let broker = isForAll ? controller.nodeId : Int32(resource.name.text).map { NodeID($0) } ?? controller.nodeId
+        do {
+            try image.liveSettings(controller.configuration.settings, brokerId: broker)
+                .check(checked, isForAllBrokers: isForAll)
+        } catch {
+            throw ControllerError(.invalidRequest, error.message)
+        }
+        // Eligible leader replicas depend on `min.insync.replicas`, so all brokers must have the same value.
+        let key = TopicKey.minInSyncReplicas.name
+        guard image.hasEligibleReplicas else { return }
+        if !isForAll, after[key] != before[key] {
+            throw ControllerError(
+                .invalidConfig, "Broker-level \(key) cannot be altered while ELR is enabled.")
+        }
+        if isForAll, before[key] != nil, after[key] == nil {
+            throw ControllerError(.invalidConfig, "Cluster-level \(key) cannot be removed while ELR is enabled.")
+        }
+    }
+
+    private func checkClientMetrics(_ name: String, _ texts: [String: String]) throws(ControllerError) {
+        if name.isEmpty { throw ControllerError(.invalidRequest, "Subscription name can't be empty") }
+        do {
+            try ClientMetricsSettings.check(texts)
+        } catch {
+            switch error {
+            case .request(let message): throw ControllerError(.invalidRequest, message)
+            case .value(let message): throw ControllerError(.invalidConfig, message)
+            }
+        }
+    }
+
+    private func checkGroup(_ name: String, _ texts: [String: String]) throws(ControllerError) {
+        if name.isEmpty { throw ControllerError(.invalidRequest, "Default group resources are not allowed.") }
+        do {
+            try GroupSettings(controller.liveSettings).check(texts)
+        } catch {
+            throw ControllerError(.invalidConfig, error.message)
+        }
+    }
+}

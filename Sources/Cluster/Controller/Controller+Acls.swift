@@ -1,0 +1,57 @@
+import Authorization
+import KafkaProtocol
+import KafkaMessages
+import Metadata
+
+extension Controller {
+    /// The most rules that one request may create or delete.
+    public static let maximumAclsPerRequest = 10_000
+
+    /// Adds rules. Each succeeds or fails on its own; one that exists already succeeds, and is no mirror's copy any more.
+    public func createAcls(_ request: CreateAclsRequest) -> ControllerResult<CreateAclsResponse> {
+        var result = ControllerResult(reply: CreateAclsResponse())
+        var (added, present) = (Set<AclBinding>(), Set<AclBinding>())
+        result.reply.results = request.creations.map { creation in
+            do throws(InvalidAcl) {
+                let rule = try AclBinding(creation)
+                if image.acls.contains(rule) { present.insert(rule) } else { added.insert(rule) }
+                return .init(nil)
+            } catch {
+                return .init(ControllerError(.invalidRequest, error.message))
+            }
+        }
+        guard added.count <= Controller.maximumAclsPerRequest else {
+            result.reply.results = request.creations.map { _ in .init(.tooManyAcls(.policyViolation)) }
+            return result
+        }
+        result.records = added.sorted().map { .acl(AclRecord($0)) }
+        result.records += added.union(present).sorted().flatMap { adopt(.acl($0)) }
+        return result
+    }
+
+    /// Removes the rules that each filter selects.
+    public func deleteAcls(_ request: DeleteAclsRequest) -> ControllerResult<DeleteAclsResponse> {
+        var (response, removed) = (DeleteAclsResponse(), [AclBinding]())
+        response.filterResults = request.filters.map { filter in
+            if filter.hasUnknownCode {
+                return .init(ControllerError(.invalidRequest, "The filter has an unknown code."))
+            }
+            let rules = filter.select(from: image.acls)
+            guard removed.count + rules.count <= Controller.maximumAclsPerRequest else {
+                return .init(.tooManyAcls(.invalidRequest))
+            }
+            removed += rules
+            var row = DeleteAclsResponse.DeleteAclsFilterResult(nil)
+            row.matchingAcls = rules.map { .init($0) }
+            return row
+        }
+        return ControllerResult(
+            records: Set(removed).sorted().map { .acl(AclRecord($0, isRemoval: true)) }, reply: response)
+    }
+}
+
+extension ControllerError {
+    fileprivate static func tooManyAcls(_ code: ErrorCode) -> ControllerError {
+        ControllerError(code, "One request can change at most \(Controller.maximumAclsPerRequest) ACLs.")
+    }
+}

@@ -1,0 +1,99 @@
+import Bytes
+import KafkaProtocol
+import KafkaMessages
+import Metadata
+
+extension Controller {
+    /// Adds partitions to topics. Each topic succeeds or fails on its own.
+    ///
+    /// - Parameter permits: returns whether the client's quota allows this number of new partitions.
+    public func createPartitions(
+        _ request: CreatePartitionsRequest, using generator: inout some RandomNumberGenerator,
+        permits: (Int) -> Bool = { _ in true }
+    ) -> ControllerResult<CreatePartitionsResponse> {
+        var result = ControllerResult(reply: CreatePartitionsResponse())
+        let occurrences = Dictionary(request.topics.map { (Name($0.name), 1) }, uniquingKeysWith: +)
+        var answered: Set<Name> = []
+        var remaining = Controller.maximumPartitionsPerRequest
+        for topic in request.topics where answered.insert(Name(topic.name)).inserted {
+            do throws(ControllerError) {
+                if occurrences[Name(topic.name)] != 1 {
+                    throw ControllerError(.invalidRequest, "Duplicate topic name.")
+                }
+                let records = try addPartitions(topic, atMost: remaining, using: &generator)
+                guard permits(records.count) else { throw ControllerError.overQuota }
+                remaining -= records.count
+                result.records += records
+                result.reply.results.append(.init(nil) { $0.name = topic.name })
+            } catch {
+                result.reply.results.append(.init(error) { $0.name = topic.name })
+            }
+        }
+        if request.validateOnly { result.records = [] }
+        return result
+    }
+
+    private func addPartitions(
+        _ wanted: CreatePartitionsRequest.CreatePartitionsTopic, atMost limit: Int,
+        using generator: inout some RandomNumberGenerator
+    ) throws(ControllerError) -> [MetadataRecord] {
+        guard let topic = image.topics[wanted.name] else {
+            throw ControllerError(.unknownTopicOrPartition, nil)
+        }
+        if let refusal = ControllerError(changingCopy: topic, in: image) { throw refusal }
+        return try addPartitions(wanted, to: topic, atMost: limit, using: &generator)
+    }
+
+    func addPartitions(
+        _ wanted: CreatePartitionsRequest.CreatePartitionsTopic, to topic: TopicImage, atMost limit: Int,
+        using generator: inout some RandomNumberGenerator
+    ) throws(ControllerError) -> [MetadataRecord] {
+        let (count, present) = (Int(wanted.count), topic.partitions.count)
+        if count == present { throw ControllerError(.invalidPartitions, "Topic already has \(present) partition(s).") }
+        if count < present {
+            throw ControllerError(
+                .invalidPartitions,
+                "The topic \(topic.name) currently has \(present) partition(s); \(count) would not be an increase.")
+        }
+        if TopicName.isInternal(topic.name) {
+            throw ControllerError(
+                .policyViolation, "\(topic.name) cannot get more partitions: its coordinators would lose their state.")
+        }
+        guard count - present <= limit else {
+            throw ControllerError(.policyViolation, "Excessively large number of partitions per request.")
+        }
+        let width = topic.partitions.first?.replicas.count ?? 1
+        let assignments: [[NodeID]]
+        if let manual = try manualAssignments(wanted, adding: count - present, width: width, from: present) {
+            assignments = manual
+        } else {
+            assignments = try ReplicaPlacement(image.brokers.values).place(
+                partitions: count - present, replicationFactor: width, using: &generator)
+        }
+        return assignments.enumerated().map { index, replicas in
+            let partition = Int32(clamping: present + index)
+            return .partition(
+                PartitionRecord(topicId: topic.id, partition: partition, state: image.newPartition(replicas)))
+        }
+    }
+
+    /// The replicas that the request names for each new partition; nil if it names none.
+    private func manualAssignments(
+        _ wanted: CreatePartitionsRequest.CreatePartitionsTopic, adding count: Int, width: Int, from first: Int
+    ) throws(ControllerError) -> [[NodeID]]? {
+        guard let assignments = wanted.assignments else { return nil }
+        guard assignments.count == count else {
+            throw ControllerError(
+                .invalidReplicaAssignment,
+                "Attempted to add \(count) additional partition(s), but only \(assignments.count) assignment(s) were "
+                    + "specified.")
+        }
+        var replicas: [[NodeID]] = []
+        for (index, assignment) in assignments.enumerated() {
+            let assignment = try ReplicaAssignment(assignment.brokerIds.map(NodeID.init), width: width, image)
+            try assignment.checkLeader(of: Int32(clamping: first + index))
+            replicas.append(assignment.brokerIds)
+        }
+        return replicas
+    }
+}

@@ -1,0 +1,113 @@
+import Bytes
+import MartletCollections
+import MartletConfiguration
+import KafkaProtocol
+import KafkaMessages
+import Metadata
+
+/// Delegation tokens (KIP-48). `nowMs` is in milliseconds since 1970.
+extension Controller {
+    // Every user may create tokens, and must not be able to fill the metadata with them.
+    static let maximumTokens = 20_000
+    static let maximumTokensPerRequester = 2_000
+    /// For the names of all principals of one token.
+    static let maximumTokenBytes = 2_048
+
+    private var tokenSettings: SaslSettings.DelegationTokens { configuration.sasl.delegationTokens }
+
+    /// - Parameter lifetimeMs: the longest that is allowed, unless it is positive.
+    public func createDelegationToken(
+        owner: Principal, requester: Principal, renewers: [Principal], lifetimeMs: Int64, nowMs: Int64,
+        using random: inout some RandomNumberGenerator
+    ) -> ControllerResult<CreateDelegationTokenResponse> {
+        func refuse(_ error: ErrorCode) -> ControllerResult<CreateDelegationTokenResponse> {
+            ControllerResult(reply: CreateDelegationTokenResponse(error, owner: owner, requester: requester))
+        }
+        guard let key = tokenSettings.secretKey else { return refuse(.delegationTokenAuthDisabled) }
+        let tokens = image.accounts.tokens
+        guard tokens.count < Self.maximumTokens,
+            tokens.count(where: { $0.value.requester == requester }) < Self.maximumTokensPerRequester,
+            ([owner, requester] + renewers).reduce(0, { $0 + $1.description.utf8.count }) <= Self.maximumTokenBytes
+        else { return refuse(.policyViolation) }
+
+        let id = Name(UUID.random(using: &random).description)
+        let hmac = DelegationToken.hmac(id: id, secretKey: key)
+        var token = DelegationToken(
+            id: id, owner: owner, requester: requester, renewers: renewers, hmac: hmac, issuedMs: nowMs,
+            lifetimeMs: min(lifetimeMs > 0 ? lifetimeMs : .max, tokenSettings.maximumLifetimeMs))
+        token.expire(after: tokenSettings.renewalPeriodMs, from: nowMs)
+        var response = CreateDelegationTokenResponse(.none, owner: owner, requester: requester)
+        (response.tokenId, response.hmac, response.issueTimestampMs) = (id.text, hmac, nowMs)
+        (response.expiryTimestampMs, response.maxTimestampMs) = (token.expiryMs, token.latestExpiryMs)
+        return ControllerResult(records: [.account(.token(token))], reply: response)
+    }
+
+    public func renewDelegationToken(
+        _ request: RenewDelegationTokenRequest, by principal: Principal, nowMs: Int64
+    ) -> ControllerResult<RenewDelegationTokenResponse> {
+        let period = min(request.renewPeriodMs > 0 ? request.renewPeriodMs : .max, tokenSettings.renewalPeriodMs)
+        return expireToken(request.hmac, after: period, by: principal, nowMs: nowMs)
+    }
+
+    public func expireDelegationToken(
+        _ request: ExpireDelegationTokenRequest, by principal: Principal, nowMs: Int64
+    ) -> ControllerResult<ExpireDelegationTokenResponse> {
+        expireToken(request.hmac, after: request.expiryTimePeriodMs, by: principal, nowMs: nowMs)
+    }
+
+    public func removeExpiredTokens(nowMs: Int64) -> [MetadataRecord] {
+        image.accounts.tokens.values.filter { $0.hasExpired(at: nowMs) }.map(\.id).sorted().map {
+            .account(.tokenRemoval(id: $0))
+        }
+    }
+
+    /// A negative period removes the token.
+    private func expireToken<Response: TokenExpiryResponse>(
+        _ hmac: [UInt8], after periodMs: Int64, by principal: Principal, nowMs: Int64
+    ) -> ControllerResult<Response> {
+        func refuse(_ error: ErrorCode) -> ControllerResult<Response> {
+            ControllerResult(reply: Response(error, expiryMs: 0))
+        }
+        guard tokenSettings.secretKey != nil else { return refuse(.delegationTokenAuthDisabled) }
+        let fingerprint = DelegationToken.fingerprint(hmac: hmac)
+        guard var token = image.accounts.tokens.first(where: { $0.value.fingerprint == fingerprint })?.value else {
+            return refuse(.delegationTokenNotFound)
+        }
+        guard token.owner == principal || token.renewers.contains(principal) else {
+            return refuse(.delegationTokenOwnerMismatch)
+        }
+        guard periodMs >= 0 else {
+            return ControllerResult(
+                records: [.account(.tokenRemoval(id: token.id))], reply: Response(.none, expiryMs: nowMs))
+        }
+        guard !token.hasExpired(at: nowMs) else { return refuse(.delegationTokenExpired) }
+        token.expire(after: periodMs, from: nowMs)
+        return ControllerResult(records: [.account(.token(token))], reply: Response(.none, expiryMs: token.expiryMs))
+    }
+}
+
+extension CreateDelegationTokenResponse {
+    public init(_ error: ErrorCode, owner: Principal, requester: Principal) {
+        self.init()
+        errorCode = error.rawValue
+        (principalType, principalName) = (owner.type.text, owner.name.text)
+        (tokenRequesterPrincipalType, tokenRequesterPrincipalName) = (requester.type.text, requester.name.text)
+    }
+}
+
+/// The answer to a request that moves the expiry of a delegation token.
+public protocol TokenExpiryResponse: Sendable {
+    init()
+    var errorCode: Int16 { get set }
+    var expiryTimestampMs: Int64 { get set }
+}
+
+extension TokenExpiryResponse {
+    public init(_ error: ErrorCode, expiryMs: Int64) {
+        self.init()
+        (errorCode, expiryTimestampMs) = (error.rawValue, expiryMs)
+    }
+}
+
+extension RenewDelegationTokenResponse: TokenExpiryResponse {}
+extension ExpireDelegationTokenResponse: TokenExpiryResponse {}

@@ -1,0 +1,177 @@
+import Bytes
+import MartletCollections
+import MartletConfiguration
+import Files
+import KafkaProtocol
+import KafkaMessages
+import Metadata
+import Mirroring
+
+extension Controller {
+    /// Creates the copies that a mirror lacks, and gives its copies the partitions, settings and rules that the source has.
+    ///
+    /// - Returns: as its reply, a line for each thing that is not copied.
+    public func align(
+        mirror: String, with survey: SourceSurvey, using generator: inout some RandomNumberGenerator
+    ) -> ControllerResult<[String]> {
+        guard let settings = image.mirrors.settings[mirror].flatMap({ try? MirrorSettings($0) }),
+            settings.state == .running
+        else { return ControllerResult(reply: []) }
+        var alignment = TopicAlignment(mirror: mirror, settings: settings, survey: survey, controller: self)
+        for topic in survey.topics { alignment.align(topic, using: &generator) }
+        var allowed = survey
+        alignment.remarks += removeInvalidQuotas(from: &allowed)
+        let changes = RuleAlignment(of: mirror, settings, allowed, alignment.controller.image).changes
+        if changes.count > Controller.maximumAclsPerRequest {
+            alignment.remarks.append("further ACLs follow in the next round")
+        }
+        // The rules are stored together with new topics, so nobody can use a copy who may not use its source.
+        return ControllerResult(
+            records: alignment.records + changes.prefix(Controller.maximumAclsPerRequest).joined(),
+            reply: alignment.remarks)
+    }
+
+    /// Returns a line for each quota that it has removed.
+    private func removeInvalidQuotas(from survey: inout SourceSurvey) -> [String] {
+        var remarks: [String] = []
+        for (entity, values) in survey.quotas ?? [:] {
+            for (key, value) in values {
+                do throws(ControllerError) {
+                    try checkCopiedQuota(key, value, of: entity)
+                } catch {
+                    survey.quotas?[entity]?[key] = nil
+                    remarks.append("a quota is not copied: \(error.message ?? key)")
+                }
+            }
+        }
+        return remarks.sorted()
+    }
+}
+
+private struct TopicAlignment {
+    let mirror: String
+    let settings: MirrorSettings
+    let survey: SourceSurvey
+    /// Its image has `records` already.
+    var controller: Controller
+    var records: [MetadataRecord] = []
+    var remarks: [String] = []
+    /// How many more partitions this round may create.
+    var room = Controller.maximumPartitionsPerRequest
+
+    private var image: ClusterImage { controller.image }
+
+    mutating func align(_ source: SourceTopic, using generator: inout some RandomNumberGenerator) {
+        let name = settings.topics.targetName(of: source.name)
+        do throws(ControllerError) {
+            guard let topic = image.topics[name] else { return try create(name, source, using: &generator) }
+            guard let copy = image.mirrors.topics[topic.id], copy.mirror == mirror else {
+                try checkOrigin(of: source)
+                throw ControllerError(.topicAlreadyExists, "this cluster has a topic \(name) already")
+            }
+            // The leaders halt the copy of a topic that was made anew.
+            guard !copy.isPromoted, copy.sourceID.isZero || source.id.isZero || copy.sourceID == source.id else {
+                return
+            }
+            try update(topic, source, using: &generator)
+        } catch {
+            remarks.append("topic \(source.name) is not copied: \(error.message ?? "\(error.code)")")
+        }
+    }
+
+    private func checkOrigin(of source: SourceTopic) throws(ControllerError) {
+        if settings.topics.closesLoop(source.name, settings: source.settings, targetCluster: survey.targetCluster) {
+            throw ControllerError(.policyViolation, "it has come from this cluster")
+        }
+    }
+
+    private mutating func create(
+        _ name: String, _ source: SourceTopic, using generator: inout some RandomNumberGenerator
+    ) throws(ControllerError) {
+        guard settings.topics.selects(source.name) else { return }
+        try checkOrigin(of: source)
+        guard controller.configuration.topics.internalTopics[name] == nil else {
+            throw ControllerError(.policyViolation, "\(name) is the name of an internal topic")
+        }
+        guard source.partitionCount <= room else {
+            let limit = Controller.maximumPartitionsPerRequest
+            throw ControllerError(
+                .policyViolation,
+                source.partitionCount > limit ? "it has more than \(limit) partitions" : "it follows in the next round")
+        }
+        let brokers = Int16(clamping: image.brokers.count)
+        var topic = CreateTopicsRequest.CreatableTopic()
+        (topic.name, topic.numPartitions) = (name, source.partitionCount)
+        topic.replicationFactor = max(min(source.replicationFactor, brokers), controller.defaultReplicationFactor)
+        let wanted = settingsOfCopy(of: source, replicationFactor: topic.replicationFactor)
+        topic.configs = wanted.map { key, value in
+            var config = CreateTopicsRequest.CreatableTopicConfig()
+            (config.name, config.value) = (key, value)
+            return config
+        }
+        var request = CreateTopicsRequest()
+        request.topics = [topic]
+        let result = controller.createTopics(request, using: &generator)
+        let row = result.reply.topics[0]
+        guard row.errorCode == 0 else { throw ControllerError(ErrorCode(rawValue: row.errorCode), row.errorMessage) }
+        room -= Int(source.partitionCount)
+        add(
+            result.records + [
+                .mirror(.topic(row.topicId, CopiedTopic(mirror: mirror, sourceName: source.name, sourceID: source.id)))
+            ])
+    }
+
+    /// The source's settings that mean something here, the mirror's own, and the copy's origins.
+    private mutating func settingsOfCopy(of source: SourceTopic, replicationFactor: Int16) -> [String: String] {
+        let rules = controller.topicSettings
+        var wanted = source.settingsOfCopy(replicationFactor: replicationFactor) { rules.effective($0).text }
+        for (key, value) in wanted.sorted(by: { $0.key < $1.key }) {
+            guard (try? TopicKey(rawValue: key)?.definition.parse(value)) == nil else { continue }
+            wanted[key] = nil
+            remarks.append("topic \(source.name): \(key) cannot be \(value) here")
+        }
+        wanted.merge(settings.topicOverrides) { $1 }
+        let origins = TopicKey.mirrorOrigins.name
+        wanted[origins] = Origins(source.settings[origins]).adding(survey.sourceCluster).text
+        return wanted
+    }
+
+    private mutating func updateSettings(of topic: TopicImage, _ source: SourceTopic) {
+        let resource = ConfigurationResource.topic(topic.name)
+        let present = image.configuration(of: resource)
+        var wanted = present
+        for key in SourceTopic.copiedKeys { wanted[key.name] = nil }
+        let factor = Int16(clamping: topic.partitions.first?.replicas.count ?? 1)
+        wanted.merge(settingsOfCopy(of: source, replicationFactor: factor)) { $1 }
+        guard wanted != present else { return }
+        var update = SettingsUpdate(controller)
+        do throws(ControllerError) {
+            try update.replace(resource, by: wanted)
+            var records = update.records
+            if PlantedBug.mirrorKeepsEligibleReplicas.isOn {
+                records.removeAll { if case .partition = $0 { true } else { false } }
+            }
+            add(records)
+        } catch {
+            remarks.append("the settings of topic \(source.name) are not copied: \(error.message ?? "\(error.code)")")
+        }
+    }
+
+    private mutating func update(
+        _ topic: TopicImage, _ source: SourceTopic, using generator: inout some RandomNumberGenerator
+    ) throws(ControllerError) {
+        updateSettings(of: topic, source)
+        guard source.partitionCount > topic.partitions.count else { return }
+        var request = CreatePartitionsRequest.CreatePartitionsTopic()
+        (request.count, request.assignments) = (source.partitionCount, nil)
+        let partitions = try controller.addPartitions(request, to: topic, atMost: room, using: &generator)
+        room -= partitions.count
+        add(partitions)
+    }
+
+    private mutating func add(_ new: [MetadataRecord]) {
+        guard !new.isEmpty else { return }
+        records += new
+        controller = controller.after(new)
+    }
+}

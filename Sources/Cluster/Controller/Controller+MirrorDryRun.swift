@@ -1,0 +1,36 @@
+import KafkaMessages
+import Metadata
+import Mirroring
+
+extension Controller {
+    /// A round creates a limited number of partitions, so a large source takes several.
+    private static let maximumDryRounds = 10
+
+    /// What a new mirror with these settings would make of its source. Nothing is to be stored.
+    ///
+    /// - Returns: the topics that would be copied and a remark on each thing that would not; or the `problem` if the mirror would be refused.
+    public func dryRun(
+        mirror: String, _ settings: MirrorSettings, with survey: SourceSurvey,
+        using generator: inout some RandomNumberGenerator
+    ) -> MirrorStatus {
+        var status = MirrorStatus()
+        let creation = changeMirror(MirrorCommand(.create, mirror, settings: settings.texts))
+        if let refusal = creation.reply {
+            status.problem = refusal.message ?? "\(refusal.code)"
+            return status
+        }
+        var next = after(creation.records)
+        for _ in 1...Controller.maximumDryRounds {
+            let round = next.align(mirror: mirror, with: survey, using: &generator)
+            status.remarks = round.reply
+            next = next.after(round.records)
+            if round.records.isEmpty || round.reply.isEmpty { break }
+        }
+        status.topics = next.image.copies(of: mirror).map { topic, copy in
+            var row = CopyStatus()
+            (row.name, row.sourceName) = (topic.name, copy.sourceName)
+            return row
+        }
+        return status
+    }
+}

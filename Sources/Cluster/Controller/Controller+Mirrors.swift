@@ -1,0 +1,211 @@
+import Bytes
+import MartletCollections
+import MartletConfiguration
+import KafkaProtocol
+import KafkaMessages
+import Metadata
+import Mirroring
+
+extension Controller {
+    /// The most mirrors of a cluster. Each has connections to its source on every shard.
+    static let maximumMirrors = 100
+
+    /// Carries out a command that creates, alters, deletes or promotes a mirror, or has a topic copied anew.
+    public func changeMirror(_ command: MirrorCommand) -> ControllerResult<ControllerError?> {
+        do throws(ControllerError) {
+            return ControllerResult(records: try records(of: command), reply: nil)
+        } catch {
+            return ControllerResult(reply: error)
+        }
+    }
+
+    private func records(of command: MirrorCommand) throws(ControllerError) -> [MetadataRecord] {
+        let (name, action) = (command.name, MirrorAction(rawValue: command.action))
+        if action == .create { return try createMirror(command) }
+        guard let texts = image.mirrors.settings[name] else { throw .noMirror(name) }
+        switch action {
+        case .alter: return try alterMirror(command, from: texts)
+        case .promote: return try promote(command, texts)
+        case .recopy:
+            guard !command.topics.isEmpty else { throw ControllerError(.invalidRequest, "Name a topic to copy anew.") }
+            guard configuration.topics.deletes else {
+                throw ControllerError(
+                    .topicDeletionDisabled, "Topic deletion is disabled, and a copy is made anew by deleting it.")
+            }
+            return try copies(of: name, named: command.topics).map { topic, copy throws(ControllerError) in
+                if copy.isPromoted {
+                    throw ControllerError(.policyViolation, "\(topic.name) is promoted, and no copy any more.")
+                }
+                return .topicRemoval(TopicRemovalRecord(topicId: topic.id))
+            }
+        case .delete:
+            if let open = try copies(of: name, named: []).first(where: { !$0.copy.isPromoted }) {
+                throw ControllerError(
+                    .policyViolation,
+                    "\(open.topic.name) is still a copy: end it by 'martlet mirror promote \(name)', with --now to give it up."
+                )
+            }
+            return [.mirror(.removal(mirror: name))]
+        default: throw ControllerError(.invalidRequest, "That is no change of a mirror.")
+        }
+    }
+
+    private func createMirror(_ command: MirrorCommand) throws(ControllerError) -> [MetadataRecord] {
+        guard command.name.utf8.count <= 64, TopicName.problem(with: command.name) == nil else {
+            throw ControllerError(.invalidRequest, "A mirror's name has up to 64 letters, digits, '.', '_' and '-'.")
+        }
+        guard image.mirrors.settings[command.name] == nil else {
+            throw ControllerError(.duplicateResource, "A mirror named \(command.name) exists already.")
+        }
+        guard image.mirrors.settings.count < Controller.maximumMirrors else {
+            throw ControllerError(.policyViolation, "A cluster has at most \(Controller.maximumMirrors) mirrors.")
+        }
+        return [.mirror(.settings(mirror: command.name, try command.applied(to: [:]).texts))]
+    }
+
+    private func alterMirror(_ command: MirrorCommand, from texts: [String: String]) throws(ControllerError)
+        -> [MetadataRecord]
+    {
+        let after = try command.applied(to: texts)
+        guard after.texts != texts else { return [] }
+        guard texts[MirrorSettings.Key.state.rawValue] != MirrorSettings.State.promoted.rawValue,
+            after.state != .promoted
+        else {
+            throw ControllerError(.policyViolation, "A promoted mirror copies nothing any more, and cannot be changed.")
+        }
+        guard after.topics.prefix == texts[MirrorSettings.Key.prefix.rawValue] ?? "" else {
+            throw ControllerError(.invalidConfig, "The prefix of a mirror cannot be changed.")
+        }
+        return [.mirror(.settings(mirror: command.name, after.texts))]
+    }
+
+    private func promote(_ command: MirrorCommand, _ texts: [String: String]) throws(ControllerError)
+        -> [MetadataRecord]
+    {
+        var records: [MetadataRecord] = []
+        var update = SettingsUpdate(self)
+        var patterns: Set<ResourcePattern> = []
+        for (topic, copy) in try copies(of: command.name, named: command.topics) where !copy.isPromoted {
+            var promoted = copy
+            promoted.promotedPartitions = Int32(clamping: topic.partitions.count)
+            records.append(.mirror(.topic(topic.id, promoted)))
+            // The topic and its rules are this cluster's own now, and may be copied back to where they came from.
+            update.set(TopicKey.mirrorOrigins.name, of: .topic(topic.name), to: nil)
+            patterns.insert(ResourcePattern(.topic, Name(topic.name)))
+        }
+        var rules: [AclBinding] = []
+        for case .acl(let rule) in image.mirrors.rules(of: command.name) where patterns.contains(rule.pattern) {
+            rules.append(rule)
+        }
+        records += update.records + rules.sorted().flatMap { adopt(.acl($0)) }
+        guard command.topics.isEmpty else { return records }
+        var ended = texts.filter { !MirrorSettings.isSecret($0.key) }
+        ended[MirrorSettings.Key.state.rawValue] = MirrorSettings.State.promoted.rawValue
+        return records + (ended == texts ? [] : [.mirror(.settings(mirror: command.name, ended))])
+    }
+
+    /// Makes a rule this cluster's own, so that no mirror changes or removes it. Empty unless it is a copy.
+    func adopt(_ rule: CopiedRule) -> [MetadataRecord] {
+        let releases = image.mirrors.holders(of: rule).map { MirrorRecord.rule(mirror: $0, rule, isHeld: false) }
+        let origins: [MirrorRecord] = image.mirrors.origins(of: rule) == nil ? [] : [.ruleOrigins(rule, nil)]
+        return (releases + origins).map { .mirror($0) }
+    }
+
+    /// Stores the clusters that the schemas of a mirror have come through, before it copies them as they are.
+    public func note(schemaOrigins origins: Origins, of mirror: String) -> ControllerResult<Void> {
+        let isNew = image.mirrors.settings[mirror] != nil && image.mirrors.schemaOrigins[mirror] != origins.text
+        return ControllerResult(
+            records: isNew ? [.mirror(.schemaOrigins(mirror: mirror, origins.text))] : [], reply: ())
+    }
+
+    /// The named topics of a mirror; all if there are no names.
+    private func copies(of mirror: String, named names: [String]) throws(ControllerError) -> [(
+        topic: TopicImage, copy: CopiedTopic
+    )] {
+        let all = image.copies(of: mirror)
+        let wanted = Set(names)
+        if let missing = wanted.subtracting(all.map(\.topic.name)).min() {
+            throw ControllerError(.invalidRequest, "The mirror \(mirror) has no copy named \(missing).")
+        }
+        return all.filter { wanted.isEmpty || wanted.contains($0.topic.name) }
+    }
+
+    /// Whether a mirror would give a copy this name. Such a topic is not created on demand: a client that comes early would take the name.
+    func isKeptForMirror(_ name: String) -> Bool {
+        name != configuration.settings.auditTopic
+            && image.mirrors.settings.values.contains { texts in
+                guard let settings = try? MirrorSettings(texts), settings.state != .promoted else { return false }
+                return name.hasPrefix(settings.topics.prefix)
+                    && settings.topics.selects(String(name.dropFirst(settings.topics.prefix.count)))
+            }
+    }
+
+    /// Stores what the leaders of copied partitions have found. The notes of a leader that was replaced meanwhile are dropped.
+    public func note(_ findings: [CopyFinding]) -> ControllerResult<Void> {
+        let current = findings.filter { finding in
+            guard let partitions = image.topics[finding.topicID]?.partitions,
+                partitions.indices.contains(Int(finding.partition))
+            else { return false }
+            return partitions[Int(finding.partition)].leaderEpoch == finding.leaderEpoch
+                && image.mirrors.notes(of: finding.topicID, finding.partition).end == nil
+        }
+        return ControllerResult(
+            records: current.map { .mirror(.notes($0.topicID, partition: $0.partition, $0.notes)) }, reply: ())
+    }
+}
+
+/// New notes of a copied partition, by its leader.
+public struct CopyFinding: Sendable {
+    let topicID: UUID
+    let partition: Int32
+    let leaderEpoch: LeaderEpoch
+    let notes: CopyNotes
+
+    public init(_ notes: CopyNotes, topicID: UUID, partition: Int32, leaderEpoch: LeaderEpoch) {
+        (self.notes, self.topicID, self.partition, self.leaderEpoch) = (notes, topicID, partition, leaderEpoch)
+    }
+}
+
+extension MirrorCommand {
+    /// The settings after this command's changes.
+    public func applied(to texts: [String: String]) throws(ControllerError) -> MirrorSettings {
+        var changed = texts
+        // A stored login is never used with another address, or with other settings, than those that it came with.
+        let moved = settings.filter { $0.value != texts[$0.name] }.map(\.name)
+        let hasNewAddress = settings.contains { change in
+            let isRegistry =
+                change.name == MirrorSettings.Key.schemas.rawValue && change.value?.hasPrefix("http") == true
+            return moved.contains(change.name) && (isRegistry || change.name == MirrorSettings.Key.source.rawValue)
+        }
+        if settings.contains(where: { MirrorSettings.isOfSecurity($0.name) }) {
+            changed = changed.filter { !MirrorSettings.isOfSecurity($0.key) }
+        } else if hasNewAddress, texts.keys.contains(where: MirrorSettings.isOfSecurity) {
+            throw ControllerError(
+                .invalidConfig, "With another address the settings for TLS and the login have to be given again.")
+        }
+        if moved.contains(MirrorSettings.Key.schemas.rawValue) {
+            changed[MirrorSettings.Key.schemasLogin.rawValue] = nil
+        }
+        for change in settings { changed[change.name] = change.value }
+        guard changed.count <= 200, changed.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= 512 << 10
+        else {
+            throw ControllerError(.invalidConfig, "A mirror has at most 200 settings, of 512 KiB together.")
+        }
+        do { return try MirrorSettings(changed) } catch { throw ControllerError(.invalidConfig, error.description) }
+    }
+}
+
+extension ControllerError {
+    public static func noMirror(_ name: String) -> ControllerError {
+        ControllerError(.resourceNotFound, "There is no mirror named \(name).")
+    }
+
+    /// The refusal to delete a topic or to add partitions; nil unless the topic is a copy that has not been promoted.
+    init?(changingCopy topic: TopicImage, in image: ClusterImage) {
+        guard let copy = image.mirrors.topics[topic.id], !copy.isPromoted else { return nil }
+        self.init(
+            .policyViolation,
+            "\(topic.name) is a copy that follows its source until 'martlet mirror promote \(copy.mirror) \(topic.name)'."
+        )
+    }
+}

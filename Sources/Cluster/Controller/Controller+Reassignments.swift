@@ -1,0 +1,119 @@
+import Bytes
+import KafkaProtocol
+import KafkaMessages
+import Metadata
+
+extension Controller {
+    private typealias Wanted = AlterPartitionReassignmentsRequest.ReassignablePartition
+
+    /// Moves partitions to other replicas, or cancels that. New replicas are added at once; the old ones are removed when the
+    /// new ones are in sync.
+    public func alterPartitionReassignments(
+        _ request: AlterPartitionReassignmentsRequest
+    ) -> ControllerResult<AlterPartitionReassignmentsResponse> {
+        var result = ControllerResult(reply: AlterPartitionReassignmentsResponse())
+        result.reply.errorMessage = request.topics.isEmpty ? "" : nil
+        result.reply.allowReplicationFactorChange = request.allowReplicationFactorChange
+        for topic in request.topics {
+            var row = AlterPartitionReassignmentsResponse.ReassignableTopicResponse()
+            row.name = topic.name
+            for partition in topic.partitions {
+                var answer = AlterPartitionReassignmentsResponse.ReassignablePartitionResponse()
+                answer.partitionIndex = partition.partitionIndex
+                answer.errorMessage = nil
+                do throws(ControllerError) {
+                    result.records += try reassign(
+                        topic.name, partition, mayChangeFactor: request.allowReplicationFactorChange)
+                } catch {
+                    answer.errorCode = error.code.rawValue
+                    answer.errorMessage = error.message
+                }
+                row.partitions.append(answer)
+            }
+            result.records += chosenFactor(of: topic.name, result.records)
+            result.reply.responses.append(row)
+        }
+        return result
+    }
+
+    private func reassign(
+        _ name: String, _ wanted: Wanted, mayChangeFactor: Bool
+    ) throws(ControllerError) -> [MetadataRecord] {
+        guard let topic = image.topics[name] else {
+            throw ControllerError(.unknownTopicOrPartition, "Unable to find a topic named \(name).")
+        }
+        guard let index = Int(exactly: wanted.partitionIndex), topic.partitions.indices.contains(index) else {
+            throw ControllerError(
+                .unknownTopicOrPartition, "Unable to find partition \(name):\(wanted.partitionIndex).")
+        }
+        let rules = electionRules(of: name)
+        var partition = PartitionChange(topic.partitions[index])
+        if let replicas = wanted.replicas?.map(NodeID.init) {
+            let present = partition.state.replicas.count - partition.state.removingReplicas.count
+            let target = try ReplicaAssignment(replicas, width: nil, image)
+            guard mayChangeFactor || replicas.count == present else {
+                throw ControllerError(
+                    .invalidReplicationFactor,
+                    "The replication factor is changed from \(present) to \(replicas.count)")
+            }
+            try target.checkLeader(of: wanted.partitionIndex)
+            partition.move(to: replicas, directory: image.directory)
+        } else {
+            guard partition.state.isReassigning else { throw ControllerError(.noReassignmentInProgress, nil) }
+            guard partition.moveBack() || rules.isUncleanAllowed else {
+                throw ControllerError(
+                    .invalidReplicaAssignment,
+                    "Unable to revert partition assignment for \(name):\(wanted.partitionIndex) because it would require "
+                        + "an unclean leader election.")
+            }
+        }
+        guard let next = partition.conclude(rules) else { return [] }
+        return [.partition(PartitionRecord(topicId: topic.id, partition: wanted.partitionIndex, state: next))]
+    }
+
+    /// Somebody who gives an internal topic another number of replicas chooses its replication factor. Otherwise `upkeep`
+    /// would add replicas again.
+    private func chosenFactor(of name: String, _ records: [MetadataRecord]) -> [MetadataRecord] {
+        guard image.isShared, let key = ClusterDefaults.internalFactors[name], let topic = image.topics[name] else {
+            return []
+        }
+        for case .partition(let record) in records where record.topicId == topic.id {
+            let count = record.state.replicas.count - record.state.removingReplicas.count
+            guard count != topic.partitions[Int(record.partition)].replicas.count else { continue }
+            // Storing this one would keep `upkeep` from adding replicas to the topic's other partitions.
+            if count == ClusterDefaults.automaticFactor, chosenReplicationFactor(ofInternal: name) == nil { continue }
+            var update = SettingsUpdate(self)
+            update.set(key, of: .allBrokers, to: String(count))
+            return update.records
+        }
+        return []
+    }
+}
+
+extension PartitionChange {
+    /// Begins a reassignment, or changes the one under way: replicas that it was adding, and that are no longer wanted, leave
+    /// at once.
+    mutating func move(to target: [NodeID], directory: (NodeID) -> UUID) {
+        let original = state.replicas.filter { !state.addingReplicas.contains($0) }
+        state.addingReplicas = target.filter { !original.contains($0) }
+        state.removingReplicas = original.filter { !target.contains($0) }
+        if !state.inSyncReplicas.contains(where: { original.contains($0) || target.contains($0) }) {
+            // Only replicas that would leave are in sync. They stay until the new ones are.
+            state.removingReplicas += state.inSyncReplicas
+        }
+        setReplicas(target + state.removingReplicas, directory: directory)
+        state.inSyncReplicas.removeAll { !state.replicas.contains($0) }
+    }
+
+    /// Cancels a reassignment.
+    ///
+    /// - Returns: false if none of the original replicas has all records.
+    mutating func moveBack() -> Bool {
+        let added = state.addingReplicas
+        setReplicas(state.replicas.filter { !added.contains($0) }) { _ in .zero }
+        state.inSyncReplicas.removeAll(where: added.contains)
+        state.eligibleLeaderReplicas.removeAll(where: added.contains)
+        (state.addingReplicas, state.removingReplicas) = ([], [])
+        return !state.inSyncReplicas.isEmpty || !state.eligibleLeaderReplicas.isEmpty
+    }
+}

@@ -1,0 +1,52 @@
+import MartletConfiguration
+import Metadata
+
+/// The feature levels that a new cluster begins with. A feature is added here once Martlet supports it.
+public enum FinalizedFeatures {
+    static let metadataVersion = "metadata.version"
+    static let kraftVersion = "kraft.version"
+    static let eligibleLeaderReplicas = ClusterImage.eligibleReplicasFeature
+    static let group = "group.version"
+    static let transaction = "transaction.version"
+
+    public static let initial: [(name: String, level: Int16)] = [
+        (metadataVersion, 30), (kraftVersion, 1), (eligibleLeaderReplicas, 1), (group, 1), (transaction, 2),
+    ]
+
+    /// The feature levels that this version supports, for a broker's registration and for ApiVersions.
+    public static let supported: [SupportedFeature] = [
+        SupportedFeature(name: metadataVersion, minimum: 7, maximum: 30),
+        SupportedFeature(name: kraftVersion, minimum: 0, maximum: 1),
+        SupportedFeature(name: eligibleLeaderReplicas, minimum: 0, maximum: 1),
+        SupportedFeature(name: group, minimum: 0, maximum: 1),
+        SupportedFeature(name: transaction, minimum: 0, maximum: 2),
+    ]
+}
+
+extension Controller {
+    /// The first records of a new cluster. Empty if the cluster has them already.
+    ///
+    /// With eligible leader replicas, `min.insync.replicas` must be the same for all brokers. So this broker's value
+    /// becomes that of the cluster, as in Kafka.
+    ///
+    /// - Parameter isShared: whether other brokers may join. Then this broker's values of all settings on which decisions
+    ///   depend become those of the cluster, also if the cluster began with a broker that was alone.
+    public func bootstrap(isShared: Bool = false) -> ControllerResult<Void> {
+        var records: [MetadataRecord] = []
+        if image.features.isEmpty {
+            records = FinalizedFeatures.initial.map { feature in
+                .featureLevel(FeatureLevelRecord(name: feature.name, level: feature.level))
+            }
+            records += oneMinInSyncReplicas()
+        }
+        if isShared, !image.isShared {
+            let present = image.configuration(of: .allBrokers)
+            var update = SettingsUpdate(self)
+            for (name, text) in ClusterDefaults.values(of: configuration.settings) where present[name] == nil {
+                update.set(name, of: .allBrokers, to: text)
+            }
+            records += update.records
+        }
+        return ControllerResult(records: records, reply: ())
+    }
+}

@@ -1,0 +1,43 @@
+import KafkaProtocol
+public import KafkaMessages
+
+/// An answer, or a row of one, that says whether something was done.
+public protocol Outcome {
+    init()
+    var errorCode: Int16 { get set }
+    var errorMessage: String? { get set }
+}
+
+extension Outcome {
+    /// - Parameters:
+    ///   - error: nil for a success.
+    ///   - identify: sets the fields that say what the outcome is about.
+    public init(_ error: ControllerError?, _ identify: (inout Self) -> Void = { _ in }) {
+        self.init()
+        (errorCode, errorMessage) = ((error?.code ?? .none).rawValue, error?.message)
+        identify(&self)
+    }
+}
+
+extension AlterClientQuotasResponse.EntryData: Outcome {}
+extension AlterConfigsResponse.AlterConfigsResourceResponse: Outcome {}
+extension AlterPartitionReassignmentsResponse: Outcome {}
+extension AlterPartitionReassignmentsResponse.ReassignablePartitionResponse: Outcome {}
+extension AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult: Outcome {}
+extension ConsumerGroupDescribeResponse.DescribedGroup: Outcome {}
+extension ConsumerGroupHeartbeatResponse: Outcome {}
+extension CreateAclsResponse.AclCreationResult: Outcome {}
+extension CreatePartitionsResponse.CreatePartitionsTopicResult: Outcome {}
+extension CreateTopicsResponse.CreatableTopicResult: Outcome {}
+extension DeleteAclsResponse.DeleteAclsFilterResult: Outcome {}
+extension DeleteTopicsResponse.DeletableTopicResult: Outcome {}
+extension DescribeAclsResponse: Outcome {}
+extension DescribeQuorumResponse: Outcome {}
+extension ElectLeadersResponse.PartitionResult: Outcome {}
+extension IncrementalAlterConfigsResponse.AlterConfigsResourceResponse: Outcome {}
+extension ListPartitionReassignmentsResponse: Outcome {}
+extension UnregisterBrokerResponse: Outcome {}
+extension UpdateFeaturesResponse: Outcome {}
+extension DescribeUserScramCredentialsResponse: Outcome {}
+extension DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult: Outcome {}
+extension EnvelopeResponse: Outcome {}

@@ -1,0 +1,57 @@
+import Bytes
+import MartletConfiguration
+import Metadata
+
+/// Changes of settings within one decision, with what follows from them for partitions.
+///
+/// Every change of an existing resource's settings is made here, whoever asks for it. A resource is changed once in an update.
+struct SettingsUpdate {
+    private let controller: Controller
+    private var changes: [ConfigurationRecord] = []
+    private var image: ClusterImage { controller.image }
+
+    init(_ controller: Controller) { self.controller = controller }
+
+    /// Gives a resource these settings instead of its present ones, if `ConfigurationRules` allows them.
+    mutating func replace(_ resource: ConfigurationResource, by after: [String: String]) throws(ControllerError) {
+        let before = image.configuration(of: resource)
+        try ConfigurationRules(controller).check(resource, from: before, to: after)
+        for key in Set(before.keys).union(after.keys).sorted() { set(key, of: resource, to: after[key]) }
+    }
+
+    /// Stores a value that the controller has chosen itself, without a check. nil removes the setting.
+    mutating func set(_ key: String, of resource: ConfigurationResource, to value: String?) {
+        guard image.configuration(of: resource)[key].map({ Name($0) }) != value.map({ Name($0) }) else { return }
+        changes.append(ConfigurationRecord(resource: resource, key: key, value: value))
+    }
+
+    /// The settings, and the changes of partitions that follow.
+    ///
+    /// * If `min.insync.replicas` falls, the high watermark may advance again, and eligible leader replicas no longer have every
+    ///   record below it.
+    /// * If `flush.messages` becomes 1, a replica counts as complete after a crash. That is not true for an eligible one whose broker
+    ///   went down before, with records that were not synced.
+    var records: [MetadataRecord] {
+        let records = changes.map(MetadataRecord.configuration)
+        let resources = changes.filter { SettingsUpdate.keysOfElections.contains($0.key) }.map(\.resource)
+        guard !resources.isEmpty else { return records }
+        let topics =
+            resources.contains { $0.kind != .topic }
+            ? Array(image.topics.all) : Set(resources.map(\.name.text)).sorted().compactMap { image.topics[$0] }
+        let next = controller.after(records)
+        let elections = next.changePartitions(
+            of: topics, where: { $0.leader == .none || !$0.eligibleLeaderReplicas.isEmpty },
+            { partition, key in
+                partition.state.eligibleLeaderReplicas.removeAll { broker in
+                    !image.isActive(broker) && !controller.syncsBeforeAcknowledging(key.topic, broker: broker)
+                        && next.syncsBeforeAcknowledging(key.topic, broker: broker)
+                }
+            })
+        return records + elections
+    }
+
+    private static let keysOfElections = Set(
+        [TopicKey.minInSyncReplicas, .uncleanLeaderElectionEnable, .flushMessages].flatMap {
+            [$0.name] + $0.brokerKeys.map(\.name)
+        })
+}

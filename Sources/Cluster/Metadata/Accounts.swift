@@ -1,0 +1,63 @@
+import Bytes
+import MartletCollections
+import Cryptography
+import SASL
+
+/// The users and delegation tokens of a cluster.
+public struct Accounts: Sendable, Equatable {
+    /// Random bytes from which the salts of unknown users are made. Nil if there has never been a user.
+    public private(set) var secret: [UInt8]?
+    /// Each user has at least one credential.
+    public private(set) var users: PersistentMap<Name, [ScramMechanism: ScramCredential]> = [:]
+    /// By their ids. Some may have expired.
+    public private(set) var tokens: PersistentMap<Name, DelegationToken> = [:]
+    /// How many credentials have each style.
+    private var styles: [ScramMechanism: [ScramSalting.Style: Int]] = [.sha256: [:], .sha512: [:]]
+
+    /// The user's credential, or else one that no password matches. Its salting looks like that of some real user, and is the
+    /// same on every broker. It is made in both cases, so that they take the same time.
+    public func credentialOrDecoy(of user: Name, _ mechanism: ScramMechanism) -> ScramCredential {
+        let seed = HashFunction.sha512.hmac(of: Array(user.text.utf8), key: secret ?? [])
+        let number = seed.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        // By this ranking a name keeps its style when other styles come and go.
+        func rank(_ style: ScramSalting.Style) -> UInt64 {
+            var generator = SeededGenerator(
+                seed: number ^ UInt64(style.iterations) ^ UInt64(style.saltBytes ?? 0) << 32)
+            return generator.next()
+        }
+        let style = styles[mechanism]?.keys.min { rank($0) < rank($1) } ?? ScramSalting.Style()
+        let salting = style.salting(randomBytes: HashFunction.sha512.hmac(of: [UInt8(mechanism.rawValue)], key: seed))
+        let key = [UInt8](repeating: 0, count: mechanism.hash.byteCount)
+        return users[user]?[mechanism] ?? ScramCredential(mechanism, salting, storedKey: key, serverKey: key)
+    }
+
+    mutating func apply(_ record: AccountRecord) {
+        switch record {
+        case .secret(let bytes): secret = bytes
+        case .credential(let user, let credential): set(credential, of: user, credential.mechanism)
+        case .credentialRemoval(let user, let mechanism): set(nil, of: user, mechanism)
+        case .token(let token): tokens[token.id] = token
+        case .tokenRemoval(let id): tokens[id] = nil
+        }
+    }
+
+    private mutating func set(_ credential: ScramCredential?, of user: Name, _ mechanism: ScramMechanism) {
+        var credentials = users[user] ?? [:]
+        for case (let style?, let change) in [
+            (credentials[mechanism]?.salting.style, -1), (credential?.salting.style, 1),
+        ] {
+            let count = (styles[mechanism]?[style] ?? 0) + change
+            styles[mechanism]?[style] = count == 0 ? nil : count
+        }
+        credentials[mechanism] = credential
+        users[user] = credentials.isEmpty ? nil : credentials
+    }
+
+    var snapshotRecords: [AccountRecord] {
+        var records: [AccountRecord] = secret.map { [.secret($0)] } ?? []
+        for (user, credentials) in users.sorted(by: { $0.key < $1.key }) {
+            records += ScramMechanism.allCases.compactMap { credentials[$0] }.map { .credential(user: user, $0) }
+        }
+        return records + tokens.values.sorted { $0.id < $1.id }.map { .token($0) }
+    }
+}

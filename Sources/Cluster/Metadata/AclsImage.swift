@@ -1,0 +1,49 @@
+public import Bytes
+import MartletCollections
+
+/// The rules of access. Finding those for one principal and resource does not take longer when others have more.
+public struct AclsImage: Sendable, Equatable {
+    /// No value is empty, and each list is sorted.
+    private var byPrincipal: PersistentMap<Principal, PersistentMap<ResourcePattern, [AclBinding]>> = [:]
+    /// How many rules have each pattern.
+    private var patterns: PersistentMap<ResourcePattern, Int> = [:]
+    /// How many rules have a prefix of each length in bytes.
+    private var prefixLengths: [Int: Int] = [:]
+    public private(set) var count = 0
+
+    public init(_ rules: [AclBinding] = []) { for rule in rules { apply(AclRecord(rule)) } }
+
+    /// In no particular order.
+    public var all: [AclBinding] { byPrincipal.keys.flatMap(rules(of:)) }
+
+    public func rules(of principal: Principal) -> [AclBinding] { byPrincipal[principal]?.flatMap(\.value) ?? [] }
+
+    public func rules(of principal: Principal, with pattern: ResourcePattern) -> [AclBinding] {
+        byPrincipal[principal]?[pattern] ?? []
+    }
+
+    public func contains(_ rule: AclBinding) -> Bool { rules(of: rule.principal, with: rule.pattern).contains(rule) }
+
+    /// The patterns of anybody's rules that cover a resource, the narrowest first.
+    public func patterns(covering type: ResourceType, _ name: Name) -> [ResourcePattern] {
+        let bytes = name.text.utf8
+        let prefixes = prefixLengths.keys.filter { $0 <= bytes.count }.sorted(by: >)
+            .compactMap { String(bytes.prefix($0)) }.map { ResourcePattern(type, Name($0), .prefixed) }
+        return ([ResourcePattern(type, name)] + prefixes + [ResourcePattern(type, "*")]).filter { patterns[$0] != nil }
+    }
+
+    public mutating func apply(_ record: AclRecord) {
+        let (rule, change) = (record.rule, record.isRemoval ? -1 : 1)
+        guard contains(rule) == record.isRemoval else { return }
+        var own = byPrincipal[rule.principal] ?? [:]
+        var list = own[rule.pattern] ?? []
+        let place = list.partitionPoint { $0 >= rule }
+        if record.isRemoval { list.remove(at: place) } else { list.insert(rule, at: place) }
+        own[rule.pattern] = list.isEmpty ? nil : list
+        byPrincipal[rule.principal] = own.isEmpty ? nil : own
+        func adjust(_ number: inout Int?) { number = number == -change ? nil : (number ?? 0) + change }
+        adjust(&patterns[rule.pattern])
+        if rule.pattern.kind == .prefixed { adjust(&prefixLengths[rule.pattern.name.text.utf8.count]) }
+        count += change
+    }
+}

@@ -1,0 +1,167 @@
+public import Bytes
+import MartletCollections
+
+/// A topic that a mirror copies, or has copied, from another cluster.
+public struct CopiedTopic: Sendable, Equatable {
+    /// The mirror's name. The mirror of a promoted topic may be gone.
+    public var mirror: String
+    public var sourceName: String
+    /// Zero if the source has no ids of topics.
+    public var sourceID: UUID
+    /// How many partitions the topic had when it was promoted; nil until then. Later ones are no copies.
+    public var promotedPartitions: Int32?
+
+    /// Whether the copying has ended for good. Each partition takes records once its `CopyNotes.end` is set.
+    public var isPromoted: Bool { promotedPartitions != nil }
+
+    public init(mirror: String, sourceName: String, sourceID: UUID) {
+        (self.mirror, self.sourceName, self.sourceID) = (mirror, sourceName, sourceID)
+    }
+}
+
+/// What the leaders of a copied partition have found, and the next leader has to know.
+public struct CopyNotes: Sendable, Equatable {
+    /// Why nothing more can be copied.
+    public var halt: String?
+    /// Offsets that the source had deleted before they were copied, the oldest first.
+    public var gaps: [Range<Int64>] = []
+    public var end: CopyEnd?
+
+    public init() {}
+}
+
+/// Where the copy of a promoted partition ends. An abort marker for each open transaction follows there, and then a `CopyEndMarker`.
+public struct CopyEnd: Sendable, Equatable {
+    public struct Transaction: Sendable, Equatable {
+        public let producerID: Int64
+        public let producerEpoch: Int16
+        public let firstOffset: Int64
+
+        public init(producerID: Int64, producerEpoch: Int16, firstOffset: Int64) {
+            (self.producerID, self.producerEpoch, self.firstOffset) = (producerID, producerEpoch, firstOffset)
+        }
+    }
+
+    /// No offset from here on is copied, so that the partition has room for records of its own.
+    public static let offsetLimit: Int64 = 1 << 62
+
+    /// The offset behind the last copied record.
+    public let offset: Int64
+    /// Where the source ended when it last answered; -1 if that is not known.
+    public let sourceEndOffset: Int64
+    public let openTransactions: [Transaction]
+
+    public init(offset: Int64, sourceEndOffset: Int64, openTransactions: [Transaction]) {
+        (self.offset, self.sourceEndOffset, self.openTransactions) = (offset, sourceEndOffset, openTransactions)
+    }
+
+    /// The offset of the first record of this cluster's own producers.
+    public var firstOwnOffset: Int64 { offset + Int64(openTransactions.count) + 1 }
+}
+
+/// An ACL or a quota that a mirror has copied, and removes when the source does not have it any more.
+public enum CopiedRule: Sendable, Hashable {
+    case acl(AclBinding)
+    case quota(ClientQuotaEntity, key: String)
+}
+
+/// The mirrors of a cluster, and what they have copied.
+public struct MirrorsImage: Sendable, Equatable {
+    /// The settings of each mirror, secrets included, by its name.
+    public private(set) var settings: [String: [String: String]] = [:]
+    /// By the topics' ids in this cluster.
+    public private(set) var topics: PersistentMap<UUID, CopiedTopic> = [:]
+    private var notes: PersistentMap<UUID, [Int32: CopyNotes]> = [:]
+    private var rules: [String: Set<CopiedRule>] = [:]
+    private var ruleOrigins: PersistentMap<CopiedRule, String> = [:]
+    /// By mirror: the ids of the clusters that its schemas have come through, with commas between them.
+    public private(set) var schemaOrigins: [String: String] = [:]
+
+    /// Whether the value of a mirror's setting is never shown again.
+    public static func isSecret(_ key: String) -> Bool { ["ssl.", "sasl.", "schemas."].contains(where: key.hasPrefix) }
+
+    public func notes(of topic: UUID, _ partition: Int32) -> CopyNotes { notes[topic]?[partition] ?? CopyNotes() }
+
+    public func rules(of mirror: String) -> Set<CopiedRule> { rules[mirror] ?? [] }
+
+    /// The mirrors that remove a rule when their sources do, sorted.
+    public func holders(of rule: CopiedRule) -> [String] { rules.filter { $0.value.contains(rule) }.keys.sorted() }
+
+    /// The ids of the clusters that a rule has come through, with commas between them; nil for a rule of this cluster. They are kept
+    /// for as long as the rule exists, also when its mirror was promoted or deleted.
+    public func origins(of rule: CopiedRule) -> String? { ruleOrigins[rule] }
+
+    /// The offset from which on the partition takes this cluster's records: `max` while it is being copied, nil if it never was.
+    public func firstOwnOffset(of topic: UUID, _ partition: Int32) -> Int64? {
+        guard let copy = topics[topic], partition < copy.promotedPartitions ?? .max else { return nil }
+        return notes[topic]?[partition]?.end?.firstOwnOffset ?? .max
+    }
+
+    /// Records about topics and mirrors that do not exist change nothing.
+    mutating func apply(_ record: MirrorRecord, _ all: TopicsImage) {
+        switch record {
+        case .settings(let mirror, let values): settings[mirror] = values
+        case .removal(let mirror): (settings[mirror], rules[mirror], schemaOrigins[mirror]) = (nil, nil, nil)
+        case .topic(let id, let topic): if all[id] != nil { topics[id] = topic }
+        case .notes(let id, let partition, let changed):
+            guard topics[id] != nil else { return }
+            notes[id] = (notes[id] ?? [:]).merging([partition: changed]) { $1 }
+        case .rule(let mirror, let rule, let isHeld):
+            guard settings[mirror] != nil else { return }
+            if isHeld { rules[mirror, default: []].insert(rule) } else { rules[mirror]?.remove(rule) }
+            if rules[mirror]?.isEmpty == true { rules[mirror] = nil }
+        case .ruleOrigins(let rule, let origins): ruleOrigins[rule] = origins
+        case .schemaOrigins(let mirror, let origins): if settings[mirror] != nil { schemaOrigins[mirror] = origins }
+        }
+    }
+
+    /// Whether the record removes or replaces a secret setting.
+    func dropsSecret(_ record: MirrorRecord) -> Bool {
+        func drops(_ mirror: String, keeping kept: [String: String]) -> Bool {
+            settings[mirror]?.contains { MirrorsImage.isSecret($0.key) && kept[$0.key] != $0.value } ?? false
+        }
+        return switch record {
+        case .settings(let mirror, let values): drops(mirror, keeping: values)
+        case .removal(let mirror): drops(mirror, keeping: [:])
+        case .topic, .notes, .rule, .ruleOrigins, .schemaOrigins: false
+        }
+    }
+
+    mutating func removeOrigins(of rule: CopiedRule) {
+        if ruleOrigins[rule] != nil { ruleOrigins[rule] = nil }
+    }
+
+    /// Returns whether the topic was a copy.
+    mutating func removeCopy(_ id: UUID) -> Bool {
+        guard topics[id] != nil else { return false }
+        (topics[id], notes[id]) = (nil, nil)
+        return true
+    }
+
+    var snapshotRecords: [MirrorRecord] {
+        var records: [MirrorRecord] = []
+        for (mirror, values) in settings.sorted(by: { $0.key < $1.key }) {
+            records.append(.settings(mirror: mirror, values))
+            records += rules(of: mirror).map { (rule: $0, bytes: $0.encoded) }
+                .sorted { $0.bytes.lexicographicallyPrecedes($1.bytes) }.map {
+                    .rule(mirror: mirror, $0.rule, isHeld: true)
+                }
+            if let origins = schemaOrigins[mirror] { records.append(.schemaOrigins(mirror: mirror, origins)) }
+        }
+        let origins = ruleOrigins.map { (record: MirrorRecord.ruleOrigins($0.key, $0.value), bytes: $0.key.encoded) }
+        records += origins.sorted { $0.bytes.lexicographicallyPrecedes($1.bytes) }.map(\.record)
+        for (id, topic) in topics.sorted(by: { ($0.key.high, $0.key.low) < ($1.key.high, $1.key.low) }) {
+            records.append(.topic(id, topic))
+            records += (notes[id] ?? [:]).sorted { $0.key < $1.key }.map { .notes(id, partition: $0.key, $0.value) }
+        }
+        return records
+    }
+}
+
+extension ClusterImage {
+    /// The topics that a mirror copies or has copied, by name.
+    public func copies(of mirror: String) -> [(topic: TopicImage, copy: CopiedTopic)] {
+        mirrors.topics.filter { $0.value.mirror == mirror }.compactMap { id, copy in topics[id].map { ($0, copy) } }
+            .sorted { $0.topic.name < $1.topic.name }
+    }
+}

@@ -1,0 +1,221 @@
+import Bytes
+import MartletCollections
+import KafkaProtocol
+import KafkaMessages
+import Metadata
+
+/// A group of the consumer protocol (KIP-848), in which the broker assigns the partitions.
+///
+/// All of the group is hard state, which follows from its records. A change makes a new value, which shares all
+/// unchanged parts with the old one.
+///
+/// The group's *epoch* rises when its members, subscriptions or topics change. A *target* assignment is computed for an
+/// epoch. Each member then moves to its target at its own pace.
+struct ConsumerGroup: Sendable, Equatable {
+    /// *assigning*: the group's epoch has no target yet; *reconciling*: at least one member does not have its target
+    /// yet.
+    enum State {
+        case empty
+        case assigning
+        case reconciling
+        case stable
+
+        var name: String {
+            switch self {
+            case .empty: "Empty"
+            case .assigning: "Assigning"
+            case .reconciling: "Reconciling"
+            case .stable: "Stable"
+            }
+        }
+    }
+
+    /// The topics that a pattern matched when it was last evaluated.
+    struct ResolvedPattern: Sendable, Equatable {
+        var topics: Set<Name> = []
+        /// The offset of the metadata with which the pattern was evaluated.
+        var version: Int64 = -1
+        /// Milliseconds since 1970.
+        var time: Int64 = 0
+    }
+
+    private(set) var epoch: Int32 = 1
+    /// The hash of the subscribed topics, with their partitions and racks.
+    private(set) var metadataHash: Int64 = 0
+    private(set) var members: PersistentMap<Name, ConsumerMember> = [:]
+    /// How many members have their target.
+    private var settledCount = 0
+    /// Member ids by the instance ids of static members.
+    private(set) var instances: PersistentMap<Name, Name> = [:]
+    private(set) var targetEpoch: Int32 = 1
+    /// When the target was computed, in milliseconds since 1970; 0 before the first.
+    private(set) var targetTime: Int64 = 0
+    private(set) var targets: PersistentMap<Name, PartitionSet> = [:]
+    private(set) var patterns: PersistentMap<Name, ResolvedPattern> = [:]
+    /// The member that holds each partition, also if the member has to give it up.
+    private(set) var holders: PersistentMap<TopicIDPartition, Name> = [:]
+    /// How many members subscribe to each topic by name, and how many use each pattern.
+    private var topicReaders: PersistentMap<Name, Int> = [:]
+    private var patternUsers: PersistentMap<Name, Int> = [:]
+    /// Whether the log has a partition metadata record of the group, which Kafka wrote up to 4.0.
+    private(set) var hasPartitionsRecord = false
+
+    init() {}
+
+    /// Makes a consumer group of the members of a classic one. Their targets are the partitions that the leader has
+    /// assigned.
+    ///
+    /// - Precondition: each member has the group's epoch, and all of its target.
+    init(epoch: Int32, metadataHash: Int64, members: [ConsumerMember]) {
+        self.epoch = epoch
+        self.metadataHash = metadataHash
+        targetEpoch = epoch
+        for member in members {
+            set(member, of: member.id)
+            targets[member.id] = member.current.assigned.withoutEpochs
+        }
+    }
+
+    // MARK: Looking
+
+    var state: State {
+        if members.isEmpty { return .empty }
+        if epoch > targetEpoch { return .assigning }
+        return settledCount == members.count ? .stable : .reconciling
+    }
+
+    var orderedMembers: [ConsumerMember] { members.values.sorted { $0.id < $1.id } }
+
+    func staticMember(_ instance: Name) -> ConsumerMember? { instances[instance].flatMap { members[$0] } }
+
+    func isFree(_ partition: TopicIDPartition, for member: Name) -> Bool {
+        guard let holder = holders[partition] else { return true }
+        return holder == member
+    }
+
+    /// The topics that a member reads: those that it names, and those that its pattern matches.
+    func topics(of member: ConsumerMember) -> Set<Name> {
+        guard let pattern = member.metadata.pattern, let resolved = patterns[pattern] else {
+            return member.metadata.topics
+        }
+        return member.metadata.topics.union(resolved.topics)
+    }
+
+    func reads(_ member: ConsumerMember, _ topic: Name) -> Bool {
+        member.metadata.topics.contains(topic)
+            || member.metadata.pattern.flatMap { patterns[$0] }?.topics.contains(topic) ?? false
+    }
+
+    /// The topics that at least one member reads.
+    var subscribedTopics: Set<Name> {
+        var topics = Set(topicReaders.keys)
+        for pattern in usedPatterns { topics.formUnion(patterns[pattern]?.topics ?? []) }
+        return topics
+    }
+
+    var usedPatterns: Set<Name> { Set(patternUsers.keys) }
+
+    func isSubscribed(to topic: Name) -> Bool {
+        topicReaders[topic] != nil
+            || patternUsers.contains { pattern, _ in patterns[pattern]?.topics.contains(topic) ?? false }
+    }
+
+    /// Whether the member waits for a partition that another member still holds.
+    func isWaiting(_ member: ConsumerMember) -> Bool {
+        guard member.current.state == .unreleased else { return false }
+        return (targets[member.id] ?? [:]).contains { topic, partitions in
+            partitions.contains { partition in
+                !member.current.assigned.contains(topic, partition)
+                    && holders[TopicIDPartition(topic: topic, partition: partition)] != nil
+            }
+        }
+    }
+
+    /// The assignor that most members ask for. In a tie, or if no member asks for one, the first of those given.
+    func preferredAssignor(of assignors: [Name]) -> Name {
+        var votes: [Name: Int] = [:]
+        for (_, member) in members {
+            if let assignor = member.metadata.assignor { votes[assignor, default: 0] += 1 }
+        }
+        let most = assignors.map { votes[$0] ?? 0 }.max() ?? 0
+        return assignors.first { votes[$0] ?? 0 == most } ?? UniformAssignor.name
+    }
+
+    // MARK: Changing
+
+    private mutating func set(_ member: ConsumerMember?, of id: Name) {
+        let old = members[id]
+        if let old {
+            for partition in old.held where holders[partition] == id { holders[partition] = nil }
+            if let instance = old.metadata.instanceID, instances[instance] == id { instances[instance] = nil }
+        }
+        members[id] = member
+        settledCount += (isSettled(member) ? 1 : 0) - (isSettled(old) ? 1 : 0)
+        if let member {
+            for partition in member.held { holders[partition] = id }
+            if let instance = member.metadata.instanceID { instances[instance] = id }
+        }
+        count(old?.metadata, -1, unless: member?.metadata)
+        count(member?.metadata, 1, unless: old?.metadata)
+    }
+
+    private func isSettled(_ member: ConsumerMember?) -> Bool {
+        member?.current.isReconciled(to: targetEpoch) ?? false
+    }
+
+    private mutating func count(
+        _ metadata: ConsumerMember.Metadata?, _ change: Int, unless other: ConsumerMember.Metadata?
+    ) {
+        guard let metadata else { return }
+        if metadata.topics != other?.topics {
+            for topic in metadata.topics { topicReaders.count(topic, change) }
+        }
+        if let pattern = metadata.pattern, pattern != other?.pattern { patternUsers.count(pattern, change) }
+    }
+
+    /// Applies a record of this group.
+    mutating func apply(_ record: GroupRecord) {
+        switch record {
+        case .consumerGroup(_, let value?):
+            epoch = value.epoch
+            metadataHash = value.metadataHash
+        case .consumerMember(_, let id, let value):
+            guard let value else { return set(nil, of: id) }
+            var member = members[id] ?? ConsumerMember(id: id)
+            member.metadata = .init(value)
+            // Members with the same topics share one set, so that comparing them is cheap.
+            if let other = members.first(where: { _ in true })?.value.metadata.topics, other == member.metadata.topics {
+                member.metadata.topics = other
+            }
+            set(member, of: id)
+        case .consumerCurrent(_, let id, let value):
+            // The tombstone of a member that is gone has no effect.
+            guard var member = members[id] ?? value.map({ _ in ConsumerMember(id: id) }) else { return }
+            member.current = value.map(CurrentAssignment.init) ?? CurrentAssignment()
+            set(member, of: id)
+        case .consumerTarget(_, let value):
+            targetEpoch = value?.assignmentEpoch ?? 1
+            targetTime = value?.assignmentTimestamp ?? 0
+            settledCount = members.reduce(0) { $0 + (isSettled($1.value) ? 1 : 0) }
+        case .consumerTargetMember(_, let id, let value):
+            targets[id] = value.map { stored in
+                let rows = stored.topicPartitions.filter { !$0.partitions.isEmpty }
+                return PartitionSet(rows.map { ($0.topicId, Set($0.partitions)) }) { $0.union($1) }
+            }
+        case .consumerPattern(_, let pattern, let value):
+            patterns[pattern] = value.map {
+                ResolvedPattern(topics: Set($0.topics.map { Name($0) }), version: $0.version, time: $0.timestamp)
+            }
+        case .consumerPartitions: hasPartitionsRecord = true
+        case .consumerGroup(_, nil), .offset, .classicGroup: break
+        }
+    }
+}
+
+extension PersistentMap<Name, Int> {
+    /// Removes a count that reaches zero.
+    fileprivate mutating func count(_ key: Name, _ change: Int) {
+        let count = (self[key] ?? 0) + change
+        self[key] = count == 0 ? nil : count
+    }
+}

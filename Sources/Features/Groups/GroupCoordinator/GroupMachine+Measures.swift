@@ -1,0 +1,96 @@
+public import Bytes
+import MartletCollections
+import Coordination
+import Metadata
+
+/// How many groups a machine holds, and of what kind.
+public struct GroupCounts: Sendable, Equatable {
+    /// The number of classic groups by state, with Kafka's names of the states. States without groups are left out.
+    public var classic: [String: Int] = [:]
+    public var consumer: [String: Int] = [:]
+    /// How many offsets are stored, one for each partition and group.
+    public var offsets = 0
+
+    public init() {}
+}
+
+/// The measured values of one group.
+public struct MeasuredGroup: Sendable {
+    /// A partition for which the group has an offset, or which a member reads.
+    public struct Partition: Sendable {
+        public var topic: Name
+        public var partition: Int32
+        /// nil if a member reads the partition and no offset was committed.
+        public var committed: Int64?
+    }
+
+    public var name: Name
+    public var members: Int
+    public var partitions: [Partition]
+}
+
+extension GroupMachine {
+    public var groupCount: Int { groups.current.count }
+
+    public var groupNames: some Sequence<Name> { groups.current.keys }
+
+    public func has(_ group: Name) -> Bool { groups[group] != nil }
+
+    public var counts: GroupCounts {
+        var counts = groups.stateCounts
+        counts.offsets = offsets.count
+        return counts
+    }
+
+    /// For how many partitions a group has an offset.
+    public func offsetCount(of group: Name) -> Int {
+        offsets.groups[group]?.values.reduce(0) { $0 + $1.count } ?? 0
+    }
+
+    /// Returns nil if the group does not exist.
+    public func measure(_ name: Name) -> MeasuredGroup? {
+        guard let group = groups[name] else { return nil }
+        var measured = MeasuredGroup(name: name, members: group.memberCount, partitions: [])
+        let committed = offsets.groups[name] ?? [:]
+        for (topic, partitions) in committed {
+            for (partition, offset) in partitions {
+                measured.partitions.append(.init(topic: topic, partition: partition, committed: offset.offset))
+            }
+        }
+        for (topic, partitions) in group.assignedPartitions(image.topics) {
+            for partition in partitions where committed[topic]?[partition] == nil {
+                measured.partitions.append(.init(topic: topic, partition: partition))
+            }
+        }
+        return measured
+    }
+}
+
+extension Group {
+    /// The partitions that the members read, by topic, without those that do not exist.
+    fileprivate func assignedPartitions(_ topics: TopicsImage) -> [Name: Set<Int32>] {
+        switch self {
+        case .classic(let group):
+            return group.assignedPartitions().reduce(into: [:]) { result, row in
+                guard let topic = topics[row.key.text] else { return }
+                result[row.key] = row.value.filter { topic.partitions.indices.contains(Int($0)) }
+            }
+        case .consumer(let group):
+            var result: [Name: Set<Int32>] = [:]
+            for member in group.members.values {
+                for (id, partitions) in member.current.assigned {
+                    guard let topic = topics[id] else { continue }
+                    result[Name(topic.name), default: []].formUnion(partitions.keys)
+                }
+            }
+            return result
+        }
+    }
+
+    var memberCount: Int {
+        switch self {
+        case .classic(let group): group.members.count
+        case .consumer(let group): group.members.count
+        }
+    }
+}

@@ -1,0 +1,112 @@
+import Bytes
+import KafkaProtocol
+import KafkaMessages
+
+/// The answer to a request that is invalid, whatever the state of its group.
+public struct GroupRefusal: Sendable {
+    public let reply: GroupReply
+    /// What the group's history keeps of the refusal; nil if it keeps nothing.
+    let memory: Memory?
+    public var isRemembered: Bool { memory != nil }
+
+    struct Memory: Sendable {
+        let group: Name
+        let member: NotedMember
+        let error: ErrorCode
+        let reason: String
+    }
+
+    fileprivate init(_ reply: GroupReply, _ memory: Memory? = nil) {
+        self.reply = reply
+        self.memory = memory
+    }
+}
+
+extension GroupCommand {
+    /// Returns the refusal of a request that is invalid by itself; nil if the group has to decide.
+    ///
+    /// Kafka checks the request before it looks for the coordinator. So an invalid request gets the same answer if the
+    /// coordinator is ready, loads its log or is on another broker.
+    public func refusal(by rules: GroupRules) -> GroupRefusal? {
+        switch self {
+        case .joinGroup(let request, let client): request.refusal(client, rules)
+        case .syncGroup(let request, let client):
+            request.error(client.version).map { GroupRefusal(.syncGroup(.refusal($0))) }
+        case .heartbeat(let request, _):
+            GroupCommand.nameError(request.groupId).map { error in
+                var response = HeartbeatResponse()
+                response.errorCode = error.rawValue
+                return GroupRefusal(.heartbeat(response))
+            }
+        case .leaveGroup(let request, _):
+            GroupCommand.nameError(request.groupId).map { error in
+                var response = LeaveGroupResponse()
+                response.errorCode = error.rawValue
+                return GroupRefusal(.leaveGroup(response))
+            }
+        case .deleteOffsets(let request):
+            GroupCommand.nameError(request.groupId).map { error in
+                var response = OffsetDeleteResponse()
+                response.errorCode = error.rawValue
+                return GroupRefusal(.deleteOffsets(response))
+            }
+        case .consumerGroupHeartbeat(let request, let client): request.refusal(client, rules)
+        case .describeConsumerGroup(let group):
+            (rules.servesConsumerProtocol ? GroupCommand.nameError(group) : .unsupportedVersion).map { error in
+                var row = ConsumerGroupDescribeResponse.DescribedGroup()
+                row.groupId = group
+                row.errorCode = error.rawValue
+                return GroupRefusal(.describeConsumerGroup(row))
+            }
+        // Offsets may belong to a group with an empty name, which can be described and deleted, too.
+        case .commitOffsets, .fetchOffsets, .describeGroup, .deleteGroup: nil
+        case .commitPendingOffsets, .endTransaction: nil
+        case .listGroups, .explainGroup, .refused, .metadataChanged, .rulesChanged: nil
+        }
+    }
+
+    private static func nameError(_ group: String) -> ErrorCode? { group.isEmpty ? .invalidGroupId : nil }
+}
+
+extension JoinGroupRequest {
+    fileprivate func refusal(_ client: GroupClient, _ rules: GroupRules) -> GroupRefusal? {
+        guard !groupId.isEmpty else {
+            return GroupRefusal(.joinGroup(.refusal(.invalidGroupId, member: member, client.version)))
+        }
+        let timeout = Int64(sessionTimeoutMs)
+        guard timeout < rules.minimumSessionTimeout || timeout > rules.maximumSessionTimeout else { return nil }
+        let reason = """
+            its session timeout of \(timeout) ms is not from group.min.session.timeout.ms to \
+            group.max.session.timeout.ms, \(rules.minimumSessionTimeout) to \(rules.maximumSessionTimeout)
+            """
+        return GroupRefusal(
+            .joinGroup(.refusal(.invalidSessionTimeout, member: member, client.version)),
+            .init(group: group, member: NotedMember(self, client), error: .invalidSessionTimeout, reason: reason))
+    }
+}
+
+extension SyncGroupRequest {
+    fileprivate func error(_ version: Int16) -> ErrorCode? {
+        // Since version 5 the request has the member's protocol, too. Kafka checks that before the group's name.
+        if version >= 5, protocolType == nil || protocolName == nil { return .inconsistentGroupProtocol }
+        return groupId.isEmpty ? .invalidGroupId : nil
+    }
+}
+
+extension ConsumerGroupHeartbeatRequest {
+    fileprivate func refusal(_ client: GroupClient, _ rules: GroupRules) -> GroupRefusal? {
+        do throws(ConsumerRefusal) {
+            guard rules.servesConsumerProtocol else { throw ConsumerRefusal(.unsupportedVersion, "") }
+            try check(client.version, assignors: rules.assignors)
+            return nil
+        } catch {
+            // The history explains why members cannot join. A refused request to leave does not belong there.
+            let memory =
+                memberEpoch < 0
+                ? nil
+                : GroupRefusal.Memory(
+                    group: group, member: NotedMember(self, client), error: error.code, reason: error.message)
+            return GroupRefusal(.consumerGroupHeartbeat(error.response), memory)
+        }
+    }
+}

@@ -1,0 +1,216 @@
+import Bytes
+import Coordination
+import KafkaProtocol
+import KafkaMessages
+import Metadata
+
+/// Committing, fetching and deleting offsets.
+extension GroupMachine {
+    // MARK: Commit
+
+    mutating func commit(
+        _ request: OffsetCommitRequest, by committer: Committer, _ token: ReplyToken,
+        _ effects: inout Effects<GroupMachine>
+    ) {
+        let error = checkCommit(request, by: committer, &effects)
+        let late = groups[request.group]?.lateMember(of: request)
+        var response = OffsetCommitResponse()
+        response.topics = request.topics.map { topic in
+            var row = OffsetCommitResponse.OffsetCommitResponseTopic()
+            row.name = topic.name
+            row.topicId = topic.topicId
+            row.partitions = topic.partitions.map { partition in
+                var answer = OffsetCommitResponse.OffsetCommitResponsePartition()
+                answer.partitionIndex = partition.partitionIndex
+                var error = error
+                if error == .none, let late, !mayCommit(partition, of: topic, in: request, by: late) {
+                    error = late.isClassic || !committer.knowsMemberEpochs ? .illegalGeneration : .staleMemberEpoch
+                }
+                if error == .none { error = commit(partition, of: topic, in: request, &effects) }
+                answer.errorCode = error.rawValue
+                return answer
+            }
+            return row
+        }
+        effects.reply(token, .commitOffsets(response))
+    }
+
+    /// Checks whether the sender may commit. A sender without a generation may commit to a group that does not exist:
+    /// its offsets create the group.
+    private mutating func checkCommit(
+        _ request: OffsetCommitRequest, by committer: Committer, _ effects: inout Effects<GroupMachine>
+    ) -> ErrorCode {
+        guard let group = groups[request.group] else {
+            guard request.generationIdOrMemberEpoch < 0 else {
+                return committer.knowsMemberEpochs ? .groupIdNotFound : .illegalGeneration
+            }
+            return .none
+        }
+        let error = group.checkCommit(request, by: committer)
+        if error == .none, committer != .producer, case .classic(let group) = group, !request.memberId.isEmpty {
+            heardOf(request.member, of: group, named: request.group, &effects)
+        }
+        return error
+    }
+
+    /// A member that does not know its newest epoch yet may commit offsets of the partitions that it already had in the
+    /// epoch that it knows.
+    private func mayCommit(
+        _ partition: OffsetCommitRequest.OffsetCommitRequestPartition,
+        of topic: OffsetCommitRequest.OffsetCommitRequestTopic, in request: OffsetCommitRequest,
+        by late: ConsumerMember
+    ) -> Bool {
+        let id = topic.topicId.isZero ? image.topics.id(of: topic.name) ?? .zero : topic.topicId
+        let given = late.epoch(of: TopicIDPartition(topic: id, partition: partition.partitionIndex))
+        return given.map { $0 <= request.generationIdOrMemberEpoch } ?? false
+    }
+
+    private mutating func commit(
+        _ partition: OffsetCommitRequest.OffsetCommitRequestPartition,
+        of topic: OffsetCommitRequest.OffsetCommitRequestTopic, in request: OffsetCommitRequest,
+        _ effects: inout Effects<GroupMachine>
+    ) -> ErrorCode {
+        let metadata = partition.committedMetadata ?? ""
+        // Kafka counts UTF-16 units, although the name of the setting says bytes.
+        guard metadata.utf16.count <= rules.maximumMetadataBytes else { return .offsetMetadataTooLarge }
+        var key = OffsetCommitKey()
+        (key.group, key.topic, key.partition) = (request.groupId, topic.name, partition.partitionIndex)
+        var value = OffsetCommitValue()
+        value.offset = partition.committedOffset
+        value.leaderEpoch = partition.committedLeaderEpoch
+        value.metadata = metadata
+        value.commitTimestamp = effects.now.wall
+        if request.retentionTimeMs >= 0 {
+            let (expiry, overflow) = effects.now.wall.addingReportingOverflow(request.retentionTimeMs)
+            value.expireTimestamp = overflow ? .max : expiry
+        }
+        value.topicId = image.topics.id(of: topic.name) ?? topic.topicId
+        write(.offset(key, value), &effects)
+        return .none
+    }
+
+    // MARK: Fetch
+
+    func fetch(
+        _ request: OffsetFetchRequest.OffsetFetchRequestGroup, requiresStable: Bool
+    ) -> OffsetFetchResponse.OffsetFetchResponseGroup {
+        var response = OffsetFetchResponse.OffsetFetchResponseGroup()
+        response.groupId = request.groupId
+        // A group that does not exist is answered like one without offsets.
+        let group = Name(request.groupId)
+        let member = request.memberId.map { Name($0) }
+        let error = groups[group]?.checkFetch(member: member, epoch: request.memberEpoch) ?? .none
+        if error != .none {
+            response.errorCode = error.rawValue
+        } else if let topics = request.topics {
+            var seen: Set<RequestedPartition> = []
+            response.topics = topics.map { topic in
+                let name = Name(topic.name)
+                let partitions = topic.partitionIndexes.filter { seen.insert(.init(topic: name, index: $0)).inserted }
+                return row(topic.name, topic.topicId, partitions, of: group, requiresStable)
+            }
+        } else {
+            let all = offsets.groups[group] ?? [:]
+            response.topics = all.sorted { $0.key < $1.key }.map { topic, partitions in
+                row(
+                    topic.text, image.topics.id(of: topic.text) ?? .zero, partitions.keys.sorted(), of: group,
+                    requiresStable)
+            }
+        }
+        return response
+    }
+
+    private func row(
+        _ topic: String, _ id: UUID, _ partitions: [Int32], of group: Name, _ requiresStable: Bool
+    ) -> OffsetFetchResponse.OffsetFetchResponseTopics {
+        let current = id.isZero ? image.topics.id(of: topic) ?? .zero : id
+        var row = OffsetFetchResponse.OffsetFetchResponseTopics()
+        row.name = topic
+        row.topicId = id
+        row.partitions = partitions.map { partition in
+            var answer = OffsetFetchResponse.OffsetFetchResponsePartitions()
+            answer.partitionIndex = partition
+            answer.committedOffset = -1
+            if requiresStable, offsets.pending.contains(.init(group: group, topic: Name(topic), partition: partition)) {
+                answer.errorCode = ErrorCode.unstableOffsetCommit.rawValue
+                return answer
+            }
+            guard let committed = offsets[group, Name(topic), partition], !committed.isOfAnother(than: current) else {
+                return answer
+            }
+            answer.committedOffset = committed.offset
+            answer.committedLeaderEpoch = committed.leaderEpoch
+            answer.metadata = committed.metadata
+            return answer
+        }
+        return row
+    }
+
+    // MARK: Delete
+
+    mutating func deleteOffsets(
+        _ request: OffsetDeleteRequest, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+    ) {
+        var response = OffsetDeleteResponse()
+        let name = Name(request.groupId)
+        guard let group = groups[name] else {
+            response.errorCode = ErrorCode.groupIdNotFound.rawValue
+            return effects.reply(token, .deleteOffsets(response))
+        }
+        if !group.isEmpty, group.protocolType != "consumer" {
+            response.errorCode = ErrorCode.nonEmptyGroup.rawValue
+            return effects.reply(token, .deleteOffsets(response))
+        }
+        for topic in request.topics {
+            let isSubscribed = !group.isEmpty && group.isSubscribed(to: Name(topic.name))
+            var row = OffsetDeleteResponse.OffsetDeleteResponseTopic()
+            row.name = topic.name
+            for partition in topic.partitions {
+                var answer = OffsetDeleteResponse.OffsetDeleteResponsePartition()
+                answer.partitionIndex = partition.partitionIndex
+                if isSubscribed {
+                    answer.errorCode = ErrorCode.groupSubscribedToTopic.rawValue
+                } else {
+                    deleteOffset(name, Name(topic.name), partition.partitionIndex, &effects)
+                }
+                row.partitions.append(answer)
+            }
+            response.topics.append(row)
+        }
+        effects.reply(token, .deleteOffsets(response))
+    }
+
+    mutating func deleteOffset(
+        _ group: Name, _ topic: Name, _ partition: Int32, _ effects: inout Effects<GroupMachine>
+    ) {
+        let key = PendingOffsets.Key(group: group, topic: topic, partition: partition)
+        guard offsets[group, topic, partition] != nil || offsets.pending.contains(key) else { return }
+        write(.offset(key.stored, nil), &effects)
+    }
+
+    /// Deletes the offsets of deleted topics, since they mean nothing for new topics of the same names. Each deletion
+    /// is a decision of its own, as when offsets expire.
+    mutating func forgetOffsets(of topics: Set<Name>, _ effects: inout Effects<GroupMachine>) {
+        guard !topics.isEmpty else { return }
+        for key in offsets.pending.keys where topics.contains(key.topic) {
+            effects.separate()
+            write(.offset(key.stored, nil), &effects)
+        }
+        for (group, byTopic) in offsets.groups {
+            for topic in topics {
+                guard let partitions = byTopic[topic] else { continue }
+                for partition in partitions.keys {
+                    effects.separate()
+                    deleteOffset(group, topic, partition, &effects)
+                }
+            }
+        }
+    }
+}
+
+/// A partition of a request. If a request names a partition several times, it is answered once: a few bytes more in the
+/// request would otherwise mean kilobytes of metadata more in the answer.
+private struct RequestedPartition: Hashable {
+    let topic: Name
+    let index: Int32
+}

@@ -1,0 +1,100 @@
+import Bytes
+import Coordination
+import KafkaMessages
+
+/// The offset that a group has committed for a partition.
+struct CommittedOffset: Sendable, Equatable {
+    var offset: Int64
+    /// -1 if the client sent none.
+    var leaderEpoch: Int32
+    var metadata: String
+    /// Milliseconds since 1970.
+    var commitTimestamp: Int64
+    /// Milliseconds since 1970; -1 if the retention of the broker applies.
+    var expireTimestamp: Int64
+    var topicID: UUID
+
+    init(_ value: OffsetCommitValue) {
+        offset = value.offset
+        leaderEpoch = value.leaderEpoch
+        metadata = value.metadata
+        commitTimestamp = value.commitTimestamp
+        expireTimestamp = value.expireTimestamp
+        topicID = value.topicId
+    }
+
+    /// Whether the offset was committed for an earlier topic of the same name. False if the id of either topic is
+    /// unknown.
+    func isOfAnother(than topic: UUID) -> Bool { !topicID.isZero && !topic.isZero && topicID != topic }
+}
+
+/// The offsets of all groups of a machine. Changes can be reverted until they are committed.
+struct OffsetsTable {
+    typealias Partitions = [Int32: CommittedOffset]
+
+    private(set) var groups: [Name: [Name: Partitions]] = [:]
+    private var journal = UndoJournal<Change>()
+    private(set) var count = 0
+    var pending = PendingOffsets()
+
+    private struct Change {
+        let key: OffsetCommitKey
+        let previous: CommittedOffset?
+    }
+
+    subscript(group: Name, topic: Name, partition: Int32) -> CommittedOffset? { groups[group]?[topic]?[partition] }
+
+    func has(_ group: Name) -> Bool { groups[group] != nil }
+
+    /// Ordered by topic and partition.
+    func partitions(of group: Name) -> [(topic: Name, partition: Int32)] {
+        (groups[group] ?? [:]).sorted { $0.key < $1.key }.flatMap { topic, partitions in
+            partitions.keys.sorted().map { (topic, $0) }
+        }
+    }
+
+    mutating func apply(_ key: OffsetCommitKey, _ value: OffsetCommitValue?, in version: StateVersion) {
+        if value == nil { pending.remove(.init(key), in: version) } else { pending.supersede(.init(key), in: version) }
+        store(key, value, in: version)
+    }
+
+    /// Ends a transaction. Returns the groups that got offsets.
+    mutating func apply(_ marker: TransactionMarker, in version: StateVersion) -> [Name] {
+        pending.end(by: marker, in: version).map { key, value in
+            store(key.stored, value, in: version)
+            return key.group
+        }
+    }
+
+    private mutating func store(_ key: OffsetCommitKey, _ value: OffsetCommitValue?, in version: StateVersion) {
+        let previous = set(key, value.map(CommittedOffset.init))
+        journal.append(Change(key: key, previous: previous), in: version)
+    }
+
+    mutating func commit(upTo version: StateVersion) {
+        journal.commit(upTo: version)
+        pending.commit(upTo: version)
+    }
+
+    mutating func revert(to version: StateVersion) {
+        pending.revert(to: version)
+        var undone: [Change] = []
+        journal.revert(to: version) { undone.append($0) }
+        for change in undone { set(change.key, change.previous) }
+    }
+
+    @discardableResult
+    private mutating func set(_ key: OffsetCommitKey, _ value: CommittedOffset?) -> CommittedOffset? {
+        let (group, topic) = (Name(key.group), Name(key.topic))
+        let previous: CommittedOffset?
+        if let value {
+            previous = groups[group, default: [:]][topic, default: [:]].updateValue(value, forKey: key.partition)
+        } else {
+            previous = groups[group]?[topic]?.removeValue(forKey: key.partition)
+            if groups[group]?[topic]?.isEmpty == true { groups[group]?[topic] = nil }
+            if groups[group]?.isEmpty == true { groups[group] = nil }
+        }
+        count += (value == nil ? 0 : 1) - (previous == nil ? 0 : 1)
+        return previous
+    }
+}

@@ -1,0 +1,137 @@
+import MartletConfiguration
+import Metadata
+
+/// What a mirror copies, from where, and whether it runs. The metadata has these settings as texts.
+public struct MirrorSettings: Sendable, Equatable {
+    /// The keys, apart from those of Kafka's clients for security (`isOfSecurity`), and those with `topicPrefix`.
+    public enum Key: String, CaseIterable, Sendable {
+        case source = "bootstrap.servers"
+        case topics
+        case excludedTopics = "topics.exclude"
+        case prefix, groups, rules, schemas, state
+        case schemasLogin = "schemas.login"
+        case schemasAuthorities = "schemas.certificates"
+        case schemaContext = "schema.context"
+        case bytesPerSecond = "bytes.per.second"
+        case followsDeletions = "follows.deletions"
+        case isAttended = "attended"
+    }
+
+    public enum State: String, Sendable {
+        case running, paused
+        /// All topics were promoted: the mirror copies nothing any more.
+        case promoted
+    }
+
+    /// Which ACLs and quotas are copied.
+    public enum Rules: String, Sendable, CaseIterable {
+        case none
+        /// ACLs, as far as they cover what is copied: each becomes one for exactly that topic or group.
+        case covering
+        /// All ACLs and all quotas, as they are.
+        case all
+    }
+
+    public enum SchemaSource: Sendable, Equatable {
+        case none
+        /// The source's `_schemas`, if it has that topic.
+        case topic
+        case registry(url: String)
+    }
+
+    /// Stands in front of a topic's key whose value the copies have instead of the source's.
+    public static let topicPrefix = "topic."
+
+    public let texts: [String: String]
+    /// HOST:PORT, with commas between several.
+    public let source: String
+    public let topics: TopicSelection
+    public let groups: NamePatterns
+    public let rules: Rules
+    public let schemas: SchemaSource
+    /// The context that stands for the source's default one: `.` if the schemas are copied as they are. Unless it is given, the
+    /// mirror sets it when it finds the first schema.
+    public let schemaContext: String?
+    public let state: State
+    /// The limit for all brokers together; nil if there is none.
+    public let bytesPerSecond: Int64?
+    /// Whether records are deleted here when the source deletes them. Otherwise only this cluster's retention does that.
+    public let followsDeletions: Bool
+    /// Whether the mirror is paused when the command that runs it is gone.
+    public let isAttended: Bool
+
+    public init(_ texts: [String: String]) throws(InvalidMirror) {
+        func choice<Value>(_ key: Key, _ standard: String, _ parse: (String) -> Value?) throws(InvalidMirror) -> Value {
+            let text = texts[key.rawValue] ?? standard
+            guard let value = parse(text) else { throw InvalidMirror("\(key.rawValue) cannot be '\(text)'") }
+            return value
+        }
+        for (key, value) in texts.sorted(by: { $0.key < $1.key }) { try MirrorSettings.check(key, value) }
+        self.texts = texts
+        source = try choice(.source, "") { $0.isEmpty ? nil : $0 }
+        topics = try TopicSelection(
+            included: choice(.topics, "") { $0 }, excluded: choice(.excludedTopics, "") { $0 },
+            prefix: choice(.prefix, "") { $0 })
+        groups = try NamePatterns(choice(.groups, "*") { $0 })
+        rules = try choice(.rules, Rules.covering.rawValue, Rules.init)
+        schemas = try choice(.schemas, "topic") {
+            $0.hasPrefix("http://") || $0.hasPrefix("https://")
+                ? .registry(url: $0) : ["none": .none, "topic": .topic][$0]
+        }
+        if case .registry(let url) = schemas, url.contains(where: "@?#".contains) {
+            throw InvalidMirror("a registry's URL is shown, so it has no login and no parameters")
+        }
+        schemaContext = texts[Key.schemaContext.rawValue]
+        if let name = schemaContext,
+            !name.hasPrefix(".") || name == ".__GLOBAL" || TopicName.problem(with: "x" + name) != nil
+        {
+            throw InvalidMirror("'\(name)' cannot be the name of a context")
+        }
+        state = try choice(.state, State.running.rawValue, State.init)
+        let limit = try choice(.bytesPerSecond, "0") { Int64($0).flatMap { $0 >= 0 ? $0 : nil } }
+        bytesPerSecond = limit == 0 ? nil : limit
+        followsDeletions = try choice(.followsDeletions, "false", Bool.init)
+        isAttended = try choice(.isAttended, "false", Bool.init)
+        if rules == .all, !topics.prefix.isEmpty {
+            throw InvalidMirror("ACLs cannot be copied as they are if the topics get a prefix")
+        }
+    }
+
+    private static func check(_ key: String, _ value: String) throws(InvalidMirror) {
+        guard value.utf8.count <= 256 << 10 else { throw InvalidMirror("\(key) is longer than 256 KiB") }
+        if key.hasPrefix(topicPrefix) {
+            guard let known = TopicKey(rawValue: String(key.dropFirst(topicPrefix.count))), known != .mirrorOrigins
+            else {
+                throw InvalidMirror("topics have no setting \(key.dropFirst(topicPrefix.count))")
+            }
+            do { _ = try known.definition.parse(value) } catch { throw InvalidMirror(error.message) }
+        } else if isOfSecurity(key) {
+            // Else whoever may create a mirror could have any file of a broker's machine sent to a server of their own.
+            guard !key.hasSuffix(".location"), !(key.hasSuffix(".url") && !value.hasPrefix("http")) else {
+                throw InvalidMirror("\(key) names a file, and brokers read no files for a mirror")
+            }
+        } else if Key(rawValue: key) == nil {
+            throw InvalidMirror("mirrors have no setting \(key)")
+        }
+    }
+
+    /// Whether Kafka's clients have the key for TLS or the login.
+    public static func isOfSecurity(_ key: String) -> Bool {
+        key == "security.protocol" || key.hasPrefix("ssl.") || key.hasPrefix("sasl.")
+    }
+
+    /// Whether the value is never shown again.
+    public static func isSecret(_ key: String) -> Bool { MirrorsImage.isSecret(key) }
+
+    public subscript(key: Key) -> String? { texts[key.rawValue] }
+
+    /// The properties for the connections to the source.
+    public var security: [String: String] { texts.filter { MirrorSettings.isOfSecurity($0.key) } }
+
+    /// The settings that all copies have, whatever the source's are.
+    public var topicOverrides: [String: String] {
+        let own = texts.filter { $0.key.hasPrefix(MirrorSettings.topicPrefix) }
+        return Dictionary(
+            uniqueKeysWithValues: own.map { (String($0.dropFirst(MirrorSettings.topicPrefix.count)), $1) })
+    }
+}

@@ -1,0 +1,42 @@
+import MartletConfiguration
+
+extension SourceTopic {
+    /// A copy that is written by Produce keeps the records' timestamps only with these settings.
+    private static let keepingTimestamps: [TopicKey: String] = [
+        .messageTimestampType: "CreateTime", .messageTimestampBeforeMaxMs: "\(Int64.max)",
+        .messageTimestampAfterMaxMs: "\(Int64.max)",
+    ]
+
+    /// What has to change in the settings of this topic's copy in Apache Kafka, where nil unsets; and what users should know of that.
+    /// Keys that the target does not describe, as those with `martlet.`, are left out.
+    public func changes(ofExported copy: SourceTopic, overrides: [String: String]) -> (
+        changes: [String: String?], remarks: [String]
+    ) {
+        var wanted = settingsOfCopy(replicationFactor: copy.replicationFactor) {
+            copy.ownKeys.contains($0.name) ? nil : copy.settings[$0.name]
+        }
+        var remarks: [String] = []
+        for (key, value) in SourceTopic.keepingTimestamps where overrides[key.name] == nil {
+            if let own = wanted[key.name], own != value {
+                remarks.append(
+                    "\(copy.name) has \(key.name)=\(value), so that records keep their timestamps; set it to \(own) after the switch"
+                )
+            }
+            let isDefault = copy.settings[key.name] == value && !copy.ownKeys.contains(key.name)
+            wanted[key.name] = isDefault ? nil : value
+        }
+        for key in wanted.keys where copy.settings[key] == nil {
+            wanted[key] = nil
+            if ownKeys.contains(key) {
+                remarks.append("\(copy.name) is without \(key): the target has no such setting")
+            }
+        }
+        wanted.merge(overrides) { $1 }
+        var changes: [String: String?] = [:]
+        for key in Set(SourceTopic.copiedKeys.map(\.name)).union(wanted.keys) {
+            let present = copy.ownKeys.contains(key) ? copy.settings[key] : nil
+            if present != wanted[key] { changes.updateValue(wanted[key], forKey: key) }
+        }
+        return (changes, remarks.sorted())
+    }
+}

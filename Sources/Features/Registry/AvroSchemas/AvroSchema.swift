@@ -1,0 +1,68 @@
+public import SchemaCore
+public import TextFormats
+
+/// A schema of the Avro specification 1.12, as Confluent's registry understands it. README.md lists the limits.
+public struct AvroSchema: ParsedSchema {
+    private let graph: TypeGraph
+    private let validator: Validator
+
+    /// Byte for byte the text that Confluent's registry stores.
+    public let canonicalText: String
+
+    /// Parses a schema by the rules for one that is stored, looked up or imported: namespaces and the defaults of
+    /// fields are not checked. See `validateAsNew()`.
+    ///
+    /// - Parameter dependencies: the schemas whose named types `text` may use, each after those that it needs.
+    public init(_ text: String, dependencies: [SchemaDependency]) throws(SchemaError) {
+        graph = try SchemaParser.parse(text, dependencies: dependencies)
+        var writer = SchemaWriter(graph, normalizes: false)
+        canonicalText = writer.text()
+        if let problem = writer.problem { throw problem }
+        validator = Validator(graph)
+    }
+
+    /// Checks what Confluent's registry also demands of a schema that is registered without an id or tested for
+    /// compatibility (`schema.validate.new.schemas`): namespaces and aliases are identifiers, and defaults fit. As in
+    /// Java's Avro, an identifier may have letters of any script.
+    public func validateAsNew() throws(SchemaError) {
+        var rules = NewSchemaRules(graph)
+        try rules.check()
+    }
+
+    /// The canonical text with sorted properties and aliases, and with each default in the notation of its type.
+    /// Every access computes it.
+    public var normalizedText: String {
+        var writer = SchemaWriter(graph, normalizes: true)
+        return writer.text()
+    }
+
+    /// The text with the types of its references defined in it, as the classes that Java's Avro generates have it; nil if
+    /// there is no such text, because it would be too deep or ambiguous.
+    public func resolvedText(normalized: Bool) -> String? {
+        var writer = SchemaWriter(graph, normalizes: normalized, resolves: true)
+        let text = writer.text()
+        return writer.problem == nil ? text : nil
+    }
+
+    /// At most 100 reasons, with the rules and in the order of Java's `SchemaCompatibility`.
+    public func incompatibilities(withWriter writer: AvroSchema) -> [Incompatibility] {
+        var resolver = Resolver(reader: graph, writer: writer.graph)
+        return resolver.incompatibilities()
+    }
+
+    public func recordName(messageIndexes: [Int]) -> String? { graph[graph.root].naming?.name.description }
+
+    public func validate(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) {
+        try validator.validate(payload)
+    }
+
+    public func decode(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) -> JSON {
+        var decoder = PayloadDecoder(graph, payload: payload)
+        do { return try decoder.decode() } catch { throw error.located(in: graph) }
+    }
+
+    public func encode(_ value: JSON, messageIndexes: [Int]) throws(PayloadError) -> [UInt8] {
+        var encoder = PayloadEncoder(graph)
+        do { return try encoder.encode(value) } catch { throw error.located(in: graph) }
+    }
+}

@@ -1,0 +1,156 @@
+import Bytes
+import MartletCollections
+import TextFormats
+
+/// Reads another registry through Confluent's REST API: it says what to ask, and takes the answers.
+///
+/// That API does not tell what has changed. So a reading begins with two small questions, for the subjects and for the next id, and
+/// lists everything only if their answers are new.
+public struct RegistrySurvey: Sendable {
+    public typealias Answer = (status: Int, body: [UInt8])
+
+    private enum Question: Sendable {
+        case subjects
+        case nextID(Int32)
+        case contexts
+        /// Older registries do not mark deleted versions, so those are found by a second list without them.
+        case schemas(Name, includesDeleted: Bool, offset: Int, limit: Int)
+        case configuration(SubjectName)
+        /// Permanently deleted schemas may have had higher ids than those in the list.
+        case highestID(SchemaID)
+    }
+
+    /// The most that the answers of one reading may have together.
+    private static let maximumBytes = 512 << 20
+    private static let questionsAtOnce = 8
+    /// Confluent's registry answers with at most so many schemas.
+    private static let pageSize = 1_000
+
+    /// What the last complete listing has found.
+    public private(set) var image = RegistryImage()
+    /// Rises with each complete listing.
+    public private(set) var revision: Int64 = 0
+    private var questions: ArraySlice<Question> = []
+    private var subjects: [UInt8]?
+    private var isListing = false
+    private var isStale = true
+    private var bytes = 0
+    private var found: [VersionKey: SchemaVersion] = [:]
+    private var live: Set<VersionKey> = []
+    private var records: [RegistryRecord] = []
+
+    public init() {}
+
+    /// - Parameter isThorough: whether all is listed in any case, which also finds deleted versions and changed settings.
+    public mutating func begin(isThorough: Bool) {
+        (isStale, bytes) = (isStale || isThorough, 0)
+        questions = [.subjects]
+        if let id = image.nextID(in: SubjectName.defaultContext) { questions.append(.nextID(id)) }
+    }
+
+    /// What to GET next, behind the registry's URL; nothing when the reading is complete.
+    public var paths: [String] { questions.prefix(RegistrySurvey.questionsAtOnce).map(path) }
+
+    /// Takes the answers to `paths`. After an error this value is of no use any more.
+    public mutating func take(_ answers: [Answer]) throws(RegistryError) {
+        for answer in answers {
+            guard let question = questions.popFirst() else { break }
+            bytes += answer.body.count + 1_024
+            guard bytes <= RegistrySurvey.maximumBytes else {
+                throw RegistryError(.schemaTooLarge, "its answers have more than 512 MiB")
+            }
+            try take(answer, to: question)
+        }
+        guard questions.isEmpty else { return }
+        if isListing { return try complete() }
+        if isStale { (isListing, questions) = (true, [.contexts]) }
+    }
+
+    private func path(of question: Question) -> String {
+        switch question {
+        case .subjects: "/subjects"
+        case .nextID(let id): "/schemas/ids/\(id)"
+        case .contexts: "/contexts"
+        case .schemas(let context, let includesDeleted, let offset, let limit):
+            "/schemas?deleted=\(includesDeleted)&offset=\(offset)&limit=\(limit)"
+                + parameter("subjectPrefix", naming: context)
+        case .configuration(let scope):
+            "/config" + (scope.description.isEmpty ? "" : "/" + scope.description.percentEncoded)
+        case .highestID(let id): "/schemas/ids/\(id.number)?fetchMaxId=true" + parameter("subject", naming: id.context)
+        }
+    }
+
+    private func parameter(_ name: String, naming context: Name) -> String {
+        context == SubjectName.defaultContext ? "" : "&\(name)=" + ":\(context):".percentEncoded
+    }
+
+    private mutating func take(_ answer: Answer, to question: Question) throws(RegistryError) {
+        let json = answer.status == 200 ? try? JSON(answer.body) : nil
+        let failure = RegistryError(
+            .forwardingFailed,
+            "it answers GET \(path(of: question)) with status \(answer.status)"
+                + ([401, 403].contains(answer.status) ? "; the login is basic.auth.user.info in --from-config" : "")
+                + (answer.status == 200 ? ", but not as a schema registry does" : ""))
+        switch question {
+        case .subjects:
+            guard json?.elements != nil else { throw failure }
+            (isStale, subjects) = (isStale || subjects != answer.body, answer.body)
+        case .nextID: isStale = isStale || json != nil
+        case .contexts:
+            guard answer.status < 500 else { throw failure }
+            let names = (json?.elements ?? []).compactMap(\.stringValue).map { Name($0) }
+            for name in Set(names + [SubjectName.defaultContext]).sorted() {
+                questions.append(.schemas(name, includesDeleted: true, offset: 0, limit: RegistrySurvey.pageSize))
+            }
+        case .schemas(let context, let includesDeleted, let offset, let limit):
+            if answer.status == 422, limit > 1 {
+                return questions.append(
+                    .schemas(context, includesDeleted: includesDeleted, offset: offset, limit: limit / 10))
+            }
+            guard let page = json?.elements else { throw failure }
+            // A registry that does not know these parameters answers the same again.
+            if try take(page, includesDeleted: includesDeleted), page.count == limit {
+                questions.append(
+                    .schemas(context, includesDeleted: includesDeleted, offset: offset + limit, limit: limit))
+            } else if includesDeleted {
+                questions.append(.schemas(context, includesDeleted: false, offset: 0, limit: limit))
+                askForSettings(in: context)
+            }
+        case .configuration(let scope):
+            // Whoever may read only some subjects may not read the settings of the whole registry.
+            guard json != nil || answer.status == 404 || answer.status == 403 && scope.isContext else { throw failure }
+            if let json { records.append(.configuration(scope, try SubjectConfiguration(json))) }
+        case .highestID(let id):
+            if let highest = json?["maxId"]?.int32Value { records.append(.highestIDs([id.context: highest])) }
+        }
+    }
+
+    /// Returns whether the page had something new.
+    private mutating func take(_ page: [JSON], includesDeleted: Bool) throws(RegistryError) -> Bool {
+        let before = found.count + live.count
+        for item in page {
+            let key = VersionKey(
+                subject: SubjectName(try item.required("subject", \.stringValue)),
+                version: try item.required("version", \.int32Value))
+            if includesDeleted { found[key] = try RegistryRecord.version(key, item) } else { live.insert(key) }
+        }
+        return found.count + live.count > before
+    }
+
+    private mutating func askForSettings(in context: Name) {
+        let versions = found.values.filter { $0.id.context == context }
+        guard let any = versions.first else { return }
+        let scopes = Set(versions.map(\.key.subject) + [any.key.subject.wholeContext])
+        questions += [.highestID(any.id)] + scopes.sorted().map { .configuration($0) }
+    }
+
+    private mutating func complete() throws(RegistryError) {
+        let versions = found.values.sorted { $0.key < $1.key }.map {
+            RegistryRecord.schema($0.key, live.contains($0.key) ? $0 : $0.softDeleted)
+        }
+        image = RegistryImage()
+        for record in versions + records { try image.apply(record) }
+        (found, live, records, isListing, isStale) = ([:], [], [], false, false)
+        revision += 1
+    }
+}

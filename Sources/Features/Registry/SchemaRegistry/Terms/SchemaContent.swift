@@ -1,0 +1,108 @@
+import AvroSchemas
+import Bytes
+import CMd
+import JSONSchemas
+import ProtobufSchemas
+public import SchemaCore
+public import TextFormats
+
+/// The language of a schema. The raw values are those of `schemaType`.
+public enum SchemaType: String, Sendable, CaseIterable {
+    case json = "JSON"
+    case protobuf = "PROTOBUF"
+    case avro = "AVRO"
+
+    /// Parses a schema. For Protobuf this waits for another process, so it is not for an event loop that serves clients.
+    ///
+    /// - Parameter dependencies: all that the schema refers to, directly or not, each after those that it needs.
+    public func parse(_ text: String, dependencies: [SchemaDependency]) throws(SchemaError) -> any ParsedSchema {
+        switch self {
+        case .avro: try AvroSchema(text, dependencies: dependencies)
+        case .json: try JSONSchema(text, dependencies: dependencies)
+        case .protobuf: try ProtobufSchema(text, dependencies: dependencies)
+        }
+    }
+}
+
+/// How a schema refers to a version of another subject.
+public struct SchemaReference: Hashable, Sendable {
+    /// What the schema's text calls the other one.
+    public let name: String
+    /// In the context of the referring subject, unless it names another.
+    public let subject: String
+    /// -1 in a request stands for the latest version.
+    public var version: Int32
+
+    public init(name: String, subject: String, version: Int32) {
+        self.name = name
+        self.subject = subject
+        self.version = version
+    }
+
+    public var json: JSON {
+        JSON(members: ["name": .string(name), "subject": .string(subject), "version": .integer(version)])
+    }
+
+    func target(from context: Name) -> VersionKey {
+        VersionKey(subject: SubjectName(subject, in: context), version: version)
+    }
+}
+
+/// Everything that a schema id stands for.
+public struct SchemaContent: Equatable, Sendable {
+    /// The longest text, in bytes.
+    static let maximumLength = 1 << 20
+
+    public internal(set) var type: SchemaType
+    public internal(set) var text: String
+    public internal(set) var references: [SchemaReference] = []
+    var contract: DataContract
+
+    /// Reads the members that requests, answers and the records of `_schemas` have in common. A missing text is empty.
+    public init(_ json: JSON) throws(RegistryError) {
+        let name = try json.member("schemaType", \.stringValue) ?? ""
+        guard let type = name.isEmpty ? .avro : SchemaType(rawValue: name) else {
+            throw RegistryError(.invalidSchema, "Invalid schema type \(name.prefix(80)): use AVRO, PROTOBUF or JSON")
+        }
+        self.type = type
+        text = try json.member("schema", \.stringValue) ?? ""
+        contract = try DataContract(json)
+        for reference in try json.member("references", \.elements) ?? [] {
+            references.append(
+                SchemaReference(
+                    name: try reference.required("name", \.stringValue),
+                    subject: try reference.required("subject", \.stringValue),
+                    version: try reference.required("version", \.int32Value)))
+        }
+    }
+
+    /// The members that `init` reads. Older clients take only Avro, and no `schemaType` with it.
+    var json: JSON {
+        JSON(members: [
+            "schemaType": type == .avro ? nil : .string(type.rawValue),
+            "references": references.isEmpty ? nil : .array(references.map(\.json)),
+            "metadata": contract.metadata?.json, "ruleSet": contract.ruleSet?.json, "schema": .string(text),
+        ])
+    }
+
+    /// The same GUID as Confluent's registry computes, so that records with a GUID in their headers can be copied here.
+    var guid: UUID {
+        var input = Array(text.utf8)
+        for reference in references {
+            input += (reference.name + reference.subject).utf8
+            withUnsafeBytes(of: reference.version.bigEndian) { input += $0 }
+        }
+        if contract != DataContract() { input += contract.digestInput.utf8 }
+        var state = MD5_CTX()
+        var digest: (high: UInt64, low: UInt64) = (0, 0)
+        MD5Init(&state)
+        MD5Update(&state, input, input.count)
+        withUnsafeMutableBytes(of: &digest) { MD5Final($0.baseAddress, &state) }
+        return UUID(high: UInt64(bigEndian: digest.high), low: UInt64(bigEndian: digest.low))
+    }
+}
+
+extension JSON {
+    /// An object with the members of both.
+    static func + (left: JSON, right: JSON) -> JSON { .object((left.members ?? []) + (right.members ?? [])) }
+}

@@ -1,0 +1,73 @@
+public import Bytes
+public import Coordination
+import KafkaProtocol
+import KafkaMessages
+
+/// A record of `__transaction_state`, in Kafka's format.
+public struct TransactionRecord: CoordinatorRecord {
+    public let id: Name
+    /// nil deletes the transactional id.
+    public let transaction: Transaction?
+
+    public func encode() throws(EncodeError) -> (key: [UInt8], value: [UInt8]?) {
+        var key = TransactionLogKey()
+        key.transactionalId = id.text
+        return (
+            try key.stored(behind: TransactionLogKey.recordType, version: 0),
+            try transaction.map(TransactionLogValue.init)?.stored(behind: 1, version: 1)
+        )
+    }
+
+    public static func decode(key: ByteCursor, value: ByteCursor?) throws(DecodeError) -> TransactionRecord? {
+        var key = key
+        guard try key.int16() == TransactionLogKey.recordType else { return nil }
+        let id = Name(try TransactionLogKey(from: &key, version: 0).transactionalId)
+        guard let value = try TransactionLogValue(storedValue: value) else {
+            return TransactionRecord(id: id, transaction: nil)
+        }
+        return Transaction(value).map { TransactionRecord(id: id, transaction: $0) }
+    }
+}
+
+extension TransactionLogValue {
+    fileprivate init(_ transaction: Transaction) {
+        self.init()
+        (producerId, producerEpoch) = (transaction.producer.id, transaction.producer.epoch)
+        previousProducerId = transaction.previousProducerID ?? -1
+        nextProducerId = transaction.nextProducerID ?? -1
+        lastProducerEpoch = transaction.previousEpoch ?? -1
+        transactionTimeoutMs = transaction.timeoutMs
+        transactionStatus = transaction.state.rawValue
+        transactionPartitions = transaction.partitions.topics.map { topic in
+            var row = PartitionsSchema()
+            (row.topic, row.partitionIds) = (topic.name.text, topic.partitions)
+            return row
+        }
+        if transaction.state == .empty { transactionPartitions = nil }
+        transactionStartTimestampMs = transaction.startTime
+        transactionLastUpdateTimestampMs = transaction.updateTime
+        clientTransactionVersion = transaction.version == .two ? 2 : 0
+        (clientId, clientHost) = (transaction.client.id, transaction.client.host)
+    }
+}
+
+extension Transaction {
+    /// nil for a value that no coordinator writes.
+    fileprivate init?(_ value: TransactionLogValue) {
+        guard let state = TransactionState(rawValue: value.transactionStatus), value.producerId >= 0,
+            value.producerEpoch >= 0, state != .ongoing || value.producerEpoch <= Transaction.lastEpoch
+        else { return nil }
+        self.init(
+            producer: ProducerIDAndEpoch(id: value.producerId, epoch: value.producerEpoch),
+            previousProducerID: value.previousProducerId < 0 ? nil : value.previousProducerId,
+            nextProducerID: value.nextProducerId < 0 || !state.isPrepared ? nil : value.nextProducerId,
+            previousEpoch: value.lastProducerEpoch < 0 ? nil : value.lastProducerEpoch,
+            timeoutMs: value.transactionTimeoutMs,
+            client: TransactionClient(id: value.clientId, host: value.clientHost),
+            state: state,
+            partitions: PartitionSet((value.transactionPartitions ?? []).map { ($0.topic, $0.partitionIds) }),
+            startTime: max(value.transactionStartTimestampMs, -1),
+            updateTime: max(value.transactionLastUpdateTimestampMs, -1),
+            version: value.clientTransactionVersion >= 2 ? .two : .one)
+    }
+}

@@ -1,0 +1,92 @@
+import Bytes
+public import KafkaMessages
+public import Metadata
+
+/// Why the fields of a message are no rule.
+public struct InvalidAcl: Error, Sendable {
+    public let message: String
+}
+
+extension AclBinding {
+    public init(_ row: CreateAclsRequest.AclCreation) throws(InvalidAcl) {
+        guard let type = ResourceType(rawValue: row.resourceType),
+            let kind = ResourcePattern.Kind(rawValue: row.resourcePatternType),
+            let operation = AclOperation(rawValue: row.operation),
+            let permission = AclPermission(rawValue: row.permissionType)
+        else {
+            throw InvalidAcl(message: "A rule needs a definite resource type, pattern type, operation and permission.")
+        }
+        guard let principal = Principal(row.principal) else {
+            throw InvalidAcl(message: "A principal has the form TYPE:NAME, as in User:alice.")
+        }
+        guard !row.resourceName.isEmpty else { throw InvalidAcl(message: "Invalid empty resource name") }
+        guard type != .cluster || Name(row.resourceName) == Resource.cluster.name else {
+            throw InvalidAcl(message: "The only valid name for the CLUSTER resource is kafka-cluster")
+        }
+        self.init(
+            permission, principal, operation, ResourcePattern(type, Name(row.resourceName), kind), host: Name(row.host))
+    }
+}
+
+extension CreateAclsRequest.AclCreation {
+    public init(_ rule: AclBinding) {
+        self.init()
+        (resourceType, resourceName, resourcePatternType) = rule.pattern.fields
+        (principal, host, operation, permissionType) = rule.entryFields
+    }
+}
+
+extension DeleteAclsResponse.DeleteAclsMatchingAcl {
+    public init(_ rule: AclBinding) {
+        self.init()
+        errorMessage = nil
+        (resourceType, resourceName, patternType) = rule.pattern.fields
+        (principal, host, operation, permissionType) = rule.entryFields
+    }
+}
+
+extension DescribeAclsResponse {
+    /// - Parameters:
+    ///   - rules: sorted.
+    ///   - mirrors: if it is given, copied rules are described with their origins.
+    public init(_ rules: [AclBinding], origins mirrors: MirrorsImage? = nil) {
+        self.init()
+        for (place, rule) in rules.enumerated() {
+            if place == 0 || rules[place - 1].pattern != rule.pattern {
+                var resource = DescribeAclsResource()
+                (resource.resourceType, resource.resourceName, resource.patternType) = rule.pattern.fields
+                resources.append(resource)
+            }
+            var entry = AclDescription()
+            (entry.principal, entry.host, entry.operation, entry.permissionType) = rule.entryFields
+            entry.origins = mirrors?.origins(of: .acl(rule)) ?? ""
+            resources[resources.count - 1].acls.append(entry)
+        }
+    }
+
+    /// Without those of a later version of Kafka, whose codes are unknown here.
+    public var rules: [AclBinding] { rulesWithOrigins.map(\.rule) }
+
+    /// The same with the clusters that each has come through; empty unless it is a mirror's copy, and they were asked for.
+    public var rulesWithOrigins: [(rule: AclBinding, origins: String)] {
+        resources.flatMap { resource in
+            resource.acls.compactMap { entry -> (rule: AclBinding, origins: String)? in
+                var row = CreateAclsRequest.AclCreation()
+                (row.resourceType, row.resourceName) = (resource.resourceType, resource.resourceName)
+                (row.resourcePatternType, row.principal, row.host) = (resource.patternType, entry.principal, entry.host)
+                (row.operation, row.permissionType) = (entry.operation, entry.permissionType)
+                return (try? AclBinding(row)).map { ($0, entry.origins) }
+            }
+        }
+    }
+}
+
+extension ResourcePattern {
+    fileprivate var fields: (Int8, String, Int8) { (type.rawValue, name.text, kind.rawValue) }
+}
+
+extension AclBinding {
+    fileprivate var entryFields: (String, String, Int8, Int8) {
+        (principal.description, host.text, operation.rawValue, permission.rawValue)
+    }
+}

@@ -1,0 +1,71 @@
+import Bytes
+public import KafkaMessages
+public import Metadata
+
+/// The fields by which DescribeAcls and DeleteAcls select rules (KIP-140). nil and 1 stand for any value.
+public protocol AclFilter {
+    init()
+    var resourceTypeFilter: Int8 { get set }
+    var resourceNameFilter: String? { get set }
+    /// 2 selects the patterns that cover the resource of that name.
+    var patternTypeFilter: Int8 { get set }
+    var principalFilter: String? { get set }
+    var hostFilter: String? { get set }
+    var operation: Int8 { get set }
+    var permissionType: Int8 { get set }
+}
+
+extension DescribeAclsRequest: AclFilter {}
+extension DeleteAclsRequest.DeleteAclsFilter: AclFilter {}
+
+private let anyCode: Int8 = 1
+private let coveringCode: Int8 = 2
+
+extension AclFilter {
+    /// Selects all rules of a type; with nil, of all types that Kafka has.
+    public init(allOf type: ResourceType?) {
+        self.init()
+        (resourceNameFilter, principalFilter, hostFilter) = (nil, nil, nil)
+        (resourceTypeFilter, patternTypeFilter) = (type?.rawValue ?? anyCode, anyCode)
+        (operation, permissionType) = (anyCode, anyCode)
+    }
+
+    public init(exactly rule: AclBinding) {
+        self.init(allOf: rule.pattern.type)
+        (resourceNameFilter, patternTypeFilter) = (rule.pattern.name.text, rule.pattern.kind.rawValue)
+        (principalFilter, hostFilter) = (rule.principal.description, rule.host.text)
+        (operation, permissionType) = (rule.operation.rawValue, rule.permission.rawValue)
+    }
+
+    public var hasUnknownCode: Bool {
+        func isKnown<Code: RawRepresentable<Int8>>(_ code: Int8, as _: Code.Type) -> Bool {
+            code == anyCode || Code(rawValue: code) != nil
+        }
+        return !isKnown(resourceTypeFilter, as: ResourceType.self) || !isKnown(operation, as: AclOperation.self)
+            || !isKnown(permissionType, as: AclPermission.self)
+            || !isKnown(patternTypeFilter, as: ResourcePattern.Kind.self) && patternTypeFilter != coveringCode
+    }
+
+    /// The selected rules, sorted.
+    public func select(from acls: AclsImage) -> [AclBinding] {
+        let candidates = principalFilter.map { Principal($0).map(acls.rules(of:)) ?? [] } ?? acls.all
+        return candidates.filter { rule in
+            matches(rule.pattern) && matches(operation, rule.operation) && matches(permissionType, rule.permission)
+                && hostFilter.map { Name($0) == rule.host } ?? true
+        }.sorted()
+    }
+
+    private func matches(_ pattern: ResourcePattern) -> Bool {
+        guard matches(resourceTypeFilter, pattern.type), pattern.type != .subject || resourceTypeFilter != anyCode
+        else {
+            return false
+        }
+        let name = resourceNameFilter.map { Name($0) }
+        if patternTypeFilter == coveringCode { return name.map(pattern.covers) ?? true }
+        return matches(patternTypeFilter, pattern.kind) && (name == nil || name == pattern.name)
+    }
+
+    private func matches(_ code: Int8, _ value: some RawRepresentable<Int8>) -> Bool {
+        code == anyCode || code == value.rawValue
+    }
+}

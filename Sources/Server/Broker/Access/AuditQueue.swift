@@ -1,0 +1,107 @@
+import MartletCollections
+import Files
+import MartletLogging
+import Runtime
+
+/// Where the lines of the audit are stored.
+protocol AuditSink {
+    /// `then` gets the reason if the lines, each with its newline, are not known to be durable.
+    func store(_ lines: [[UInt8]], then: @escaping (_ problem: String?) -> Void)
+}
+
+/// Gives lines to a sink in their order, again and again until it has stored them. So a line may be stored twice. One that
+/// can wait no longer goes to the broker's log.
+final class AuditQueue {
+    private static let maximumBytes = 32 << 20
+    private static let batchBytes = 256 << 10
+
+    private let sink: any AuditSink
+    private let loop: Shard
+    private let log = Logger(label: "audit")
+    private var waiting = Deque<[UInt8]>()
+    private var waitingBytes = 0
+    /// The lines that are being stored.
+    private var batch: [[UInt8]] = []
+    private var failures = 0
+    private var closed: (() -> Void)?
+
+    init(_ sink: any AuditSink, _ loop: Shard) { (self.sink, self.loop) = (sink, loop) }
+
+    func add(_ lines: [[UInt8]]) {
+        for line in lines {
+            if waitingBytes < AuditQueue.maximumBytes {
+                waiting.append(line)
+                waitingBytes += line.count
+            } else {
+                divert(line)
+            }
+        }
+        if batch.isEmpty { storeNext() }
+    }
+
+    /// Waits up to two seconds for the sink.
+    func close(then: @escaping () -> Void) {
+        guard !batch.isEmpty else { return then() }
+        closed = then
+        loop.schedule(after: .seconds(2)) { [self] in
+            for line in batch + waiting { divert(line) }
+            closed.take()?()
+        }
+    }
+
+    private func storeNext() {
+        let rest = waitingBytes - AuditQueue.batchBytes
+        while waitingBytes > rest, let line = waiting.popFirst() {
+            batch.append(line)
+            waitingBytes -= line.count
+        }
+        if batch.isEmpty { closed.take()?() } else { store() }
+    }
+
+    private func store() {
+        sink.store(batch) { [self] problem in
+            guard let problem else {
+                (batch, failures) = ([], 0)
+                return storeNext()
+            }
+            failures += 1
+            if failures % 300 == 10 {
+                log.error("the audit cannot be stored: trying again", metadata: ["reason": "\(problem)"])
+            }
+            loop.schedule(after: .milliseconds(200), store)
+        }
+    }
+
+    private func divert(_ line: [UInt8]) {
+        log.error(
+            "a line of the audit was not stored",
+            metadata: ["line": "\(String(decoding: line.dropLast(), as: UTF8.self))"])
+    }
+}
+
+/// Appends to a file. It is opened for each batch, so it can be rotated by renaming it.
+struct AuditFile: AuditSink {
+    let path: String
+    let fileSystem: any FileSystem
+    let loop: Shard
+    let pool: BlockingPool
+
+    func store(_ lines: [[UInt8]], then: @escaping (String?) -> Void) {
+        loop.run(
+            patientlyOn: pool,
+            job: { [path, fileSystem] in
+                do {
+                    let (file, bytes) = (try fileSystem.open(path, .readWriteCreate), Array(lines.joined()))
+                    let end = try file.size()
+                    guard try bytes.withUnsafeBytes({ try file.write([$0], at: end) }) == bytes.count else {
+                        try file.truncate(to: end)
+                        return "\(path): the disk is full"
+                    }
+                    try file.sync()
+                    return nil
+                } catch {
+                    return "\(error)"
+                }
+            }, then: then)
+    }
+}

@@ -1,0 +1,44 @@
+import Authorization
+import Bytes
+import MartletConfiguration
+import Metadata
+
+extension MetadataRecord {
+    /// What the record changes, without secrets; nil if another record of the same change says it.
+    ///
+    /// - Parameter base: the metadata before the change.
+    func auditText(over base: ClusterImage) -> String? {
+        switch self {
+        case .topic(let record): "create topic \(record.name)"
+        case .topicRemoval(let record): "delete topic \(base.topics[record.topicId]?.name ?? "\(record.topicId)")"
+        case .partition(let record):
+            base.topics[record.topicId].map {
+                "set partition \($0.name)-\(record.partition) to replicas \(record.state.replicas), leader \(record.state.leader)"
+            }
+        case .acl(let record): "\(record.isRemoval ? "remove" : "add") rule: \(record.rule.text)"
+        case .account(let record): record.description
+        case .mirror(let record): record.summary(over: base)
+        case .configuration(let record): record.auditText
+        case .clientQuota(let record):
+            assignment(
+                record.key, record.value?.description,
+                of: record.entity.parts.map { "\($0.kind.name) \($0.name ?? "(default)")" }.joined(separator: ", "))
+        case .featureLevel(let record): "set feature \(record.name) to \(record.level)"
+        case .brokerUnregistration(let record): "unregister broker \(record.brokerId)"
+        // Brokers write these by themselves.
+        case .brokerRegistration, .brokerFencing, .leaderEpochRise, .producerIds: nil
+        }
+    }
+}
+
+extension ConfigurationRecord {
+    fileprivate var auditText: String {
+        let isSecret = resource.kind == .broker && BrokerKeys.isSensitive(key)
+        let name = resource.name.isEmpty ? "(default)" : resource.name
+        return assignment(key, value.map { isSecret ? "[hidden]" : $0 }, of: "\(resource.kind) \(name)")
+    }
+}
+
+private func assignment(_ key: String, _ value: String?, of owner: String) -> String {
+    value.map { "set \(key) of \(owner) to \($0)" } ?? "unset \(key) of \(owner)"
+}

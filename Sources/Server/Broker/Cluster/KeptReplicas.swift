@@ -1,0 +1,104 @@
+import Bytes
+import Files
+import LogStorage
+import MartletLogging
+import Metadata
+import Partitions
+
+/// The log directories in which this start of the broker finds the replicas of the last run, by their ids.
+struct KeptReplicas: Sendable {
+    /// They have every record.
+    var complete: [UUID] = []
+    /// They may lack what was not synced.
+    var synced: [UUID] = []
+    /// The partitions whose files are missing all the same.
+    var lost: Set<TopicPartition> = []
+
+    /// Compares the directories with the registration, and prepares them for the next one. For the blocking pool.
+    ///
+    /// A directory names the runs of the broker that may have written to it. If the registered run is not among them, the directory was
+    /// emptied, or comes from a backup.
+    ///
+    /// - Parameters:
+    ///   - registered: the run that the metadata knows; nil if the broker was never registered.
+    ///   - incarnationID: this run, which will be registered.
+    ///   - missing: what `missing` has found.
+    static func claim(
+        _ directories: [BrokerDirectory], registered: UUID?, incarnationID: UUID, missing: Set<TopicPartition> = [],
+        _ fileSystem: any FileSystem
+    ) throws(FileError) -> KeptReplicas {
+        var kept = KeptReplicas(lost: missing)
+        for directory in directories {
+            let path = "\(directory.path)/broker-incarnations"
+            let (known, lost) = try read(path, fileSystem)
+            // The last start has made empty logs in place of the missing ones, and has ended before it could tell the cluster.
+            if known.last != registered { kept.lost.formUnion(lost) }
+            let isKept = registered.map(known.contains) ?? false || PlantedBug.emptiedDirectoryKept.isOn
+            if isKept {
+                if directory.directory.wasCleanShutdown {
+                    kept.complete.append(directory.id)
+                } else {
+                    kept.synced.append(directory.id)
+                }
+            }
+            // If this start ends before it is registered, the next one still has to find the registered run.
+            let next = (isKept ? registered.map { [$0] } ?? [] : []) + [incarnationID]
+            let text = (next.map { "\($0)\n" } + kept.lost.map { "\($0.topic) \($0.partition)\n" }).joined()
+            if try fileSystem.replaceIfRoom(path, with: CheckedText.encode(text), sync: true) {
+                try fileSystem.syncDirectory(directory.path)
+            } else {
+                try overwrite(path, with: text, fileSystem)
+            }
+        }
+        return kept
+    }
+
+    /// Writes into the block that the file has already, so that a broker with a full disk starts. If even that finds no space, or is
+    /// torn, the next start takes the directory for an emptied one, which is safe.
+    private static func overwrite(_ path: String, with text: String, _ fileSystem: any FileSystem) throws(FileError) {
+        do throws(FileError) {
+            let file = try fileSystem.open(path, .readWrite)
+            let padding = max(Int(try file.size()) - CheckedText.encode(text).count, 0)
+            try file.writeAll(CheckedText.encode(text + String(repeating: "\n", count: padding)), at: 0)
+            try file.sync()
+        } catch {
+            guard error.isOutOfSpace || error.isMissing else { throw error }
+            Logger(label: "cluster").warning(
+                "a log directory is full, and cannot note this start: after the next one its replicas have to catch up before they lead",
+                metadata: ["file": "\(path)"])
+        }
+    }
+
+    /// The partitions that the metadata would let this broker lead, although their files are not there. For the blocking pool.
+    static func missing(
+        in directories: [BrokerDirectory], of node: NodeID, _ image: ClusterImage, _ fileSystem: any FileSystem
+    ) throws -> Set<TopicPartition> {
+        if PlantedBug.emptiedDirectoryKept.isOn { return [] }
+        var missing: Set<TopicPartition> = []
+        for topic in image.topics.all {
+            for (index, state) in topic.partitions.enumerated()
+            where state.inSyncReplicas.contains(node) || state.eligibleLeaderReplicas.contains(node) {
+                let id = TopicPartition(topic: topic.name, partition: Int32(index))
+                if try !directories.contains(where: { try $0.hasLog(of: id, fileSystem) }) { missing.insert(id) }
+            }
+        }
+        if !missing.isEmpty {
+            let first = missing.map { "\($0)" }.sorted().prefix(5).joined(separator: ", ")
+            Logger(label: "cluster").warning(
+                "the files of partitions are missing: other replicas lead them, where there are any",
+                metadata: ["count": .init(missing.count), "first": "\(first)"])
+        }
+        return missing
+    }
+
+    private static func read(
+        _ path: String, _ fileSystem: any FileSystem
+    ) throws(FileError) -> (runs: [UUID], lost: [TopicPartition]) {
+        guard let bytes = try fileSystem.readAll(path), let text = CheckedText.decode(bytes) else { return ([], []) }
+        let lines = String(decoding: text, as: UTF8.self).split(separator: "\n")
+        let lost = lines.map { $0.split(separator: " ") }.filter { $0.count == 2 }.compactMap { words in
+            Int32(words[1]).map { TopicPartition(topic: String(words[0]), partition: $0) }
+        }
+        return (lines.compactMap { UUID(String($0)) }, lost)
+    }
+}

@@ -1,0 +1,156 @@
+import KafkaConnections
+import Bytes
+import MartletLogging
+import Metadata
+import Runtime
+
+/// A connection to another broker that shows when that broker's process ends, when its machine refuses to talk, and what it knows of
+/// the cluster.
+final class PeerLink {
+    /// The broker as it is registered. Another registration needs another link.
+    struct Peer: Equatable {
+        let id: NodeID
+        let epoch: BrokerEpoch
+        let address: HostPort
+
+        /// - Parameter listener: the name of the listener for connections between brokers.
+        init?(_ broker: BrokerImage, listener: String?) {
+            let endpoint = listener.flatMap(broker.endpoint) ?? broker.registration.endpoints.first
+            guard let endpoint else { return nil }
+            id = broker.id
+            epoch = broker.epoch
+            address = HostPort(host: endpoint.host, port: endpoint.port)
+        }
+    }
+
+    private static let connectTimeout = Interval.seconds(2)
+    /// The time between two requests. Without them nobody would notice that a firewall has begun to refuse.
+    private static let requestInterval = Interval.seconds(1)
+    /// A broker that has closed this many connections in a row without an answer takes none: further attempts come after a pause.
+    private static let hastyAttempts = 3
+
+    let peer: Peer
+    /// The broker's newest answer.
+    private(set) var view: PeerView?
+    /// How many connections were lost since that answer.
+    private var losses = 0
+    private let loop: Shard
+    private let resolvers: BlockingPool
+    private let securer: LinkSecurer
+    private let clientID: String
+    private let judged: (PeerHealth.Judgement) -> Void
+    private let doubted: () -> Void
+    private var health = PeerHealth()
+    /// Whether the broker's process may have ended a moment ago.
+    var isInDoubt: Bool { health.isInDoubt }
+    /// Where the last attempt went to. After a loss the name is not resolved again, as that would take time.
+    private var address: SocketAddress?
+    private var attempt: ConnectionAttempt?
+    private var connection: SecuredLink?
+    /// Why TLS or the login has failed since the newest answer.
+    private var refusal: String?
+    private var isClosed = false
+    /// Whether the broker can be reached.
+    var isOpen: Bool { connection != nil }
+
+    /// - Parameters:
+    ///   - judged: gets what the connection shows about the broker.
+    ///   - doubted: runs when `isInDoubt` has changed.
+    init(
+        to peer: Peer, from nodeID: NodeID, on loop: Shard, resolvers: BlockingPool, _ securer: LinkSecurer,
+        judged: @escaping (PeerHealth.Judgement) -> Void, doubted: @escaping () -> Void
+    ) {
+        self.peer = peer
+        self.loop = loop
+        self.resolvers = resolvers
+        self.securer = securer
+        self.judged = judged
+        self.doubted = doubted
+        clientID = "broker-\(nodeID)-watch"
+    }
+
+    func open() {
+        guard !isClosed else { return }
+        if let address { return connect(to: address) }
+        let host = peer.address
+        loop.run(patientlyOn: resolvers, job: { (try? host.resolve())?.first }) { [self] found in
+            address = found
+            if let found { connect(to: found) } else { take(.failed) }
+        }
+    }
+
+    func close() {
+        isClosed = true
+        attempt?.cancel()
+        attempt = nil
+        connection?.close()
+        connection = nil
+    }
+
+    private func connect(to address: SocketAddress) {
+        guard !isClosed else { return }
+        var options = securer.options(for: peer.address.host)
+        options.idleTimeout = nil
+        attempt = loop.connect(to: address, timeout: PeerLink.connectTimeout, options: options) { [weak self] result in
+            guard let self else { return nil }
+            attempt = nil
+            switch result {
+            case .success(let connection):
+                let link = SecuredLink(connection, securer, handler: self)
+                self.connection = link
+                take(.opened)
+                return link
+            case .failure(let error):
+                if !error.isRefused { self.address = nil }
+                take(error.isRefused ? .refused : .failed)
+                return nil
+            }
+        }
+    }
+
+    private func keepAsking(_ connection: SecuredLink) {
+        guard self.connection === connection else { return }
+        var writer = ByteWriter()
+        PeerView.ask(clientID: clientID, into: &writer)
+        connection.send(writer)
+        loop.schedule(after: PeerLink.requestInterval) { [weak self, weak connection] in
+            if let connection { self?.keepAsking(connection) }
+        }
+    }
+
+    private func take(_ event: PeerHealth.Event) {
+        let wasInDoubt = isInDoubt
+        let reaction = health.take(event)
+        if isInDoubt != wasInDoubt { doubted() }
+        if var wait = reaction.connectAfter {
+            if losses > PeerLink.hastyAttempts { wait = max(wait, PeerHealth.shortestWait) }
+            if refusal != nil { wait = PeerHealth.longestWait }
+            if wait == 0 { open() } else { loop.schedule(after: .milliseconds(wait)) { [weak self] in self?.open() } }
+        }
+        if let judgement = reaction.judgement { judged(judgement) }
+    }
+}
+
+extension PeerLink: ClientLinkHandler {
+    func linkOpened() { if let connection { keepAsking(connection) } }
+
+    func linkReceived(_ frame: UnsafeMutableRawBufferPointer) {
+        if let answer = PeerView(answer: UnsafeRawBufferPointer(frame)) { (view, losses, refusal) = (answer, 0, nil) }
+    }
+
+    func linkClosed(_ reason: String) {
+        connection = nil
+        losses += 1
+        take(.closed)
+    }
+
+    func linkRefused(_ reason: String) {
+        if reason != refusal {
+            Logger(label: "cluster").error(
+                "there is no secure connection to another broker",
+                metadata: ["broker": .init(peer.id.rawValue), "address": "\(peer.address)", "reason": "\(reason)"])
+        }
+        (connection, refusal) = (nil, reason)
+        take(.failed)
+    }
+}

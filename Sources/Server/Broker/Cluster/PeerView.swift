@@ -1,0 +1,45 @@
+import Bytes
+import KafkaProtocol
+import KafkaMessages
+import Metadata
+
+/// What another broker knows of the cluster, from its answer to DescribeQuorum.
+struct PeerView {
+    private static let version: Int16 = 0
+
+    /// The offset after the newest record of its metadata.
+    let endOffset: Int64
+    /// The brokers that are not fenced there.
+    let unfenced: [NodeID]
+
+    /// Writes the request, with its length.
+    static func ask(clientID: String, into writer: inout ByteWriter) {
+        var topic = DescribeQuorumRequest.TopicData()
+        topic.topicName = TopicName.clusterMetadata
+        topic.partitions = [DescribeQuorumRequest.PartitionData()]
+        var request = DescribeQuorumRequest()
+        request.topics = [topic]
+        let header = RequestHeader(apiKey: .describeQuorum, version: version, correlationId: 0, clientId: clientID)
+        let start = writer.count
+        writer.write(Int32(0))
+        do throws(EncodeError) {
+            try header.encode(into: &writer)
+            try request.encode(into: &writer, version: version)
+        } catch {
+            preconditionFailure("DescribeQuorum can be written: \(error)")
+        }
+        writer.overwrite(Int32(writer.count - start - 4), at: start)
+    }
+
+    /// Returns nil if the answer cannot be read, or is an error.
+    init?(answer: UnsafeRawBufferPointer) {
+        var cursor = ByteCursor(answer)
+        let headerVersion = ApiKey.describeQuorum.responseHeaderVersion(PeerView.version)
+        guard (try? ResponseHeader(from: &cursor, headerVersion: headerVersion)) != nil,
+            let response = try? DescribeQuorumResponse(from: &cursor, version: PeerView.version),
+            let row = response.topics.first?.partitions.first, row.errorCode == 0
+        else { return nil }
+        endOffset = row.highWatermark
+        unfenced = (row.currentVoters + row.observers).map { NodeID($0.replicaId) }
+    }
+}

@@ -1,0 +1,102 @@
+import Bytes
+import MartletCollections
+import KafkaProtocol
+import Metadata
+import Partitions
+
+/// The partitions of a fetch session (KIP-227), or of a single request without a session.
+///
+/// A partition is *dirty* if the next answer may have to include it: because the client changed its request for it,
+/// because its high watermark or log start offset moved, or because its last answer was an error, had records, or had
+/// no room for them. An incremental fetch looks only at dirty partitions, so its cost depends on what has changed, not
+/// on how many partitions the session has.
+final class FetchContext {
+    /// The session's ID; 0 without a session.
+    let id: Int32
+    let usesTopicIDs: Bool
+    let isPrivileged: Bool
+    /// The registration of the follower that has the session. The leaders of its partitions have to hear of a new one.
+    var replicaEpoch = BrokerEpoch.unknown {
+        didSet { if replicaEpoch != oldValue { partitions.all.forEach(markDirty) } }
+    }
+    /// The only principal that may use the session; nil without an authorizer.
+    var owner: Principal?
+    /// The generation of the rules of access. The client has to hear of a right that it has lost.
+    var rights = 0 { didSet { if rights != oldValue { partitions.all.forEach(markDirty) } } }
+    /// The epoch that the session's next request must have.
+    var nextEpoch: Int32 = 1
+    var lastUsed: Int64
+    private(set) var partitions = FetchInterests()
+    /// The approximate memory of its partitions.
+    private(set) var memoryBytes = 0
+    private var dirty = Deque<FetchInterest>()
+    /// The fetch that waits until this context has enough to answer it.
+    weak var parked: (any ParkedFetch)?
+
+    init(id: Int32, usesTopicIDs: Bool, isPrivileged: Bool, now: Int64) {
+        self.id = id
+        self.usesTopicIDs = usesTopicIDs
+        self.isPrivileged = isPrivileged
+        lastUsed = now
+    }
+
+    /// Whether this is a session, in which answers contain only what changed since the last one.
+    var isSession: Bool { id != 0 }
+
+    func update(_ targets: [FetchTarget], forgotten: [FetchKey]) {
+        for key in forgotten {
+            guard let partition = partitions.remove(key) else { continue }
+            memoryBytes -= partition.target.memoryBytes
+            partition.withdraw()
+        }
+        for target in targets {
+            if let known = partitions[target.key] {
+                // In a new leader epoch a follower has forgotten what it was told.
+                if known.target.wanted.currentLeaderEpoch != target.wanted.currentLeaderEpoch {
+                    known.toldHighWatermark = -1
+                }
+                known.target = target
+                markDirty(known)
+            } else {
+                let partition = FetchInterest(target, context: self)
+                memoryBytes += target.memoryBytes
+                partitions.append(partition)
+                markDirty(partition)
+            }
+        }
+    }
+
+    func markDirty(_ partition: FetchInterest) {
+        // Only incremental fetches, which need a session, use the list of dirty partitions.
+        guard isSession, !partition.isDirty, !partition.isWithdrawn else { return }
+        partition.isDirty = true
+        dirty.append(partition)
+    }
+
+    /// Empties the list of dirty partitions and returns it. After reading, the caller marks those again that the next
+    /// answer has to include.
+    func takeDirty() -> [FetchInterest] {
+        var taken: [FetchInterest] = []
+        taken.reserveCapacity(dirty.count)
+        while let partition = dirty.popFirst() {
+            partition.isDirty = false
+            if !partition.isWithdrawn { taken.append(partition) }
+        }
+        return taken
+    }
+
+    /// Removes all partitions and ends their subscriptions.
+    func close() {
+        for partition in partitions.all { partition.withdraw() }
+        partitions.removeAll()
+        dirty.removeAll()
+    }
+}
+
+/// A fetch that waits for records.
+protocol ParkedFetch: AnyObject {
+    /// Called when partitions that the fetch follows have `bytes` more to read.
+    func arrived(bytes: Int)
+    /// Called once at the end of the tick in which enough bytes arrived, after its disk work.
+    func readAgain()
+}

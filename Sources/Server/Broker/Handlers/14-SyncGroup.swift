@@ -1,0 +1,20 @@
+import GroupCoordinator
+import KafkaProtocol
+import KafkaMessages
+import Metadata
+
+/// SyncGroup, versions 0 to 5. Version 1 added the throttle time; 3 static members; 4 flexible encoding; 5 the
+/// protocol's type and name.
+///
+/// The answer is sent when the assignment of the group's leader is stored.
+enum SyncGroupHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(
+            SyncGroupRequest.self, maximumElements: RequestLimits.settings,
+            maximumBytes: RequestLimits.groupBytes(context.topics))
+        context.answer(
+            byGroup: body.groupId, .syncGroup(body, context.client), needs: .read,
+            response: { if case .syncGroup(let response) = $0 { response } else { nil } },
+            failed: { SyncGroupResponse.refusal($0) })
+    }
+}

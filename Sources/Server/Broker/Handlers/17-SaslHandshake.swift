@@ -1,0 +1,23 @@
+import KafkaProtocol
+import KafkaMessages
+
+/// SaslHandshake, versions 0 and 1. After version 0 the messages of the mechanism are bare frames; after 1 they are in
+/// SaslAuthenticate requests.
+enum SaslHandshakeHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(SaslHandshakeRequest.self)
+        if context.gate()?.handshake(body.mechanism, context.reply, context.session) == true { return }
+        var response = SaslHandshakeResponse()
+        response.errorCode = ErrorCode.illegalSaslState.rawValue
+        context.answer(response)
+    }
+}
+
+extension RequestContext {
+    /// The gate of the connection. On a listener without SASL there is none, which is logged.
+    func gate() -> SaslGate? {
+        let gate = session.server as? SaslGate
+        if gate == nil { warn(of: .sasl) }
+        return gate
+    }
+}

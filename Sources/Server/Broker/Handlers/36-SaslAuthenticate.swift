@@ -1,0 +1,14 @@
+import KafkaProtocol
+import KafkaMessages
+
+/// SaslAuthenticate, versions 0 to 2. Version 1 added the lifetime of the session; 2 flexible encoding.
+enum SaslAuthenticateHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(SaslAuthenticateRequest.self)
+        if context.gate()?.authenticate(body.authBytes, context.reply, context.session) == true { return }
+        var response = SaslAuthenticateResponse()
+        response.errorCode = ErrorCode.illegalSaslState.rawValue
+        response.errorMessage = "SaslAuthenticate request received after successful authentication"
+        context.answer(response)
+    }
+}

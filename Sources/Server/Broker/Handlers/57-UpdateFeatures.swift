@@ -1,0 +1,16 @@
+import Authorization
+import Controller
+import KafkaProtocol
+import KafkaMessages
+import Metadata
+
+/// UpdateFeatures, versions 0 to 2. Version 1 added types of upgrade, and requests that only validate; 2 removed the
+/// rows for each feature from the answer.
+enum UpdateFeaturesHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(UpdateFeaturesRequest.self, maximumElements: RequestLimits.settings)
+        if let denial = context.denial(.alter, .cluster) { return context.answer(UpdateFeaturesResponse(denial)) }
+        let version = context.version
+        context.decide { controller, _ in controller.updateFeatures(body, version: version) }
+    }
+}

@@ -1,0 +1,118 @@
+import MartletConfiguration
+import Files
+import HTTPClient
+import LogStorage
+import MartletLogging
+import Partitions
+import Runtime
+import SASL
+
+/// Keeps the signing keys of one OAuth provider up to date. While they cannot be read, the last ones stay in use.
+final class ProviderKeys {
+    private static let maximumWaiting = 1_024
+    private static let maximumRedirects = 5
+
+    private let source: SaslSettings.KeySource
+    private let loop: Shard
+    private let context: BrokerContext
+    private let log = Logger(label: "broker")
+    private var client: HTTPClient?
+    private var keys: JSONWebKeySet?
+    private var waiting: [(JSONWebKeySet?) -> Void] = []
+    /// Nil while the keys are being read.
+    private var nextRead: (at: MonotonicTime, timer: DeadlineToken)?
+    private var lastRead: MonotonicTime
+    /// The pause after the last read, if that has failed.
+    private var backoff: Interval?
+
+    init(_ source: SaslSettings.KeySource, _ loop: Shard, _ context: BrokerContext) {
+        (self.source, self.loop, self.context, lastRead) = (source, loop, context, loop.now)
+        read(by: loop.now)
+    }
+
+    /// - Parameters:
+    ///   - readAnew: waits for the next read, and brings it forward. Anybody can cause that, so the longest backoff is kept between reads.
+    ///   - then: gets nil if there are no keys, or too many wait.
+    func get(readAnew: Bool, then: @escaping (JSONWebKeySet?) -> Void) {
+        guard readAnew || keys == nil else { return then(keys) }
+        guard waiting.count < Self.maximumWaiting else { return then(nil) }
+        waiting.append(then)
+        if nextRead != nil { read(by: lastRead + .milliseconds(source.maximumBackoffMs)) }
+    }
+
+    private func read(by moment: MonotonicTime) {
+        if let nextRead {
+            guard moment < nextRead.at else { return }
+            loop.cancel(nextRead.timer)
+        }
+        let timer = loop.schedule(at: moment) { [unowned self] in
+            nextRead = nil
+            if let path = source.path { readFile(path) } else { download() }
+        }
+        nextRead = (moment, timer)
+    }
+
+    private func readFile(_ path: String) {
+        let files = context.partitions.fileSystem
+        parse {
+            guard let text = try files.readAll(path) else { throw SaslError("there is no file \(path)") }
+            return text
+        }
+    }
+
+    private func download() {
+        var request = HTTPClientRequest(url: source.url, timeout: .seconds(10))
+        request.connectTimeout = .seconds(5)
+        request.largestBody = JSONWebKeySet.maximumBytes
+        request.tls.authorities = source.authoritiesFile
+        do {
+            client = try client ?? HTTPClient(on: loop)
+        } catch {
+            return finish(.failure(error))
+        }
+        send(request, redirectsLeft: Self.maximumRedirects)
+    }
+
+    private func send(_ request: HTTPClientRequest, redirectsLeft: Int) {
+        client?.send(request) { [unowned self] outcome in
+            if case .success(let answer) = outcome, let target = answer.redirect {
+                guard redirectsLeft > 0 else { return finish(.failure(SaslError("there are too many redirects"))) }
+                do {
+                    return send(try request.redirected(to: target), redirectsLeft: redirectsLeft - 1)
+                } catch {
+                    return finish(.failure(error))
+                }
+            }
+            parse {
+                let answer = try outcome.get()
+                guard answer.status == 200 else { throw SaslError("HTTP status \(answer.status)") }
+                return answer.body
+            }
+        }
+    }
+
+    private func parse(_ text: @escaping @Sendable () throws -> [UInt8]) {
+        loop.run(patientlyOn: context.pool, job: { Result { try JSONWebKeySet(text()) } }, then: finish)
+    }
+
+    private func finish(_ outcome: Result<JSONWebKeySet, any Error>) {
+        switch outcome {
+        case .success(let new):
+            if new != keys || backoff != nil {
+                log.info("read the keys of the OAuth provider", metadata: ["keys": .init(new.count)])
+            }
+            (keys, backoff) = (new, nil)
+        case .failure(let error):
+            if backoff == nil {
+                log.warning("sasl.oauthbearer.jwks.endpoint.url cannot be read", metadata: ["error": "\(error)"])
+            }
+            backoff = min(
+                backoff.map { $0 + $0 } ?? .milliseconds(source.backoffMs), .milliseconds(source.maximumBackoffMs))
+        }
+        lastRead = loop.now
+        read(by: loop.now + (backoff ?? .milliseconds(source.refreshMs)))
+        let waited = waiting
+        waiting = []
+        for then in waited { then(keys) }
+    }
+}

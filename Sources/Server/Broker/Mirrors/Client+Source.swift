@@ -1,0 +1,32 @@
+import KafkaConnections
+import Bytes
+import KafkaClientCore
+import Mirroring
+import Runtime
+
+extension MirrorSettings {
+    /// Where and how the source is reached. Throws if that cannot be told from the settings.
+    func links() throws(InvalidMirror) -> (addresses: [BrokerAddress], security: LinkSecurity) {
+        guard let addresses = BrokerAddress.list(source) else {
+            throw InvalidMirror("the source must be HOST:PORT, or several separated by commas")
+        }
+        do { return (addresses, try LinkSecurity(clientProperties: security)) } catch {
+            throw InvalidMirror("\(error)")
+        }
+    }
+}
+
+extension Client {
+    /// A client of a mirror's source.
+    ///
+    /// - Parameter patience: for how long a call is repeated.
+    convenience init(
+        source settings: MirrorSettings, of mirror: String, node: NodeID, patience: Interval, on loop: ShardLoop
+    ) throws(InvalidMirror) {
+        let (addresses, security) = try settings.links()
+        var configuration = ClientConfiguration(bootstrapServers: addresses, clientId: "martlet-mirror-\(mirror)")
+        configuration.allowAutoTopicCreation = false
+        configuration.callTimeout = patience
+        self.init(loop: loop.secured(by: security), configuration: configuration, seed: UInt64(node.rawValue.magnitude))
+    }
+}

@@ -1,0 +1,36 @@
+import KafkaMessages
+import MartletMetrics
+import Mirroring
+
+extension BrokerReport {
+    func writeMirrors(to writer: inout ExpositionWriter) {
+        let mirrors = shards.reduce(into: [String: [PartitionCopyStatus]]()) {
+            $0.merge($1.mirrors.partitions, uniquingKeysWith: +)
+        }.sorted { $0.key < $1.key }
+        writer.begin("martlet_mirror_partitions", .gauge, "Copied partitions that this broker leads, by state.")
+        for (name, partitions) in mirrors {
+            for state in [CopyState.copying, .paused, .waiting, .halted, .promoting] {
+                writer.sample(
+                    partitions.count { $0.copyState == state },
+                    [Dimension("mirror", name), Dimension("state", "\(state)")])
+            }
+        }
+        writer.begin(
+            "martlet_mirror_lag_offsets", .gauge, "Offsets of the source that these partitions have not verified.")
+        for (name, partitions) in mirrors {
+            writer.sample(partitions.compactMap(\.lag).reduce(0, &+), [Dimension("mirror", name)])
+        }
+        writer.begin(
+            "martlet_mirror_behind_seconds", .gauge, "How long ago the slowest of them had all that the source had.")
+        for (name, partitions) in mirrors {
+            let longest = partitions.filter { $0.copyState != .paused }.map(\.behindMs).max() ?? 0
+            writer.sample(Double(max(longest, 0)) / 1_000, [Dimension("mirror", name)])
+        }
+        writer.begin(
+            "martlet_mirror_failing", .gauge,
+            "1 while a mirror cannot follow the source's topics, rules, schemas or groups.")
+        for (name, isFailing) in shards.flatMap(\.mirrors.isFailing).sorted(by: { $0.key < $1.key }) {
+            writer.sample(isFailing ? 1 : 0, [Dimension("mirror", name)])
+        }
+    }
+}

@@ -1,0 +1,120 @@
+import DiskScheduler
+import MartletMetrics
+import Partitions
+import Runtime
+
+extension BrokerReport {
+    /// Writes the metrics that Kafka does not have.
+    func writeOwn(to writer: inout ExpositionWriter) {
+        writer.begin("martlet_build_info", .gauge, "Always 1; the labels have the version and the commit.")
+        writer.sample(1, [Dimension("version", build.version), Dimension("commit", build.commit)])
+        writer.begin("martlet_disk_writes_total", .counter, "Writes to logs.")
+        writer.sample(sum { $0.disk.writes })
+        writer.begin(
+            "martlet_disk_pool_writes_total", .counter,
+            "Writes to logs made on the blocking pool, because the disk was slow.")
+        writer.sample(sum { $0.disk.poolWrites })
+        writer.begin("martlet_disk_written_bytes_total", .counter, "Bytes written to logs.")
+        writer.sample(sum { $0.disk.bytesWritten })
+        writer.begin("martlet_disk_sync_duration_seconds", .histogram, "Duration of each sync of logs to the disk.")
+        BrokerReport.writeBuckets(syncTimes, [], to: &writer)
+        writeLoops(to: &writer)
+        writeTickTimes(to: &writer)
+        writeMemory(to: &writer)
+        writer.begin("martlet_partitions", .gauge, "Open partitions.")
+        for (index, shard) in shards.enumerated() {
+            writer.sample(shard.partitionCount, [Dimension("shard", String(index))])
+        }
+        writer.begin(
+            "martlet_partitions_without_series", .gauge,
+            "Partitions without series of their own: their metrics are summed in topic=\"(other)\".")
+        writer.sample(sum { $0.otherPartitions.count })
+        writer.begin("martlet_recovery_logs", .gauge, "Logs since the start: found, open, or failed to open.")
+        writer.sample(logs.found, [Dimension("state", "found")])
+        writer.sample(logs.open, [Dimension("state", "open")])
+        writer.sample(logs.failed, [Dimension("state", "failed")])
+        writer.begin("martlet_start_duration_seconds", .gauge, "Time from the start until clients were served.")
+        writer.sample(startSeconds)
+        writer.begin("martlet_etcd_problem", .gauge, "1 while this broker has the problem with etcd, else 0.")
+        for trouble in BrokerStatus.Trouble.allCases {
+            writer.sample(troubles.contains(trouble) ? 1 : 0, [Dimension("problem", trouble.name)])
+        }
+    }
+
+    private func writeLoops(to writer: inout ExpositionWriter) {
+        let counters: [(String, String, (ShardStatistics) -> Double)] = [
+            ("ticks", "Iterations of a shard's event loop.", { Double($0.ticks) }),
+            ("busy_seconds", "Time that a shard was not waiting.", { Double($0.busyNanoseconds) / 1e9 }),
+            ("socket_reads", "Calls to receive.", { Double($0.reads) }),
+            ("socket_writes", "Calls to send.", { Double($0.writes) }),
+            ("socket_file_writes", "Calls to send from a file.", { Double($0.fileWrites) }),
+            (
+                "accept_pauses", "Pauses in accepting connections, because no file descriptor was left.",
+                { Double($0.acceptPauses) }
+            ),
+            (
+                "starvations", "Times that a connection was not read, because the memory budget was used up.",
+                { Double($0.starvations) }
+            ),
+        ]
+        for (name, help, count) in counters {
+            writer.begin("martlet_shard_\(name)_total", .counter, help)
+            for (index, shard) in shards.enumerated() {
+                writer.sample(count(shard.loop), [Dimension("shard", String(index))])
+            }
+        }
+    }
+
+    private func writeTickTimes(to writer: inout ExpositionWriter) {
+        writer.begin(
+            "martlet_shard_tick_cpu_seconds", .histogram,
+            "CPU time of each iteration of the shards' event loops. Other clients of the shard wait meanwhile.")
+        let ticks = sum { $0.loop.ticks }
+        for (index, bound) in TickTimes.bounds.enumerated() {
+            writer.sample(
+                ticks - sum { $0.loop.tickTimes.longer[index] }, suffix: "_bucket",
+                [Dimension("le", String(Double(bound.milliseconds) / 1_000))])
+        }
+        writer.sample(ticks, suffix: "_bucket", [Dimension("le", "+Inf")])
+        writer.sample(Double(sum { Int($0.loop.tickTimes.total.nanoseconds) }) / 1e9, suffix: "_sum")
+        writer.sample(ticks, suffix: "_count")
+    }
+
+    private func writeMemory(to writer: inout ExpositionWriter) {
+        var budgets: [ObjectIdentifier: MemoryReport] = [:]
+        for shard in shards {
+            if let budget = shard.memory.budget { budgets[budget] = shard.memory }
+        }
+        writer.begin("martlet_memory_used_bytes", .gauge, "Bytes of the memory budget that connections use.")
+        writer.sample(budgets.values.reduce(0) { $0 + $1.used })
+        writer.begin("martlet_memory_limit_bytes", .gauge, "Size of the memory budget for connections.")
+        writer.sample(budgets.values.reduce(0) { $0 + $1.limit })
+    }
+
+    /// Writes the metrics of the process under the customary names of Prometheus' clients, and its disk traffic under
+    /// Kafka's names.
+    func write(_ process: ProcessStatistics, to writer: inout ExpositionWriter) {
+        writer.begin("process_cpu_seconds_total", .counter, "User and system time.")
+        writer.sample(process.cpuSeconds)
+        let gauges: [(String, String, Double)] = [
+            ("process_resident_memory_bytes", "Memory in use.", Double(process.residentBytes)),
+            ("process_virtual_memory_bytes", "Address space.", Double(process.virtualBytes)),
+            ("process_open_fds", "Open descriptors.", Double(process.openDescriptors)),
+            ("process_max_fds", "Descriptors that may be open.", Double(process.maximumDescriptors)),
+            ("process_start_time_seconds", "Start of the process, since 1970.", process.startTime),
+            ("martlet_process_threads", "Threads.", Double(process.threads)),
+            (
+                "kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes that the process read from disks.",
+                Double(process.diskReadBytes)
+            ),
+            (
+                "kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes that the process wrote to disks.",
+                Double(process.diskWriteBytes)
+            ),
+        ]
+        for (name, help, value) in gauges {
+            writer.begin(name, .gauge, help)
+            writer.sample(value)
+        }
+    }
+}

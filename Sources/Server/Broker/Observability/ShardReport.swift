@@ -1,0 +1,102 @@
+import Bytes
+import DiskScheduler
+import KafkaProtocol
+import MartletMetrics
+import Partitions
+import Quotas
+import Runtime
+import SchemaRegistry
+
+/// The metrics of one shard.
+struct ShardReport: Sendable {
+    var apis: [ApiKey: ApiCounts] = [:]
+    var topics: [(name: String, counts: TopicCounts)] = []
+    /// The sums of topics without series of their own, and of deleted topics.
+    var otherTopics = TopicCounts()
+    var retiredTopics = TopicCounts()
+    var partitions: [PartitionReport] = []
+    var otherPartitions = PartitionSums()
+    /// The logs of partitions without series of their own. Empty unless groups have series.
+    var otherLogs: [TopicPartition: LogBounds] = [:]
+    var groups = GroupsReport()
+    var audit = AuditCounts()
+    var transactions = TransactionsReport()
+    var registry = RegistryReport()
+    var mirrors = MirrorsReport()
+
+    var disk: DiskStatistics
+    var loop: ShardStatistics
+    var memory = MemoryReport()
+    /// Open connections by listener.
+    var connections: [String: Int] = [:]
+    var fetchSessions = 0
+    var fetchSessionPartitions = 0
+    var fetchSessionEvictions = 0
+    var parkedFetches = 0
+    var pendingProduces = 0
+    /// What the clients of the whole broker use of their quotas, as this shard knows it.
+    var quotas: [QuotaUsage<QuotaKey>.Measure] = []
+    var partitionCount = 0
+    /// Partitions that accept no writes after one failed.
+    var failedPartitions = 0
+    var producerIDs = 0
+    /// Log directories that accept no writes after an error.
+    var failedDirectories: Set<DirectoryIndex> = []
+    var compaction = CompactionReport()
+    /// By log directory.
+    var damage: [DirectoryIndex: DamageCount] = [:]
+}
+
+struct PartitionReport: Sendable {
+    let topic: String
+    let topicID: UUID
+    let partition: Int32
+    let sizeBytes: Int64
+    let segments: Int
+    let logStartOffset: Int64
+    let logEndOffset: Int64
+    let highWatermark: Int64
+    let lastStableOffset: Int64
+
+    var bounds: LogBounds { LogBounds(topic: topicID, start: logStartOffset, end: highWatermark) }
+}
+
+/// The log start offset and the high watermark of a log.
+struct LogBounds: Sendable {
+    let topic: UUID
+    let start: Int64
+    let end: Int64
+}
+
+/// The sums of partitions without series of their own.
+struct PartitionSums: Sendable {
+    var count = 0
+    var sizeBytes: Int64 = 0
+    var segments = 0
+}
+
+struct MemoryReport: Sendable {
+    /// Identifies the budget. Shards that share one report the same value.
+    var budget: ObjectIdentifier?
+    var used = 0
+    var limit = 0
+}
+
+/// Damage that was found while logs were read.
+struct DamageCount: Sendable {
+    var partitions = 0
+    var offsets: Int64 = 0
+
+    mutating func add(_ other: DamageCount) {
+        partitions += other.partitions
+        offsets &+= other.offsets
+    }
+}
+
+/// What one shard knows of schemas.
+struct RegistryReport: Sendable {
+    /// Only shard 0 tells these, once the registry is used.
+    var image: RegistryImage?
+    var isBehind = false
+    var refusedBatches = 0
+}

@@ -1,0 +1,117 @@
+import MartletConfiguration
+import MartletLogging
+import Partitions
+import Runtime
+import SchemaRegistry
+import SchemaCore
+
+/// Keeps the schemas by which the batches of one shard's clients are validated.
+///
+/// A verdict may need what the shard does not have: a newer image, or a parsed schema. The validator then asks for that, and
+/// the batch is judged again when it has arrived.
+final class ProduceValidator {
+    typealias CatchUp = (_ within: Interval, _ then: @escaping (_ isCurrent: Bool) -> Void) -> Void
+
+    /// How long a request waits for the registry.
+    static let patience = Interval.seconds(3)
+    /// Beyond this all parsed schemas are dropped; those that are still used are parsed again.
+    private static let maximumParsedBytes = 128 << 20
+
+    var image: RegistryImage?
+    private(set) var refusedBatches = 0
+    private let loop: Shard
+    private let view: ClusterView
+    private let catchUp: CatchUp
+    /// `image` has every schema that was registered before this time.
+    private var currentAsOf = MonotonicTime(nanoseconds: 0)
+    private var isCatchingUp = false
+    private var parsed: [ObjectIdentifier: SchemaSnapshot.Parsed] = [:]
+    private var parsedBytes = 0
+    private var waiting: [Awaited<Void>] = []
+    private var warnings = LogLimiter(interval: 10_000)
+
+    init(loop: Shard, view: ClusterView, catchUp: @escaping CatchUp) {
+        (self.loop, self.view, self.catchUp) = (loop, view, catchUp)
+    }
+
+    /// - Parameter arrival: when the request was first received.
+    func snapshot(arrival: MonotonicTime) -> SchemaSnapshot {
+        SchemaSnapshot(image: image ?? RegistryImage(), isCurrent: isCurrent(at: arrival), parsed: parsed)
+    }
+
+    func rules(of topic: TopicEntry) -> SchemaSnapshot.Rules {
+        SchemaSnapshot.Rules(
+            topic: topic.name, validation: topic.configuration.schemaValidation,
+            maximumBatchBytes: topic.configuration.maxMessageBytes,
+            maximumDecompressedBytes: view.configuration.current.logs.maximumDecompressedBytes)
+    }
+
+    /// Whether some of what an earlier snapshot lacked is still missing.
+    func lacks(_ needs: SchemaSnapshot.Needs, arrival: MonotonicTime) -> Bool {
+        needs.newerImage && !isCurrent(at: arrival)
+            || needs.unparsed.contains { parsed[ObjectIdentifier($0)]?.outcome == nil }
+    }
+
+    func ask(for needs: SchemaSnapshot.Needs) {
+        if needs.newerImage { askForImage() }
+        for version in needs.unparsed { parse(version, of: needs.image) }
+    }
+
+    private func isCurrent(at arrival: MonotonicTime) -> Bool { image != nil && currentAsOf > arrival }
+
+    /// Runs `then` when an undecided request is to be judged again.
+    func whenInformed(_ then: @escaping () -> Void) {
+        waiting.append(Awaited(on: loop, within: ProduceValidator.patience, else: {}, then: { _ in then() }))
+    }
+
+    /// Counts a refusal that is sent, and logs it: librdkafka shows its users no reason.
+    func noteRefusal(_ details: ProduceErrorDetails, topic: TopicEntry, client: String) {
+        refusedBatches += 1
+        guard let suppressed = warnings.admit(at: loop.nowMs) else { return }
+        Logger(label: "registry").warning(
+            "schema validation refused a batch",
+            metadata: [
+                "topic": "\(topic.name)", "client": "\(client)", "reason": "\(details.message ?? "")",
+                "suppressed": .init(suppressed),
+            ])
+    }
+
+    private func askForImage() {
+        guard !isCatchingUp else { return }
+        isCatchingUp = true
+        // In a later tick, so that the answer holds for all requests of this one.
+        loop.schedule(after: .nanoseconds(1)) { [self] in
+            let asked = loop.now
+            catchUp(ProduceValidator.patience) { [self] isCurrent in
+                isCatchingUp = false
+                if isCurrent { currentAsOf = asked }
+                wake()
+            }
+        }
+    }
+
+    private func parse(_ version: SchemaVersion, of image: RegistryImage) {
+        let key = ObjectIdentifier(version)
+        guard parsed[key] == nil else { return }
+        parsed[key] = SchemaSnapshot.Parsed(version: version)
+        view.context.registryWorkers.parse(version, of: image, on: loop) { [self] outcome in
+            if case .failure(let error) = outcome {
+                // The machine may recover, and a missing reference may be imported.
+                loop.schedule(after: .seconds(1)) { [self] in parsed[key] = nil }
+                if error.isTemporary { return }
+            }
+            parsedBytes += (try? outcome.get().estimatedMemoryBytes) ?? 0
+            if parsedBytes > ProduceValidator.maximumParsedBytes {
+                (parsed, parsedBytes) = (parsed.filter { $0.value.outcome == nil }, 0)
+            }
+            parsed[key]?.outcome = outcome
+            wake()
+        }
+    }
+
+    private func wake() {
+        let woken = waiting
+        waiting = []
+        for request in woken { request.finish(()) }
+    }
+}

@@ -1,0 +1,246 @@
+import KafkaConnections
+import Bytes
+import KafkaProtocol
+import MartletLogging
+import Partitions
+import Runtime
+
+/// Copies the records of all partitions of one shard that another broker leads. `FetchPlan` decides; this sends the requests and
+/// hands the answers to the logs.
+final class ReplicaFetcher {
+    /// Where the leader is reached. If one of the two brokers has joined the cluster again, a connection from before may be dead
+    /// without anybody having noticed.
+    struct Destination: Equatable {
+        var address: BrokerAddress
+        var epoch: BrokerEpoch
+        /// Of this broker's registration. The leader takes a follower into the in-sync replicas only with the current one.
+        var ownEpoch: BrokerEpoch
+    }
+
+    /// What all fetchers of a shard are given.
+    struct Environment {
+        let loop: any ClientLoop
+        let node: NodeID
+        let plan: FetchPlan.Settings
+        /// How long the leader may take to answer, besides the time that a fetch waits for records.
+        let requestTimeout: Interval
+    }
+
+    let leader: NodeID
+    let environment: Environment
+    private(set) var destination: Destination?
+    var plan: FetchPlan
+    private var replicas: [PartitionKey: FollowedReplica] = [:]
+    private var connection: BrokerConnection?
+    private var alarm: (timer: ClientTimer, at: MonotonicTime)?
+    private var isStepDue = false
+    var log: FollowerLog
+
+    init(_ leader: NodeID, _ environment: Environment) {
+        self.leader = leader
+        self.environment = environment
+        plan = FetchPlan(environment.plan)
+        log = FollowerLog(leader: leader)
+    }
+
+    var isEmpty: Bool { plan.isEmpty }
+    var loop: any ClientLoop { environment.loop }
+    var now: MonotonicTime { loop.now }
+
+    // MARK: Partitions
+
+    /// Copies the leader's records into the replica from now on, or goes on to do so in a newer leader epoch.
+    func add(_ replica: FollowedReplica) {
+        replica.fetcher = self
+        replicas[replica.key] = replica
+        replica.settle()
+        plan.add(replica.key, isChanging: replica.isChanging)
+        scheduleStep()
+    }
+
+    func remove(_ replica: FollowedReplica) {
+        replica.fetcher = nil
+        replicas[replica.key] = nil
+        plan.remove(replica.key)
+        scheduleStep()
+    }
+
+    /// The replica has stored records, or its log was cut.
+    func logChanged(_ replica: FollowedReplica, _ hasSucceeded: Bool) {
+        let instruction = plan.logChanged(replica.key, hasSucceeded, at: now)
+        log.failed(replica, instruction, "the disk takes no writes", .none, at: now)
+        let pause = replica.partition.followerPause
+        if hasSucceeded, pause > .zero { plan.pause(replica.key, until: now + pause) }
+        scheduleStep()
+    }
+
+    // MARK: The connection
+
+    /// Connects to the leader; nil ends the connection until the leader can be reached again.
+    func connect(to destination: Destination?) {
+        guard destination != self.destination else { return }
+        self.destination = destination
+        connection?.shut()
+        connection = nil
+        guard let destination else { return }
+        var configuration = BrokerConnection.Configuration(clientId: "broker-\(environment.node)-fetcher")
+        configuration.connectTimeout = min(environment.requestTimeout, configuration.connectTimeout)
+        configuration.reconnectBackoff = FetchPlan.firstBackoff
+        configuration.reconnectBackoffMaximum = environment.plan.maximumBackoff
+        configuration.staysConnected = true
+        let connection = BrokerConnection(
+            endpoint: destination.address, loop: loop, configuration: configuration,
+            seed: UInt64(bitPattern: destination.epoch.rawValue))
+        connection.onReady = { [weak self] in
+            guard let self else { return }
+            log.connected(at: now)
+            scheduleStep()
+        }
+        connection.onDisconnect = { [weak self] reason in
+            guard let self else { return }
+            log.disconnected(destination.address, reason, at: now)
+        }
+        self.connection = connection
+        connection.open()
+    }
+
+    func shut() {
+        connect(to: nil)
+        if let alarm { loop.cancel(alarm.timer) }
+        alarm = nil
+    }
+
+    // MARK: Requests
+
+    /// All that happens in a tick is taken together, so that one request says it.
+    func scheduleStep() {
+        guard !isStepDue else { return }
+        isStepDue = true
+        loop.atEndOfTick { [weak self] in self?.step() }
+    }
+
+    private func step() {
+        isStepDue = false
+        while let connection, connection.isReady {
+            let step = plan.next(at: now) { key in
+                guard let replica = replicas[key] else { preconditionFailure("the plan knows the same partitions") }
+                return replica.partition.followPosition
+            }
+            switch step {
+            case .fetch(let query): send(query, to: connection)
+            case .hurry: hurry(connection)
+            case .wait(let until): return setAlarm(at: until)
+            }
+        }
+    }
+
+    private func setAlarm(at time: MonotonicTime) {
+        if let alarm {
+            if alarm.at == time { return }
+            loop.cancel(alarm.timer)
+        }
+        alarm = nil
+        guard time < .distantFuture else { return }
+        let timer = loop.schedule(after: time - now) { [weak self] in
+            self?.alarm = nil
+            self?.scheduleStep()
+        }
+        alarm = (timer, time)
+    }
+
+    private func send(_ query: FetchQuery, to connection: BrokerConnection) {
+        var query = query
+        query.parameters.replicaId = environment.node.rawValue
+        query.parameters.replicaEpoch = destination?.ownEpoch.rawValue ?? BrokerEpoch.unknown.rawValue
+        connection.send(query.request(deadline: fetchDeadline) { [weak self] in self?.answered($0) })
+    }
+
+    private var fetchDeadline: MonotonicTime { now + environment.plan.maximumWait + environment.requestTimeout }
+
+    /// Sends a request that has an answer at once. A leader does not let it wait behind a fetch that has no records yet: it answers
+    /// that first.
+    private func hurry(_ connection: BrokerConnection) {
+        connection.send(FetchQuery.empty.request(deadline: fetchDeadline) { _ in })
+    }
+
+    /// Asks the leader something else than for records; nil if there is no answer.
+    func ask<Request: KafkaRequest>(_ request: Request, then: @escaping (Request.Response?) -> Void) {
+        guard let connection else { return then(nil) }
+        connection.ask(request, deadline: now + environment.requestTimeout) { then(try? $0.get()) }
+    }
+
+    // MARK: Answers
+
+    private func answered(_ result: Result<ReceivedResponse, RequestError>) {
+        defer { scheduleStep() }
+        guard case .success(let received) = result else { return plan.requestFailed(at: now) }
+        guard let response = try? FetchResponseView(received.body, version: received.version) else {
+            log.refused("its answer cannot be read", at: now)
+            return plan.requestFailed(at: now)
+        }
+        guard response.errorCode == .none else {
+            // A leader forgets sessions when it has too many.
+            if !response.errorCode.isOfFetchSession { log.refused("\(response.errorCode)", at: now) }
+            return plan.requestFailed(at: now)
+        }
+        plan.answered(sessionID: response.sessionId, at: now)
+        for topic in response.topics {
+            for partition in topic.partitions {
+                let key = PartitionKey(topicID: topic.topicId, partition: partition.header.index)
+                if let replica = replicas[key] { take(partition, replica) }
+            }
+        }
+    }
+
+    private func take(_ answer: FetchResponseView.Partition, _ replica: FollowedReplica) {
+        let (partition, header) = (replica.partition, answer.header)
+        let records = answer.records.flatMap { $0.isEmpty ? nil : $0 }
+        let instruction = plan.judge(
+            header, replica.key, hasRecords: records != nil, partition.followPosition, at: now,
+            end: partition.end(ofLeaderEpoch:))
+        switch instruction {
+        case .append:
+            if let records { append(UnsafeMutableRawBufferPointer(mutating: records), header, replica) }
+        case .advance: advance(partition, header)
+        default: carryOut(instruction, replica, because: "\(header.errorCode)")
+        }
+    }
+
+    private func append(
+        _ records: UnsafeMutableRawBufferPointer, _ header: FetchResponsePartition, _ replica: FollowedReplica
+    ) {
+        do throws(FollowRefusal) {
+            try replica.follow(records)
+            advance(replica.partition, header)
+        } catch {
+            let reason =
+                error == .corrupt ? "its records are damaged, or do not fit the log" : "the disk takes no writes"
+            log.failed(replica, plan.failed(replica.key, at: now), reason, .none, at: now)
+        }
+    }
+
+    private func advance(_ partition: any FollowedPartition, _ header: FetchResponsePartition) {
+        partition.leaderAdvanced(highWatermark: header.highWatermark, logStartOffset: header.logStartOffset)
+    }
+
+    /// Changes the log as the plan demands.
+    func carryOut(_ instruction: FetchPlan.Instruction, _ replica: FollowedReplica, because reason: String) {
+        switch instruction {
+        case .truncate(let offset):
+            log.cut(replica, to: offset, at: now)
+            replica.truncate(to: offset)
+        case .restart(let offset):
+            log.cut(replica, to: offset, at: now)
+            replica.restart(at: offset)
+        case .compareOffsets: compareOffsets(replica)
+        case .wait: log.failed(replica, instruction, reason, .elections, at: now)
+        case .nothing, .append, .advance: break
+        }
+    }
+}
+
+extension ErrorCode {
+    fileprivate var isOfFetchSession: Bool {
+        [.fetchSessionIdNotFound, .invalidFetchSessionEpoch, .fetchSessionTopicIdError].contains(self)
+    }
+}

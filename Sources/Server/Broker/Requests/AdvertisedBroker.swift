@@ -1,0 +1,47 @@
+import Bytes
+import KafkaProtocol
+import KafkaMessages
+import Metadata
+
+/// A broker, with the address at which clients of one listener reach it.
+struct AdvertisedBroker {
+    let id: NodeID
+    let host: String
+    let port: UInt16
+    let rack: String?
+}
+
+extension ClusterImage {
+    /// The brokers that are not fenced and have a listener of this name, ordered by ID.
+    ///
+    /// - Parameter fenced: brokers to include although they are fenced.
+    func brokers(on listener: String, with fenced: Set<NodeID> = []) -> [AdvertisedBroker] {
+        brokers.values.compactMap { broker in
+            guard !broker.isFenced || fenced.contains(broker.id), let endpoint = broker.endpoint(listener) else {
+                return nil
+            }
+            return AdvertisedBroker(
+                id: broker.id, host: endpoint.host, port: endpoint.port, rack: broker.registration.rack)
+        }.sorted { $0.id < $1.id }
+    }
+}
+
+extension MetadataResponse.MetadataResponseBroker {
+    init(_ broker: AdvertisedBroker) {
+        self.init()
+        nodeId = broker.id.rawValue
+        host = broker.host
+        port = Int32(broker.port)
+        rack = broker.rack
+    }
+}
+
+extension DescribeClusterResponse.DescribeClusterBroker {
+    init(_ broker: AdvertisedBroker) {
+        self.init()
+        brokerId = broker.id.rawValue
+        host = broker.host
+        port = Int32(broker.port)
+        rack = broker.rack
+    }
+}

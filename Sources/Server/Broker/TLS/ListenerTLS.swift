@@ -1,0 +1,34 @@
+import MartletConfiguration
+import TLS
+
+/// What a listener with TLS needs for new connections. Making one reads files.
+package struct ListenerTLS: Sendable {
+    package private(set) var settings: TLSSettings
+    package private(set) var context: TLSContext
+    /// nil if users log in by SASL, not by their certificates.
+    let mapping: PrincipalMapping?
+
+    /// - Parameter earlier: its context is kept if no setting and no file has changed.
+    package init(_ listener: Listener, _ all: BrokerSettings, earlier: ListenerTLS? = nil) throws(TLSError) {
+        let lookup = all.tlsLookup(for: listener)
+        do throws(TLSError) {
+            let read = try TLSSettings(lookup)
+            if let earlier, earlier.settings == read {
+                (settings, context) = (earlier.settings, earlier.context)
+            } else {
+                (settings, context) = (read, try TLSContext(server: read))
+            }
+            let rules = lookup("ssl.principal.mapping.rules") ?? ""
+            mapping = listener.securityProtocol == .tls ? try PrincipalMapping(rules) : nil
+        } catch {
+            throw TLSError("listener \(listener.name): \(error)")
+        }
+    }
+
+    func renewingRevocationLists() throws(TLSError) -> ListenerTLS {
+        var renewed = self
+        renewed.settings = try settings.renewingRevocationLists()
+        if renewed.settings != settings { renewed.context = try TLSContext(server: renewed.settings) }
+        return renewed
+    }
+}

@@ -1,0 +1,218 @@
+import Bytes
+import MartletCollections
+import Files
+import Records
+
+/// The log of one partition: its segments, its producers and its leader epochs, owned by one shard.
+///
+/// It makes the decisions and keeps the offsets; the values that it returns move the bytes. The life of a batch:
+/// `append` stages it, `takeWrite` → `LogWrite.perform` → `writeCompleted` puts it into the file, `takeSync` →
+/// `LogSync.perform` → `syncCompleted` makes it durable. Staged bytes are borrowed until the end of the tick.
+///
+/// `logStartOffset` ≤ `syncedOffset` ≤ `writtenOffset` ≤ `logEndOffset`, but that deleting records may move the start past
+/// what is synced.
+public final class Log {
+    /// The partition's directory.
+    public var directory: String { place.directory }
+    public internal(set) var configuration: LogConfiguration
+
+    /// The first offset that readers may ask for.
+    public internal(set) var logStartOffset: Int64
+    /// The offset that the next record gets.
+    public internal(set) var logEndOffset: Int64
+    /// All records below are in the file, and can be read.
+    public internal(set) var writtenOffset: Int64
+    /// All records below survive a power loss.
+    public internal(set) var syncedOffset: Int64
+    /// Recovery does not read below this offset: everything there is durable, including the small files about it. It is
+    /// lower than `syncedOffset` only after a sync that met a full disk.
+    public internal(set) var recoveryPoint: Int64
+    /// Whether `retire` was called.
+    public private(set) var isRetired = false
+    /// The error after which the log takes no more writes.
+    public internal(set) var failure: FileError?
+
+    var segments: SegmentSet
+    var producers: ProducerState
+    var epochs: LeaderEpochCache
+
+    var staged: [StagedWrite] = []
+    /// Whether a write was taken and its result was not reported yet.
+    public internal(set) var isWriteInFlight = false
+    var indexFlush: IndexFlush?
+    var isSyncInFlight = false
+    /// Producer snapshots that are written once everything below their offset is synced.
+    var waitingSnapshots: [WaitingSnapshot] = []
+    /// The offsets that name snapshot files, lowest first.
+    var snapshotOffsets: [Int64]
+    var isDirectoryDirty = false
+    /// Whether the names of all segments were synced.
+    var areNamesDurable = true
+    var areEpochsDirty = false
+    /// Whether compaction changed transaction indexes since their checksums were written.
+    var areTransactionsDirty = false
+    /// Whether the log's start has moved since the leader epochs' file was written.
+    var hasUnnotedStart = false
+    var bytesSinceSnapshot: Int64 = 0
+    /// When the oldest write that is not synced yet was completed.
+    var oldestUnsyncedWrite: Int64?
+    /// Rises whenever offsets or files are removed that a running job may have seen.
+    var generation: UInt64 = 0
+    /// Whether a compaction is under way. No segment is deleted meanwhile.
+    public internal(set) var isCompacting = false
+    /// Whether the log's files are being cut. Nothing is appended meanwhile, and questions wait.
+    public internal(set) var isTruncating = false
+    /// Whether a follower's log may have gaps that no compaction of its own has made, and its directory says so.
+    var hasGaps: Bool
+    /// When the log's files were used last, by the clock of its `LogDescriptors`; 0 while they hold none of its files.
+    var lastUse: UInt64 = 0
+    /// Everything below this offset was compacted, as the directory's checkpoint says.
+    public internal(set) var cleanedOffset: Int64
+
+    /// Takes up the log that recovery found.
+    public init(_ recovered: RecoveredLog) {
+        configuration = recovered.configuration
+        logStartOffset = recovered.logStartOffset
+        logEndOffset = recovered.logEndOffset
+        writtenOffset = recovered.logEndOffset
+        syncedOffset = recovered.syncedOffset
+        recoveryPoint = recovered.syncedOffset
+        segments = recovered.segments
+        producers = recovered.producers
+        epochs = recovered.epochs
+        snapshotOffsets = recovered.snapshotOffsets
+        hasGaps = recovered.hasGaps
+        cleanedOffset = recovered.cleanedOffset
+    }
+
+    var place: LogPlace { segments.place }
+
+    /// Bytes of all segments, staged ones included.
+    public var size: Int64 { segments.size }
+
+    public var segmentCount: Int { segments.segments.count }
+
+    /// Whether compaction removes records from this log, or has done so here or on the replica that it was copied from.
+    public var isCompacted: Bool { configuration.cleanupPolicy.contains(.compact) || cleanedOffset > 0 || hasGaps }
+
+    /// Offsets whose records are lost to damage on the disk, as far as reads have met it since the log was opened.
+    public var corruptOffsets: [Range<Int64>] {
+        segments.segments.flatMap { segment in
+            segment.damage.compactMap { range in
+                let offsets = range.offsets.clamped(to: logStartOffset..<max(logStartOffset, logEndOffset))
+                return offsets.isEmpty ? nil : offsets
+            }
+        }
+    }
+
+    /// Batches below this offset may be acknowledged, given the durability that the topic asks for.
+    public var acknowledgeableOffset: Int64 {
+        if PlantedBug.acknowledgedBeforeSync.isOn { return writtenOffset }
+        return configuration.flushMessages <= 1 ? syncedOffset : writtenOffset
+    }
+
+    /// Changes the configuration, from the next append on.
+    public func configure(_ configuration: LogConfiguration) { self.configuration = configuration }
+
+    /// Closes the log of a deleted partition: nothing more is written or synced, but a write or sync that is under way
+    /// may still be reported.
+    public func retire() {
+        isRetired = true
+        fence(FileError("write", directory, code: 2))
+        revertStaged(from: isWriteInFlight ? 1 : 0)
+    }
+
+    /// Stops all writes: a write or sync in the log's directory has failed, and only recovery can tell what is on the disk.
+    public func fence(_ error: FileError) { if failure == nil { failure = error } }
+}
+
+// MARK: - Producers and transactions
+
+extension Log {
+    /// What `DescribeProducers` tells about a producer.
+    public struct Producer: Sendable, Equatable {
+        public var id: Int64
+        public var epoch: Int16
+        /// -1 if it has only ever ended transactions here.
+        public var lastSequence: Int32
+        /// Milliseconds since 1970.
+        public var lastTimestamp: Int64
+        public var coordinatorEpoch: Int32
+        /// The first offset of the transaction that is open.
+        public var transactionStart: Int64?
+    }
+
+    /// All producers that the log knows, by id.
+    public var activeProducers: [Producer] { producers.entries.keys.sorted().compactMap(producer) }
+
+    public func producer(_ id: Int64) -> Producer? {
+        producers.entries[id].map { entry in
+            Producer(
+                id: id, epoch: entry.epoch, lastSequence: entry.batches.last?.lastSequence ?? -1,
+                lastTimestamp: entry.lastTimestamp, coordinatorEpoch: entry.coordinatorEpoch,
+                transactionStart: entry.transactionStart)
+        }
+    }
+
+    /// The producer whose open transaction began first.
+    public var oldestOpenTransaction: Producer? { producers.openTransactions.first.flatMap { producer($0.producerID) } }
+
+    /// The producers that have a transaction open, the oldest first.
+    public var openTransactions: [Producer] { producers.openTransactions.compactMap { producer($0.producerID) } }
+
+    /// How many producers the log knows.
+    public var producerCount: Int { producers.entries.count }
+
+    /// Forgets producers silent for `limit` milliseconds (`producer.id.expiration.ms`) that have no transaction open.
+    public func expireProducers(now: Int64, after limit: Int64) { producers.expire(now: now, after: limit) }
+
+    /// The end of what read_committed consumers may see, given the high watermark.
+    public func lastStableOffset(highWatermark: Int64) -> Int64 {
+        guard let unstable = producers.firstUnstableOffset, !PlantedBug.lastStableOffsetPastOpenTransaction.isOn else {
+            return highWatermark
+        }
+        return min(max(unstable, logStartOffset), highWatermark)
+    }
+
+    /// All records below `highWatermark` are replicated: the transactions that ended there are settled.
+    ///
+    /// - Returns: whether there were any.
+    @discardableResult
+    public func highWatermarkAdvanced(to highWatermark: Int64) -> Bool {
+        producers.highWatermarkAdvanced(to: highWatermark)
+    }
+
+    /// The aborted transactions that may have records in this range, in the order of their markers, as in Kafka.
+    public func abortedTransactions(from offset: Int64, to bound: Int64) -> [AbortedTransaction] {
+        segments.abortedTransactions(from: offset, to: bound)
+    }
+}
+
+extension SegmentSet {
+    func abortedTransactions(from offset: Int64, to bound: Int64) -> [AbortedTransaction] {
+        var found: [AbortedTransaction] = []
+        search: for segment in segments[index(containing: offset)...] {
+            let aborted = segment.abortedTransactions
+            for transaction in aborted[aborted.partitionPoint { $0.lastOffset >= offset }...] {
+                if transaction.firstOffset < bound { found.append(transaction) }
+                if transaction.lastStableOffset >= bound { break search }
+            }
+        }
+        return found
+    }
+}
+
+// MARK: - Leader epochs
+
+extension Log {
+    /// The epoch of the newest record, nil for an empty log.
+    public var latestLeaderEpoch: LeaderEpoch? { epochs.latest?.epoch }
+
+    /// The largest epoch not above `epoch`, and the offset at which it ended; nil if `epoch` is newer than all records.
+    public func offset(forLeaderEpoch epoch: LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)? {
+        epochs.end(of: epoch, logEndOffset: logEndOffset)
+    }
+
+    /// The epoch in which the record at `offset` was written.
+    public func leaderEpoch(at offset: Int64) -> LeaderEpoch? { epochs.epoch(at: offset) }
+}

@@ -1,0 +1,188 @@
+import MartletCollections
+import Files
+import Records
+
+/// The producers of one log and their transactions.
+struct ProducerState: Sendable {
+    struct OpenTransaction: Sendable, Equatable {
+        var firstOffset: Int64
+        var producerID: Int64
+    }
+
+    private(set) var entries: [Int64: ProducerEntry] = [:]
+    /// By first offset, lowest first.
+    private(set) var openTransactions: [OpenTransaction] = []
+    /// Transactions that have a marker which the high watermark has not passed: their records are not stable yet.
+    private(set) var completedTransactions: [CompletedTransaction] = []
+
+    enum Verdict: Equatable {
+        case accepted
+        case duplicate(SequencedBatch)
+        case rejected(AppendError)
+    }
+
+    /// Decides whether a batch may be appended.
+    func verdict(on header: RecordBatchHeader, marker: EndTransactionMarker?, origin: AppendOrigin) -> Verdict {
+        guard !origin.keepsOffsets, let entry = entries[header.producerId] else { return .accepted }
+        if let marker {
+            if header.producerEpoch < entry.epoch { return .rejected(.invalidProducerEpoch) }
+            if marker.coordinatorEpoch < entry.coordinatorEpoch { return .rejected(.transactionCoordinatorFenced) }
+            return .accepted
+        }
+        if origin == .client, header.producerEpoch == entry.epoch, !PlantedBug.duplicateNotRecognised.isOn,
+            let known = entry.batches.first(firstSequence: header.baseSequence, lastSequence: header.lastSequence)
+        {
+            return .duplicate(known)
+        }
+        if header.producerEpoch < entry.epoch { return .rejected(.invalidProducerEpoch) }
+        if origin == .client, !entry.accepts(sequence: header.baseSequence, epoch: header.producerEpoch),
+            !PlantedBug.sequenceNotChecked.isOn
+        {
+            return .rejected(.outOfOrderSequence)
+        }
+        if entry.transactionStart != nil, !header.attributes.isTransactional {
+            return .rejected(.invalidTransactionState)
+        }
+        return .accepted
+    }
+
+    /// Notes a batch whose offsets are assigned. Returns the transaction that ended, if the batch is a marker.
+    mutating func apply(_ header: RecordBatchHeader, marker: EndTransactionMarker?) -> CompletedTransaction? {
+        _ = makeRoom(for: header.producerId)
+        var entry = entries[header.producerId] ?? ProducerEntry()
+        defer { entries[header.producerId] = entry }
+        if entry.epoch != header.producerEpoch {
+            entry.epoch = header.producerEpoch
+            entry.batches = RecentBatches()
+        }
+        entry.lastTimestamp = header.maxTimestamp
+        guard let marker else {
+            entry.batches.append(
+                SequencedBatch(
+                    lastSequence: header.lastSequence, lastOffset: header.lastOffset,
+                    offsetDelta: header.lastOffsetDelta,
+                    timestamp: header.maxTimestamp))
+            if header.attributes.isTransactional, entry.transactionStart == nil {
+                entry.transactionStart = header.baseOffset
+                openTransactions.append(
+                    OpenTransaction(firstOffset: header.baseOffset, producerID: header.producerId))
+            }
+            return nil
+        }
+        entry.coordinatorEpoch = marker.coordinatorEpoch
+        guard let start = entry.transactionStart else { return nil }
+        entry.transactionStart = nil
+        openTransactions.removeAll { $0.producerID == header.producerId }
+        let completed = CompletedTransaction(
+            producerID: header.producerId, firstOffset: start, lastOffset: header.lastOffset,
+            lastStableOffset: openTransactions.first?.firstOffset ?? header.lastOffset + 1,
+            isAborted: marker.outcome == .abort)
+        completedTransactions.append(completed)
+        return completed
+    }
+
+    /// The most producers that a partition remembers. Clients can make up any number of them, and each is remembered
+    /// for a day. One more than this would double the dictionary's memory.
+    static let capacity = 49_152
+
+    /// If the limit is reached, forgets the eighth of the producers that has been silent longest, as if they had
+    /// expired.
+    ///
+    /// - Returns: the forgotten producers.
+    mutating func makeRoom(for producer: Int64) -> [(id: Int64, entry: ProducerEntry?)] {
+        guard entries.count >= ProducerState.capacity, entries[producer] == nil else { return [] }
+        let silent = entries.lazy.filter { $0.value.transactionStart == nil }.map { ($0.value.lastTimestamp, $0.key) }
+            .sorted(by: <).prefix(ProducerState.capacity / 8).map(\.1)
+        let forgotten = silent.map { ($0, entries[$0]) }
+        forget(silent)
+        return forgotten
+    }
+
+    /// Forgets the producers of another cluster, at the end of a copy of its log.
+    ///
+    /// - Returns: the forgotten producers.
+    mutating func forgetAll() -> [(id: Int64, entry: ProducerEntry?)] {
+        defer { (entries, openTransactions) = ([:], []) }
+        return entries.map { ($0.key, $0.value) }
+    }
+
+    /// Takes the ids as an array: a lazy sequence would still refer to the entries, and the first removal would copy
+    /// all of them.
+    private mutating func forget(_ producers: [Int64]) {
+        for id in producers { entries[id] = nil }
+    }
+
+    /// The first offset that may still be part of an undecided transaction, or of one whose marker lies at or past the
+    /// high watermark.
+    var firstUnstableOffset: Int64? {
+        var first = openTransactions.first?.firstOffset
+        for transaction in completedTransactions { first = min(first ?? .max, transaction.firstOffset) }
+        return first
+    }
+
+    /// - Returns: whether a transaction became stable.
+    @discardableResult
+    mutating func highWatermarkAdvanced(to highWatermark: Int64) -> Bool {
+        guard let first = completedTransactions.first, first.lastOffset < highWatermark else { return false }
+        completedTransactions.removeAll { $0.lastOffset < highWatermark }
+        return true
+    }
+
+    /// Forgets producers that have been silent for `limit` milliseconds and have no transaction open.
+    mutating func expire(now: Int64, after limit: Int64) {
+        let (oldest, overflow) = now.subtractingReportingOverflow(limit)
+        if overflow { return }
+        forget(
+            entries.lazy.filter { $0.value.transactionStart == nil && $0.value.lastTimestamp <= oldest }.map(\.key))
+    }
+
+    /// Adds an entry that was read from a snapshot.
+    mutating func restore(_ entry: ProducerEntry, producerID: Int64) {
+        entries[producerID] = entry
+        guard let start = entry.transactionStart else { return }
+        let place = openTransactions.partitionPoint { $0.firstOffset > start }
+        openTransactions.insert(OpenTransaction(firstOffset: start, producerID: producerID), at: place)
+    }
+}
+
+// MARK: - Taking back what was staged
+
+extension ProducerState {
+    /// The state that `apply` may change besides the producers' entries.
+    struct Transactions: Sendable {
+        fileprivate var open: [OpenTransaction]
+        fileprivate var completed: [CompletedTransaction]
+    }
+
+    var transactions: Transactions { Transactions(open: openTransactions, completed: completedTransactions) }
+
+    /// Puts back an entry (nil: there was none) as it was before an `apply`.
+    mutating func revert(producerID: Int64, to entry: ProducerEntry?) { entries[producerID] = entry }
+
+    mutating func revert(to transactions: Transactions) {
+        openTransactions = transactions.open
+        // A transaction that the high watermark has passed in the meantime stays settled.
+        completedTransactions = transactions.completed.filter(completedTransactions.contains)
+    }
+}
+
+extension ProducerEntry {
+    /// Whether a batch that starts with this sequence is the next one.
+    fileprivate func accepts(sequence: Int32, epoch batchEpoch: Int16) -> Bool {
+        if epoch == -1 { return true }
+        if batchEpoch != epoch { return sequence == 0 }
+        let last = batches.last?.lastSequence ?? -1
+        return sequence == (last == .max ? 0 : last + 1)
+    }
+}
+
+/// A transaction that has its marker.
+struct CompletedTransaction: Sendable, Equatable {
+    var producerID: Int64
+    var firstOffset: Int64
+    /// The offset of the marker.
+    var lastOffset: Int64
+    /// The last stable offset once this one was decided.
+    var lastStableOffset: Int64
+    var isAborted: Bool
+}

@@ -1,0 +1,85 @@
+import Bytes
+import Files
+import LogStorage
+import MartletLogging
+
+/// The checkpoint files of one log directory: where each of its logs stands, so that the next start need not read what is below
+/// a recovery point.
+struct CheckpointFiles {
+    private var recoveryPoints: [TopicPartition: Int64]
+    private var logStartOffsets: [TopicPartition: Int64]
+    private var highWatermarks: [TopicPartition: Int64]
+    private var cleanedOffsets: [TopicPartition: Int64]
+    /// What each file says durably, where that is known.
+    private var durable: [OffsetCheckpoint: [TopicPartition: Int64]] = [:]
+    private let path: String
+    private let fileSystem: any FileSystem
+    /// Whether something was noted that the files do not say.
+    private(set) var isDirty = false
+    /// Why the files could not be written the last time; nil if they were.
+    private(set) var failure: FileError?
+
+    init(of directory: BrokerDirectory, _ fileSystem: any FileSystem) {
+        recoveryPoints = directory.recoveryPoints
+        logStartOffsets = directory.logStartOffsets
+        highWatermarks = directory.highWatermarks
+        cleanedOffsets = directory.cleanedOffsets
+        path = directory.path
+        self.fileSystem = fileSystem
+    }
+
+    /// The partitions that the files speak of.
+    var partitions: Set<TopicPartition> {
+        Set(recoveryPoints.keys).union(logStartOffsets.keys).union(highWatermarks.keys).union(cleanedOffsets.keys)
+    }
+
+    mutating func note(_ checkpoint: LogCheckpoint) {
+        let id = checkpoint.id
+        recoveryPoints[id] = checkpoint.recoveryPoint
+        highWatermarks[id] = checkpoint.highWatermark
+        cleanedOffsets[id] = checkpoint.cleanedOffset > 0 ? checkpoint.cleanedOffset : nil
+        // As in Kafka: a start that the first segment's name tells is not noted.
+        let isTold = checkpoint.logStartOffset <= checkpoint.firstSegmentOffset
+        logStartOffsets[id] = isTold ? nil : checkpoint.logStartOffset
+        isDirty = true
+    }
+
+    mutating func forget(_ id: TopicPartition) {
+        recoveryPoints[id] = nil
+        highWatermarks[id] = nil
+        cleanedOffsets[id] = nil
+        logStartOffsets[id] = nil
+        isDirty = true
+    }
+
+    /// Writes the files if they do not say all that was noted; what cannot be written is still to be written afterwards.
+    ///
+    /// They are always synced. Without its recovery point, a start would take old damage for a torn end, and cut the log there.
+    mutating func write() {
+        guard isDirty else { return }
+        do throws(FileError) {
+            try write(.recoveryPoint, recoveryPoints)
+            try write(.logStartOffset, logStartOffsets)
+            try write(.highWatermark, highWatermarks)
+            try write(.cleaner, cleanedOffsets)
+            (isDirty, failure) = (false, nil)
+        } catch {
+            if failure == nil {
+                Logger(label: "log").warning(
+                    "the checkpoint files of a log directory could not be written: the next start reads more of its logs",
+                    metadata: ["directory": "\(path)", "error": "\(error)"])
+            }
+            failure = error
+        }
+    }
+
+    /// Each new file costs the disk several writes, which the syncs of logs have to wait for.
+    private mutating func write(_ file: OffsetCheckpoint, _ offsets: [TopicPartition: Int64])
+        throws(FileError)
+    {
+        guard durable[file] != offsets else { return }
+        durable[file] = nil
+        try file.write(offsets, in: path, fileSystem, sync: true)
+        durable[file] = offsets
+    }
+}

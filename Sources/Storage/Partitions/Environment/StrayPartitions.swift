@@ -1,0 +1,43 @@
+public import Bytes
+import Files
+import MartletLogging
+public import Metadata
+
+extension PartitionEnvironment {
+    /// Compares what the log directories have with the metadata. Directories of partitions that are not here any more, as
+    /// their topic was deleted or they were moved away while the broker was stopped, are put aside, and so is the second of two of one partition, which the end of
+    /// a move leaves alike when the process dies then.
+    ///
+    /// - Returns: for each log directory its partitions, by the topics that they belong to.
+    public func putStraysAside(_ image: ClusterImage, of node: NodeID) -> [[TopicPartition: UUID]] {
+        let log = Logger(label: "log")
+        return directories.enumerated().map { index, directory in
+            var holders: [TopicPartition: UUID] = [:]
+            for (id, found) in directory.partitions {
+                let topic = image.topics[id.topic]
+                if let topic, Int(id.partition) < topic.partitions.count,
+                    topic.partitions[Int(id.partition)].replicas.contains(node),
+                    self.directory(of: id, topicID: topic.id) == DirectoryIndex(index)
+                {
+                    holders[id] = topic.id
+                    continue
+                }
+                do throws(FileError) {
+                    try directory.putAside(id, fileSystem)
+                    if let found, let expected = topic?.id, expected != found {
+                        BrokerDirectory.reportForeign(id, found: found, expected: expected, in: directory.path)
+                        continue
+                    }
+                    log.warning(
+                        "a partition is not on this broker any more: its directory was put aside",
+                        metadata: ["partition": "\(id)", "directory": "\(directory.path)"])
+                } catch {
+                    log.warning(
+                        "a partition is not on this broker any more, but its directory could not be put aside",
+                        metadata: ["partition": "\(id)", "error": "\(error)"])
+                }
+            }
+            return holders
+        }
+    }
+}

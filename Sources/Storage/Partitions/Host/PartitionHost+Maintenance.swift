@@ -1,0 +1,106 @@
+import Bytes
+import MartletConfiguration
+import DiskScheduler
+import KafkaProtocol
+import LogStorage
+import Runtime
+
+/// Work that no request asks for, and the end of it.
+extension PartitionHost {
+    /// How often the keepers of the log directories are told where the logs stand, at most.
+    private static let checkpointInterval = Interval.milliseconds(200)
+
+    public func startMaintenance() {
+        let logs = resources.configuration.atStart.logs
+        resources.loop.schedule(after: .milliseconds(logs.initialTaskDelay)) { [unowned self] in
+            enforceRetention()
+            resources.loop.repeat(every: .milliseconds(logs.retentionCheckInterval)) { [unowned self] in
+                enforceRetention()
+            }
+        }
+        resources.loop.repeat(every: .milliseconds(logs.producerIdExpirationCheckInterval)) { [unowned self] in
+            let (now, limit) = (resources.loop.expiryClockMs, resources.configuration.current.logs.producerIdExpiration)
+            for hosted in topics.hosted { hosted.log.expireProducers(now: now, after: limit) }
+        }
+        resources.loop.repeat(every: PartitionHost.checkpointInterval) { [unowned self] in
+            resources.descriptors.trim()
+            resources.reportCheckpoints()
+        }
+        // A broker runs for months: what it has written, or compared before, comes from the disk again some day.
+        resources.loop.repeat(every: .seconds(60)) { [unowned self] in
+            for hosted in topics.hosted { hosted.log.forgetVerification() }
+        }
+        roles.start()
+        compactor.start()
+    }
+
+    private func enforceRetention() { for hosted in topics.hosted { hosted.retention.enforce() } }
+
+    // MARK: Log directories
+
+    /// Begins the moves anew that the last run of the broker did not finish.
+    public func resumeMoves() { mover.resume() }
+
+    /// Whether new partitions may be put into the log directory (`cordoned.log.dirs`).
+    public func isCordoned(_ directory: DirectoryIndex) -> Bool {
+        resources.configuration.current.isCordoned(environment.directories[directory.rawValue].path)
+    }
+
+    /// The partitions of this shard that are named; all where `wanted` is nil.
+    public func storedPartitions(_ wanted: Set<TopicPartition>?) -> [StoredPartition] {
+        let present = topics.hosted.map { hosted in
+            StoredPartition(
+                id: hosted.id, directory: hosted.directory, size: hosted.log.size,
+                corruptOffsets: Array(hosted.log.corruptOffsets.prefix(StoredPartition.maximumRanges)),
+                isUncleanable: compactor.isUncleanable(hosted))
+        }
+        let coming = mover.moves.values.map { move in
+            StoredPartition(
+                id: move.id, directory: move.target, size: move.copy.bytes,
+                lag: max(move.source.log.logEndOffset - move.copiedOffset, 0))
+        }
+        return (present + coming).filter { wanted?.contains($0.id) ?? true }
+    }
+
+    // MARK: The end
+
+    /// Makes all logs durable, when what is under way with them has ended. `done` hears whether the next start can take them as
+    /// they are.
+    public func close(_ done: @escaping (Bool) -> Void) {
+        compactor.stop()
+        closeWhenIdle(done)
+    }
+
+    private func closeWhenIdle(_ done: @escaping (Bool) -> Void) {
+        guard roster.isSettled, resources.disk.isIdle, compactor.isIdle else {
+            resources.loop.schedule(after: .milliseconds(1)) { [self] in closeWhenIdle(done) }
+            return
+        }
+        opener.stop()
+        let hosted = Array(topics.hosted)
+        // What could not be opened was not recovered, if it had to be.
+        let isWhole =
+            hosted.allSatisfy { $0.log.failure == nil } && roster.all.values.allSatisfy { $0.state != .offline }
+        resources.disk.close(hosted) { [self] areSynced in
+            for partition in hosted { resources.outcomes.moved[partition.id] = partition }
+            resources.reportCheckpoints()
+            done(areSynced && isWhole)
+        }
+    }
+}
+
+/// A partition as it lies in a log directory.
+public struct StoredPartition: Sendable {
+    /// Ranges of damaged offsets that are told of one partition.
+    static let maximumRanges = 100
+
+    public let id: TopicPartition
+    public let directory: DirectoryIndex
+    /// Bytes.
+    public let size: Int64
+    /// Records that a partition on its way to this directory lacks yet; nil for one that is there.
+    public var lag: Int64?
+    public var corruptOffsets: [Range<Int64>] = []
+    /// Whether compaction leaves the partition alone, since it met damage in it.
+    public var isUncleanable = false
+}

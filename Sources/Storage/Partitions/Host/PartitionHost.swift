@@ -1,0 +1,154 @@
+public import Bytes
+import MartletConfiguration
+public import DiskScheduler
+import Files
+import KafkaProtocol
+import LogStorage
+import Replication
+public import Runtime
+
+/// Everything between one shard and its logs: the partitions that the shard has, from their assignment to the end of their files,
+/// and the disk work of each tick.
+public final class PartitionHost {
+    public let topics: TopicTable
+    public let peers: Peers<PartitionHost>
+    /// Set by the shard before there are partitions.
+    public weak var events: (any PartitionEvents)? { didSet { roles.events = events } }
+    let resources: PartitionResources
+    let roster: PartitionRoster
+    let opener: PartitionOpener
+    let mover: PartitionMover
+    let remover: PartitionRemover
+    let compactor: Compactor
+    public internal(set) var series: TopicSeries
+    public let roles: ReplicaRoles
+
+    /// - Parameters:
+    ///   - peers: the hosts of all shards.
+    ///   - keepers: one for each log directory.
+    ///   - series: which topics have metrics of their own.
+    public init(
+        loop: Shard, environment: PartitionEnvironment, configuration: LiveConfiguration,
+        keepers: [DirectoryKeeper],
+        peers: Peers<PartitionHost>, series: TopicSeries
+    ) {
+        self.peers = peers
+        self.series = series
+        resources = PartitionResources(
+            loop: loop, environment: environment, configuration: configuration, keepers: keepers)
+        topics = TopicTable(nodeID: environment.nodeID, shard: peers.index)
+        roster = PartitionRoster(directoryCount: environment.directories.count)
+        compactor = Compactor(resources, topics, peers.map { $0.topics })
+        opener = PartitionOpener(resources, topics, roster)
+        mover = PartitionMover(resources, topics, roster, opener, compactor)
+        remover = PartitionRemover(resources, roster, mover, compactor)
+        roles = ReplicaRoles(resources, topics)
+        opener.opened = roles.assign
+        resources.host.endCompaction = { [unowned self] in compactor.end(PartitionKey($0), then: $1) }
+        resources.host.move = { [unowned self] in mover.move($0, to: $1) }
+        resources.host.keptStartMoved = { [unowned self] in events?.logStartMoved($0) }
+        resources.host.foundDamage = { [unowned self] in events?.foundDamage(in: $0) }
+        resources.host.repairChanged = { [unowned self] in roles.repairChanged($0) }
+        resources.host.enforceRetention = { [unowned self] directory in
+            for hosted in topics.hosted where hosted.directory == directory { hosted.retention.enforce() }
+        }
+    }
+
+    // MARK: The end of a tick
+
+    /// Writes what was staged in this tick, begins the syncs, and tells what was committed.
+    public func finishTick() {
+        resources.disk.endOfTick()
+        let acknowledgements = resources.outcomes.takeAcknowledgements()
+        if let events { tell(acknowledgements, to: events) }
+        resources.outcomes.putBack(acknowledgements)
+        if !resources.outcomes.changing.isEmpty { roles.proposeInSyncReplicas() }
+    }
+
+    private func tell(_ acknowledgements: [Acknowledgement], to events: any PartitionEvents) {
+        var elsewhere: [Acknowledgement] = []
+        for acknowledgement in acknowledgements {
+            if acknowledgement.token.shard == peers.index {
+                events.acknowledged(acknowledgement)
+            } else {
+                elsewhere.append(acknowledgement)
+            }
+        }
+        if elsewhere.isEmpty { return }
+        for (home, group) in Dictionary(grouping: elsewhere, by: \.token.shard) {
+            peers.tell(home) { host in
+                for acknowledgement in group { host.events?.acknowledged(acknowledgement) }
+            }
+        }
+    }
+
+    /// Nothing that was staged in this tick is needed any more.
+    public func freeTickMemory() { resources.outcomes.freeMemory() }
+
+    // MARK: Appending
+
+    /// Checks a client's batch and stages it.
+    ///
+    /// - Parameter records: the batch in the request. It is stamped in place, and must stay valid until the end of the tick.
+    public func append(
+        _ records: UnsafeMutableRawBufferPointer, to hosted: HostedPartition, _ options: ProduceOptions,
+        index: Int32
+    ) -> ProducedPartition {
+        PartitionAppender(hosted: hosted, resources: resources).append(records, options, index: index)
+    }
+
+    // MARK: Partitions of other shards
+
+    /// Has another shard append the batch; `events` hears what came of it.
+    public func append(
+        _ records: UnsafeMutableRawBufferPointer, to partition: Int32, of topicID: UUID,
+        on shard: ShardIndex,
+        _ options: ProduceOptions
+    ) {
+        let parcel = BufferParcel(copying: UnsafeRawBufferPointer(records))
+        peers.tell(shard) { host in
+            switch host.topics.served(topicID, partition) {
+            case .success(let hosted): options.report(hosted.appender.append(parcel, options), from: host)
+            case .failure(let refused):
+                options.report(ProducedPartition(index: partition, error: refused.error), from: host)
+            }
+        }
+    }
+
+    /// Asks `question` where the partition is, also where its log is not open there, and runs `then` here with what it replies, at
+    /// once or later.
+    ///
+    /// - Parameter mustLead: whether only the partition's leader can reply.
+    public func ask<Answer: Sendable>(
+        _ shard: ShardIndex, _ topicID: UUID, _ partition: Int32, mustLead: Bool = true,
+        _ question:
+            @escaping @Sendable (Result<HostedPartition, NotServed>, @escaping (Answer) -> Void) -> Void,
+        then: @escaping (Answer) -> Void
+    ) {
+        peers.ask(
+            shard, { host, reply in question(host.topics.served(topicID, partition, mustLead: mustLead), reply) },
+            then: then)
+    }
+
+    // MARK: What others need to know
+
+    public var environment: PartitionEnvironment { resources.environment }
+    public var diskStatistics: DiskStatistics { resources.disk.statistics }
+    /// Log directories that take no writes until a restart.
+    public var failedDirectories: Set<DirectoryIndex> { resources.health.failed }
+    public func isFailed(_ directory: DirectoryIndex) -> Bool { resources.disk.isFailed(directory) }
+    public var compaction: CompactionReport { compactor.report() }
+    /// Whether no log is being opened, moved or removed.
+    public var isSettled: Bool { roster.isSettled }
+}
+
+extension ProduceOptions {
+    /// Tells the shard of the request what came of a batch that was not appended while the request was served.
+    public func report(_ outcome: ProducedPartition, from host: PartitionHost) {
+        guard acks != 0 || outcome.error != .none else { return }
+        let tell = { @Sendable (home: PartitionHost) -> Void in
+            home.events?.appended(token, outcome, isAnswered: acks != 0)
+        }
+        if token.shard == host.peers.index { tell(host) } else { host.peers.tell(token.shard, tell) }
+    }
+}

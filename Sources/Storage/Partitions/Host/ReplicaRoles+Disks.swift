@@ -1,0 +1,56 @@
+import Bytes
+import MartletConfiguration
+import DiskScheduler
+import MartletLogging
+import Metadata
+import Replication
+import Runtime
+
+/// Leaves partitions to other brokers while their log directory has failed, is full, or does not answer.
+extension ReplicaRoles {
+    func lookAtDisks() {
+        let timeout = Interval.milliseconds(resources.configuration.atStart.replication.diskTimeout)
+        for index in resources.environment.directories.indices {
+            let directory = DirectoryIndex(index)
+            let isLate = resources.disk.oldestWork(in: directory).map { resources.loop.now - $0 > timeout } ?? false
+            // After a pause of the whole process everything is late once.
+            let isStuck = isLate && late.contains(directory)
+            if isLate { late.insert(directory) } else { late.remove(directory) }
+            let isUnusable = isStuck || resources.health.isFull(directory) || resources.disk.isFailed(directory)
+            if isUnusable != unusable.contains(directory) { setUnusable(directory, isUnusable) }
+        }
+        let leaving =
+            unusable.isEmpty && resources.environment.progress.logs.failed == 0
+            ? [] : replicasInSync().filter { $0.hasOthers }
+        if !leaving.isEmpty { events?.leave(leaving.map(\.key)) }
+    }
+
+    private func setUnusable(_ directory: DirectoryIndex, _ isUnusable: Bool) {
+        if isUnusable { unusable.insert(directory) } else { unusable.remove(directory) }
+        for hosted in topics.hosted where hosted.directory == directory && !hosted.replica.isLeader { follow(hosted) }
+        guard topics.entries.contains(where: { $0.partitions.contains { $0.state.replicas.count > 1 } }) else { return }
+        let path = resources.environment.directories[directory.rawValue].path
+        guard isUnusable else {
+            return resources.log.warning(
+                "the replicas in a log directory follow their leaders again", metadata: ["directory": "\(path)"])
+        }
+        let alone = replicasInSync().count { !$0.hasOthers }
+        resources.log.error(
+            "a log directory has failed, is full or does not answer: its partitions are left to other brokers where these are in sync",
+            metadata: ["directory": "\(path)", "partitions-without-others": .init(alone)])
+    }
+
+    /// The partitions that have this broker in sync, although their directories are unusable or their logs could not be opened, and
+    /// whether others are in sync as well.
+    private func replicasInSync() -> [(key: PartitionKey, hasOthers: Bool)] {
+        topics.entries.flatMap { entry in
+            entry.partitions.enumerated().compactMap { index, route -> (key: PartitionKey, hasOthers: Bool)? in
+                let inSync = route.state.inSyncReplicas
+                guard route.hosted.map({ unusable.contains($0.directory) }) ?? route.isOffline,
+                    inSync.contains(resources.environment.nodeID)
+                else { return nil }
+                return (PartitionKey(topicID: entry.id, partition: Int32(index)), inSync.count > 1)
+            }
+        }
+    }
+}

@@ -1,0 +1,133 @@
+public import Bytes
+import MartletConfiguration
+import Files
+import LogStorage
+import MartletLogging
+import Metadata
+public import Replication
+import Runtime
+
+/// Gives the replicas of one shard their roles, and keeps the in-sync replicas of the partitions that it leads in line with what
+/// their followers do.
+public final class ReplicaRoles {
+    /// How often the leaders look for followers that lag.
+    private static let lookInterval = Interval.seconds(1)
+
+    let resources: PartitionResources
+    let topics: TopicTable
+    weak var events: (any PartitionEvents)?
+    /// Log directories that have failed, are full, or do not answer now.
+    var unusable: Set<DirectoryIndex> = []
+    /// Those whose writes or syncs took too long when they were last looked at.
+    var late: Set<DirectoryIndex> = []
+
+    init(_ resources: PartitionResources, _ topics: TopicTable) {
+        self.resources = resources
+        self.topics = topics
+    }
+
+    /// Has the replica do what the metadata says.
+    func assign(to hosted: HostedPartition) {
+        guard let route = topics[hosted.topicID]?.route(hosted.id.partition) else { return }
+        let assignment = resources.members.assignment(route.state)
+        switch hosted.take(assignment) {
+        case .none: break
+        case .role where assignment.role == .leader: events?.becameLeader(hosted)
+        case .epoch where assignment.role == .leader: break
+        case .role, .epoch: follow(hosted)
+        }
+        if assignment.role != .none, !hosted.log.corruptOffsets.isEmpty { events?.foundDamage(in: hosted) }
+    }
+
+    /// Has a partition that this broker does not lead copied from its leader, as long as its disk can be used.
+    func follow(_ hosted: HostedPartition) {
+        guard case .follower(let leader) = hosted.replica.role, !unusable.contains(hosted.directory),
+            hosted.interruptions.repair != .replacing, !hosted.interruptions.isBeingEmptied
+        else {
+            events?.becameFollower(hosted, of: .none)
+            return
+        }
+        if mayHaveMissedDeletions(hosted) { return emptyAndFollow(hosted) }
+        topics[hosted.topicID]?.partitions[Int(hosted.id.partition)].followedEpoch = hosted.replica.leaderEpoch
+        events?.becameFollower(hosted, of: leader)
+    }
+
+    /// Compaction keeps tombstones and transaction markers only while a replica is assigned and out of sync. So a replica that is being
+    /// added cannot trust what it copied in an earlier leader epoch: it may have been unassigned in between, and another leader may
+    /// have removed more than the one that it copied from.
+    ///
+    /// The answer is true only before the first fetch of an epoch, when no leader can have proposed the replica as in sync.
+    private func mayHaveMissedDeletions(_ hosted: HostedPartition) -> Bool {
+        guard hosted.log.isCompacted, hosted.log.logEndOffset > 0, !PlantedBug.returningReplicaKeepsLog.isOn,
+            let route = topics[hosted.topicID]?.route(hosted.id.partition)
+        else { return false }
+        let (state, node) = (route.state, resources.environment.nodeID)
+        return route.followedEpoch != hosted.replica.leaderEpoch && state.addingReplicas.contains(node)
+            && !state.inSyncReplicas.contains(node) && !state.eligibleLeaderReplicas.contains(node)
+    }
+
+    private func emptyAndFollow(_ hosted: HostedPartition) {
+        resources.log.info(
+            "a replica of a compacted topic that is being added is copied from its beginning: it may have missed deletions",
+            metadata: ["topic": "\(hosted.id.topic)", "partition": .init(hosted.id.partition)])
+        hosted.interruptions.isBeingEmptied = true
+        events?.becameFollower(hosted, of: .none)
+        hosted.follower.restart(at: 0) { [self] hasSucceeded in
+            hosted.interruptions.isBeingEmptied = false
+            if hasSucceeded, !hosted.replica.isLeader { follow(hosted) }
+        }
+    }
+
+    /// A log is recovered after its repair, which may take long: meanwhile others lead, and do not wait for this replica.
+    func repairChanged(_ hosted: HostedPartition) {
+        if hosted.interruptions.repair == .replacing { events?.leave([PartitionKey(hosted)]) }
+        if !hosted.replica.isLeader { follow(hosted) }
+    }
+
+    func start() {
+        resources.loop.repeat(every: ReplicaRoles.lookInterval) { [unowned self] in
+            lookAtDisks()
+            resources.outcomes.changing = topics.hosted.filter { $0.replica.leadership?.followers.isEmpty == false }
+            if !resources.outcomes.changing.isEmpty { proposeInSyncReplicas() }
+        }
+    }
+
+    func proposeInSyncReplicas() {
+        let (now, members) = (resources.nowMs, resources.members)
+        let maximumLag = resources.configuration.current.replication.maximumLag
+        var proposals: [InSyncProposal] = []
+        for hosted in resources.outcomes.changing {
+            let proposal = hosted.replica.proposal(now: now, maximumLag: maximumLag, isActive: members.isActive)
+            if let proposal { proposals.append(proposal) }
+        }
+        resources.outcomes.changing.removeAll(keepingCapacity: true)
+        if !proposals.isEmpty { events?.propose(proposals) }
+    }
+
+    /// Takes up which followers this broker hears from while etcd does not answer; nil while etcd answers. A leader without any
+    /// other in-sync replica takes no records then, because they would be cut if another broker leads.
+    public func takeReached(_ brokers: Set<NodeID>?) {
+        var (isolated, isNews) = (0, false)
+        for hosted in topics.hosted {
+            let isIsolated = brokers.map(hosted.replica.isIsolated) ?? false
+            if isIsolated != hosted.interruptions.isIsolated { isNews = true }
+            hosted.interruptions.isIsolated = isIsolated
+            if isIsolated { isolated += 1 }
+        }
+        guard isNews else { return }
+        resources.log.warning(
+            isolated > 0
+                ? "neither etcd nor in-sync replicas are reached: partitions that this broker leads take no records"
+                : "etcd or in-sync replicas are reached again: all partitions that this broker leads take records",
+            metadata: ["partitions": .init(isolated)])
+    }
+
+    /// - Parameter refused: the proposals that the metadata certainly does not have.
+    public func proposalsEnded(_ proposals: [InSyncProposal], refused: Set<PartitionKey>) {
+        for proposal in proposals {
+            let key = PartitionKey(topicID: proposal.topicID, partition: proposal.partition)
+            topics.hosted(key.topicID, key.partition)?.replica.proposalEnded(
+                of: proposal.leaderEpoch, isRefused: refused.contains(key), now: resources.nowMs)
+        }
+    }
+}

@@ -1,0 +1,292 @@
+import Bytes
+import MartletConfiguration
+import DiskScheduler
+import Files
+import KafkaProtocol
+import LogStorage
+import MartletLogging
+import Replication
+import Runtime
+
+/// Moves partitions between the log directories of this broker, while they serve.
+final class PartitionMover {
+    /// With less than this to copy the partition is closed for the rest.
+    private static let smallPass: Int64 = 8 << 20
+    private static let maximumPasses = 16
+    private static let restInterval = Interval.milliseconds(1)
+
+    private let resources: PartitionResources
+    private let roster: PartitionRoster
+    private let topics: TopicTable
+    private let opener: PartitionOpener
+    private let compactor: Compactor
+    private(set) var moves: [PartitionKey: PartitionMove] = [:]
+    private var random = ProcessRandomNumberGenerator()
+    private var hasResumed = false
+
+    init(
+        _ resources: PartitionResources, _ topics: TopicTable, _ roster: PartitionRoster, _ opener: PartitionOpener,
+        _ compactor: Compactor
+    ) {
+        self.resources = resources
+        self.topics = topics
+        self.roster = roster
+        self.opener = opener
+        self.compactor = compactor
+    }
+
+    /// Begins to move a partition. To the directory that has it: ends a move that is under way.
+    func move(_ source: HostedPartition, to path: String) -> ErrorCode {
+        let directories = resources.environment.directories
+        guard let place = directories.firstIndex(where: { $0.path == path }) else { return .logDirNotFound }
+        let target = DirectoryIndex(place)
+        let key = PartitionKey(topicID: source.topicID, partition: source.id.partition)
+        let present = moves[key]
+        if present?.target == target { return .none }
+        if present?.state == .exchanging { return .reassignmentInProgress }
+        guard target == source.directory || canMove(source, to: target) else { return .kafkaStorageError }
+        if let present { cancel(present) }
+        guard target != source.directory else { return .none }
+        let copy = directories[place].directory.futurePath(of: source.id, token: .random(using: &random))
+        let move = PartitionMove(
+            source, target: target, copy: LogCopy(of: source.log.directory, to: copy, resources.environment.fileSystem))
+        moves[key] = move
+        source.interruptions.move = .copying
+        resources.log.info("moving partition", metadata: ["partition": "\(source.id)", "to": "\(path)"])
+        compactor.end(key) { [self] in copyMore(move) }
+        return .none
+    }
+
+    private func canMove(_ source: HostedPartition, to target: DirectoryIndex) -> Bool {
+        !resources.disk.isFailed(target) && !resources.disk.isFailed(source.directory) && source.replica.failure == nil
+    }
+
+    /// Begins the moves anew that the last run did not finish.
+    func resume() {
+        // The first metadata contains every partition of this broker.
+        guard !hasResumed else { return }
+        hasResumed = true
+        for (index, directory) in resources.environment.directories.enumerated() {
+            for source in Array(topics.hosted)
+            where directory.arriving.contains(source.id) && source.directory != DirectoryIndex(index) {
+                _ = move(source, to: directory.path)
+            }
+        }
+    }
+
+    /// The partition's topic is gone.
+    func end(_ key: PartitionKey) {
+        if let move = moves[key], move.state != .exchanging { cancel(move) }
+    }
+
+    // MARK: Copying
+
+    private func isUnderWay(_ move: PartitionMove) -> Bool {
+        moves[move.key] === move && move.source.replica.failure == nil && !move.isOutdated
+    }
+
+    private func copyMore(_ move: PartitionMove) {
+        guard isUnderWay(move) else { return abandon(move) }
+        if move.source.log.isTruncating {
+            return move.source.interruptions.postponedQuestions.append { [self] in copyMore(move) }
+        }
+        let (position, end, copy) = (move.source.log.copyPosition, move.source.log.writtenOffset, move.copy)
+        let limit = resources.configuration.current.quotas.moveBytesPerSecond
+        let bytes = limit.map { PartitionMover.chunk($0) } ?? .max
+        resources.runOnPool({ copy.advanced(to: position, atMost: bytes) }) { [weak self] result in
+            guard let self else { return }
+            switch result {
+            case .failure(let error): abandon(move, because: error)
+            case .success(let pass):
+                move.copy = pass.copy
+                if pass.copy.isCaughtUp { move.copiedOffset = end }
+                copied(pass.bytes, by: move, limit)
+            }
+        }
+    }
+
+    /// What is copied at a time within a limit: a quarter of a second's worth, so that the pace is even and a change of the
+    /// limit soon takes effect.
+    private static func chunk(_ bytesPerSecond: Int64) -> Int64 { min(max(bytesPerSecond / 4, 1), smallPass) }
+
+    private func copied(_ bytes: Int64, by move: PartitionMove, _ limit: Int64?) {
+        move.passBytes += bytes
+        guard let limit, bytes > 0 else { return goOn(move, limit) }
+        let pause = resources.environment.movePace.copied(bytes, bytesPerSecond: limit, now: resources.loop.now)
+        resources.loop.schedule(after: pause) { [weak self] in self?.goOn(move, limit) }
+    }
+
+    /// Copies on, or closes the partition for the rest, which has to be little: producers wait for it. Within a limit a move may
+    /// take for ever when more is produced than it allows, as in Kafka.
+    private func goOn(_ move: PartitionMove, _ limit: Int64?) {
+        guard isUnderWay(move) else { return abandon(move) }
+        guard move.copy.isCaughtUp else { return copyMore(move) }
+        let bytes = move.passBytes
+        move.passBytes = 0
+        move.passes += 1
+        let rest = limit.map { PartitionMover.chunk($0) } ?? PartitionMover.smallPass
+        if bytes > rest, limit != nil || move.passes < PartitionMover.maximumPasses { return copyMore(move) }
+        move.state = .draining
+        move.source.interruptions.move = .draining
+        closeWhenAtRest(move)
+    }
+
+    private func closeWhenAtRest(_ move: PartitionMove) {
+        guard isUnderWay(move) else { return abandon(move) }
+        guard move.source.log.isAtRest else {
+            resources.disk.requestSync(move.source)
+            resources.loop.schedule(after: PartitionMover.restInterval) { [weak self] in self?.closeWhenAtRest(move) }
+            return
+        }
+        exchange(move)
+    }
+
+    // MARK: Exchanging
+
+    private func exchange(_ move: PartitionMove) {
+        guard let partition = roster[move.key] else { return abandon(move) }
+        move.state = .exchanging
+        partition.enter(.exchanging)
+        topics[move.source.topicID]?.partitions[Int(move.id.partition)].hosted = nil
+        move.source.close()
+        let (sync, copy) = (move.source.log.close(), move.copy)
+        resources.disk.retire([move.source]) { [self] in
+            resources.runOnPool({ copy.finished(after: sync) }) { [self] result in
+                switch result {
+                case .failure(let error): reopen(move, because: error)
+                case .success(let copy):
+                    move.copy = copy
+                    claimName(of: move, for: partition)
+                }
+            }
+        }
+    }
+
+    /// The name must be free in the target, where a deleted topic may have had it.
+    private func claimName(of move: PartitionMove, for partition: PartitionLifecycle) {
+        let answers = resources.loop.expect { [self] (isFree: Bool) in
+            guard isFree else { return reopen(move, because: FileError("rename", "\(move.id)", code: 17)) }
+            storeCheckpoint(move)
+        }
+        resources.keeper(of: move.target).mailbox.post(.claimNow(partition.name, reply: answers))
+    }
+
+    /// What the copy has to be opened by is durable before the copy counts.
+    private func storeCheckpoint(_ move: PartitionMove) {
+        let (source, log) = (move.source.checkpoint, move.source.log)
+        let checkpoint = LogCheckpoint(
+            id: move.id, directory: move.target, recoveryPoint: log.logEndOffset, logStartOffset: log.logStartOffset,
+            firstSegmentOffset: source.firstSegmentOffset, highWatermark: log.logEndOffset,
+            cleanedOffset: log.cleanedOffset)
+        resources.keep(checkpoint) { [self] isKept in
+            guard isKept else { return reopen(move, because: FileError("write", "checkpoints", code: 5)) }
+            exchangeDirectories(move)
+        }
+    }
+
+    private func exchangeDirectories(_ move: PartitionMove) {
+        let directories = resources.environment.directories
+        let source = directories[move.source.directory.rawValue].directory
+        let exchange = DirectoryExchange(
+            id: move.id, source: source, target: directories[move.target.rawValue].directory,
+            copy: move.copy.directory, token: .random(using: &random))
+        resources.runOnPool({ () -> Result<String, FileError> in
+            do throws(FileError) { return .success(try exchange.perform()) } catch { return .failure(error) }
+        }) { [self] result in
+            switch result {
+            case .failure(let error): reopen(move, because: error)
+            case .success(let deleted):
+                release(move, in: move.source.directory)
+                if let partition = roster[move.key] { roster.moved(partition, to: move.target) }
+                resources.runOnPool({ FileError.caught { () throws(FileError) in try source.removeDeleted(deleted) } })
+                { _ in }
+                open(move, in: move.target, cleanly: true)
+            }
+        }
+    }
+
+    private func release(_ move: PartitionMove, in directory: DirectoryIndex) {
+        let name = NameClaim(id: move.id, topicID: move.source.topicID)
+        resources.keeper(of: directory).mailbox.post(.release([name]))
+    }
+
+    private func reopen(_ move: PartitionMove, because error: FileError) {
+        resources.log.warning(
+            "a partition stays in its log directory: it could not be moved",
+            metadata: ["partition": "\(move.id)", "error": "\(error)"])
+        release(move, in: move.target)
+        remove(move.copy)
+        open(move, in: move.source.directory, cleanly: false)
+    }
+
+    /// Opens the closed partition again, here or there.
+    private func open(_ move: PartitionMove, in directory: DirectoryIndex, cleanly isClean: Bool) {
+        let log = move.source.log
+        let opening = LogOpening(
+            key: move.key, id: move.id, directory: directory, configuration: log.configuration,
+            knowledge: .fromMove(
+                isClean: isClean, recoveryPoint: isClean ? log.logEndOffset : log.recoveryPoint,
+                logStartOffset: log.logStartOffset, highWatermark: move.source.replica.highWatermark))
+        opener.open(opening) { [self] in
+            moves[move.key] = nil
+            guard let hosted = topics.hosted(move.key.topicID, move.key.partition) else { return }
+            resources.outcomes.moved[move.id] = hosted
+            guard directory == move.target else { return }
+            resources.log.info(
+                "moved partition",
+                metadata: [
+                    "partition": "\(move.id)",
+                    "to": "\(resources.environment.directories[directory.rawValue].path)",
+                ])
+        }
+    }
+
+    // MARK: The end without an exchange
+
+    private func cancel(_ move: PartitionMove) {
+        move.state = .cancelled
+        moves[move.key] = nil
+        move.source.interruptions.move = .none
+    }
+
+    private func abandon(_ move: PartitionMove, because error: FileError? = nil) {
+        if let error {
+            resources.log.warning(
+                "a partition was not moved", metadata: ["partition": "\(move.id)", "error": "\(error)"])
+        }
+        let isCurrent = moves[move.key] === move
+        if isCurrent { cancel(move) }
+        remove(move.copy)
+        if isCurrent, error == nil, move.isOutdated, move.source.replica.failure == nil {
+            _ = self.move(move.source, to: resources.environment.directories[move.target.rawValue].path)
+        }
+    }
+
+    private func remove(_ copy: LogCopy) { resources.runOnPool({ try? copy.abandon() }, then: { _ in }) }
+}
+
+extension LogCopy {
+    fileprivate func advanced(
+        to position: Position, atMost limit: Int64
+    ) -> Result<(copy: LogCopy, bytes: Int64), FileError> {
+        var copy = self
+        do throws(FileError) {
+            let bytes = try copy.pass(to: position, atMost: limit)
+            return .success((copy, bytes))
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    fileprivate func finished(after sync: LogSync?) -> Result<LogCopy, FileError> {
+        var copy = self
+        do throws(FileError) {
+            // Without room for the small files the log could not be opened as it is.
+            if try sync?.perform() ?? .none != .none { throw FileError("write", copy.directory, code: 28) }
+            try copy.finish()
+            return .success(copy)
+        } catch {
+            return .failure(error)
+        }
+    }
+}

@@ -1,0 +1,216 @@
+import Bytes
+import MartletConfiguration
+import DiskScheduler
+import Files
+import LogStorage
+import MartletLogging
+import Replication
+import Runtime
+
+/// Opens the logs of the partitions that are assigned to this shard: some at a time, on the blocking pool.
+final class PartitionOpener {
+    /// Jobs on the pool at a time, and partitions in a job.
+    private static let concurrentJobs = 4
+    private static let jobSize = 32
+    /// After this time a log that could not be opened for want of room or of descriptors is tried again.
+    private static let retryInterval = Interval.seconds(5)
+
+    private let resources: PartitionResources
+    private let topics: TopicTable
+    private let roster: PartitionRoster
+    /// Told of each partition that is open; set by the host.
+    var opened: (HostedPartition) -> Void = { _ in }
+    private var queue: [PartitionLifecycle] = []
+    /// The next in the queue.
+    private var position = 0
+    private var jobs = 0
+    private var isStopped = false
+    /// Tells which names are free.
+    private lazy var answers = resources.loop.makeMailbox(of: ClaimAnswer.self) { [unowned self] in answered($0) }
+
+    init(_ resources: PartitionResources, _ topics: TopicTable, _ roster: PartitionRoster) {
+        self.resources = resources
+        self.topics = topics
+        self.roster = roster
+    }
+
+    /// Takes up new partitions of this shard, which are opened as soon as their names are free.
+    func assign(_ partitions: [NameClaim]) {
+        var claims: [DirectoryIndex: [NameClaim]] = [:]
+        for name in partitions {
+            resources.environment.progress.found()
+            let known =
+                roster.movedAway.contains(PartitionKey(name))
+                ? nil : resources.environment.directory(of: name.id, topicID: name.topicID)
+            let partition = PartitionLifecycle(
+                name.id, topicID: name.topicID, directory: known ?? chooseDirectory(for: name), isNew: known == nil)
+            roster.add(partition)
+            if known == nil {
+                claims[partition.directory, default: []].append(partition.name)
+            } else {
+                enqueue(partition)
+            }
+        }
+        for (directory, claims) in claims {
+            resources.keeper(of: directory).mailbox.post(.claim(claims, reply: answers))
+        }
+        openMore()
+    }
+
+    private func chooseDirectory(for name: NameClaim) -> DirectoryIndex {
+        guard let preferred = roster.preferredDirectories.removeValue(forKey: PartitionKey(name)), isOpen(preferred),
+            !resources.disk.isFailed(preferred)
+        else { return roster.leastUsed(where: isOpen) }
+        return preferred
+    }
+
+    /// Whether new partitions may be put into the log directory.
+    private func isOpen(_ directory: DirectoryIndex) -> Bool {
+        !resources.configuration.current.isCordoned(resources.environment.directories[directory.rawValue].path)
+    }
+
+    /// Opens nothing any more; what is being opened goes on.
+    func stop() { isStopped = true }
+
+    // MARK: Names
+
+    private func answered(_ answer: ClaimAnswer) {
+        switch answer {
+        case .granted(let names): for name in names { granted(name) }
+        case .delayed(let names): for name in names { delayed(name) }
+        }
+        openMore()
+    }
+
+    private func granted(_ name: NameClaim) {
+        guard let partition = roster[PartitionKey(name)] else { return }
+        if partition.state == .offline { resources.environment.progress.failed(-1) }
+        enqueue(partition)
+    }
+
+    private func delayed(_ name: NameClaim) {
+        guard let partition = roster[PartitionKey(name)], partition.state == .claiming else { return }
+        resources.log.error(
+            "a partition cannot be opened until the checkpoint files have forgotten a deleted one of its name",
+            metadata: ["topic": "\(partition.id.topic)", "partition": .init(partition.id.partition)])
+        goOffline(partition)
+    }
+
+    // MARK: Opening
+
+    private func enqueue(_ partition: PartitionLifecycle) {
+        if partition.state != .queued { partition.enter(.queued) }
+        queue.append(partition)
+    }
+
+    private func openMore() {
+        while jobs < PartitionOpener.concurrentJobs, position < queue.count, !isStopped {
+            let end = min(position + PartitionOpener.jobSize, queue.count)
+            let group = queue[position..<end].filter { $0.state == .queued && !$0.isDeleted }
+            position = end
+            open(group.compactMap(beginOpening))
+        }
+        if position == queue.count { (queue, position) = ([], 0) }
+    }
+
+    private func beginOpening(_ partition: PartitionLifecycle) -> LogOpening? {
+        guard let entry = topics[partition.topicID] else { return nil }
+        partition.enter(.opening)
+        let rules = PartitionRules(entry.configuration, logs: resources.configuration.atStart.logs)
+        return LogOpening(
+            key: partition.key, id: partition.id, directory: partition.directory, configuration: rules.log,
+            knowledge: partition.isNew ? .nothing : .fromStart)
+    }
+
+    private func open(_ openings: [LogOpening]) {
+        guard !openings.isEmpty else { return }
+        jobs += 1
+        let (environment, now) = (resources.environment, resources.loop.wallClockMs)
+        resources.runOnPool({ openings.map { $0.run(environment, now: now) } }) { [self] logs in
+            jobs -= 1
+            for log in logs { take(log) }
+            openMore()
+        }
+    }
+
+    /// Opens the log of a partition that was closed for a move.
+    func open(_ opening: LogOpening, then: @escaping () -> Void) {
+        let (environment, now) = (resources.environment, resources.loop.wallClockMs)
+        resources.runOnPool({ opening.run(environment, now: now) }) { [self] log in
+            if case .failure(let error) = log.outcome, error.passes, roster[log.key]?.isDeleted == false {
+                // What was copied is whole, so that the log must not be recovered as the start knew it.
+                topics[log.key.topicID]?.partitions[Int(log.key.partition)].isOffline = true
+                resources.loop.schedule(after: PartitionOpener.retryInterval) { [weak self] in
+                    self?.open(opening, then: then)
+                }
+                return
+            }
+            take(log)
+            then()
+        }
+    }
+
+    private func take(_ log: OpenedLog) {
+        guard let partition = roster[log.key] else { preconditionFailure("a partition stays while its log is opened") }
+        switch log.outcome {
+        case .failure(let error): failed(partition, error)
+        case .success(let recovered): serve(partition, recovered)
+        }
+    }
+
+    private func serve(_ partition: PartitionLifecycle, _ recovered: RecoveredLog) {
+        resources.environment.progress.opened(checkedBytes: recovered.checkedBytes)
+        for event in recovered.events { report(event, partition.id) }
+        guard let entry = topics[partition.topicID] else { return partition.enter(.open) }
+        let number = Int(partition.id.partition)
+        let replica = Partition(
+            id: partition.id, topicID: entry.id, node: resources.environment.nodeID, log: Log(recovered),
+            highWatermark: recovered.highWatermark)
+        let hosted = HostedPartition(
+            replica, directory: partition.directory,
+            rules: PartitionRules(entry.configuration, logs: resources.configuration.atStart.logs),
+            metrics: entry.metrics, resources)
+        entry.partitions[number].hosted = hosted
+        if recovered.isCheckpointWrong { resources.keep(hosted.checkpoint) { _ in } }
+        opened(hosted)
+        partition.enter(.open)
+    }
+
+    private func report(_ event: LogEvent, _ id: TopicPartition) {
+        let message = "\(id): \(event)"
+        switch event.level {
+        // 10,000 partitions that are as they were left are no news.
+        case .info: resources.log.debug("\(message)")
+        case .warning: resources.log.warning("\(message)")
+        case .error: resources.log.error("\(message)")
+        }
+    }
+
+    // MARK: Failures
+
+    private func failed(_ partition: PartitionLifecycle, _ error: FileError) {
+        // It is tried every few seconds, which is logged once.
+        if topics[partition.topicID]?.route(partition.id.partition)?.isOffline == false {
+            resources.log.error(
+                "a partition cannot be opened",
+                metadata: [
+                    "topic": "\(partition.id.topic)", "partition": .init(partition.id.partition), "error": "\(error)",
+                ])
+        }
+        goOffline(partition)
+        guard error.passes, !partition.isDeleted else { return }
+        if error.isOutOfSpace { resources.makeRoom(in: partition.directory) }
+        resources.loop.schedule(after: PartitionOpener.retryInterval) { [weak self] in
+            guard let self, partition.state == .offline, !partition.isDeleted else { return }
+            resources.environment.progress.failed(-1)
+            enqueue(partition)
+            openMore()
+        }
+    }
+
+    private func goOffline(_ partition: PartitionLifecycle) {
+        resources.environment.progress.failed(1)
+        topics[partition.topicID]?.partitions[Int(partition.id.partition)].isOffline = true
+        partition.enter(.offline)
+    }
+}

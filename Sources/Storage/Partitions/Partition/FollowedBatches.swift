@@ -1,0 +1,22 @@
+import MartletCollections
+import Files
+import LogStorage
+
+/// Those who wait until what a follower has appended is durable.
+final class FollowedBatches {
+    private var waiting: Deque<(endOffset: Int64, then: (_ isStored: Bool) -> Void)> = []
+
+    func wait(for endOffset: Int64, _ then: @escaping (_ isStored: Bool) -> Void) { waiting.append((endOffset, then)) }
+
+    /// Tells those whose batches end at or before `offset`.
+    func stored(upTo offset: Int64) {
+        while let first = waiting.first, first.endOffset <= offset { waiting.popFirst()?.then(true) }
+    }
+
+    func failAll() { while let first = waiting.popFirst() { first.then(false) } }
+}
+
+extension Log {
+    /// The end of the records in a follower's log that its leader may count on.
+    var followedOffset: Int64 { PlantedBug.followerAheadOfSync.isOn ? writtenOffset : acknowledgeableOffset }
+}

@@ -1,0 +1,188 @@
+public import Bytes
+import MartletConfiguration
+import DiskScheduler
+import Files
+public import KafkaProtocol
+public import LogStorage
+import MartletLogging
+public import Replication
+import Runtime
+
+/// A partition whose log is open on this shard: its replica, its rules, and its place in the disk work of the shard.
+public final class HostedPartition {
+    public let replica: Partition
+    /// The log of `replica`. A property of its own, because it is read for every request.
+    public let log: Log
+    public let directory: DirectoryIndex
+    public let metrics: TopicMetrics
+    /// Not counted: it is read for every batch, and the host, which owns both, outlives the partition.
+    unowned(unsafe) let resources: PartitionResources
+    let tail: TailCache.Tail
+    private(set) var rules: PartitionRules
+    /// Kept by the disk scheduler.
+    public var isStaged = false
+    private var hasFlushTimer = false
+    /// Batches that a follower has taken from its leader, and that are not durable yet.
+    let following = FollowedBatches()
+    /// What was let go of the log's beginning.
+    var beginning: LogBeginning
+    var interruptions = Interruptions()
+
+    init(
+        _ replica: Partition, directory: DirectoryIndex, rules: PartitionRules, metrics: TopicMetrics,
+        _ resources: PartitionResources
+    ) {
+        self.replica = replica
+        log = replica.log
+        self.directory = directory
+        self.rules = rules
+        self.metrics = metrics
+        self.resources = resources
+        tail = resources.tails.makeTail()
+        beginning = LogBeginning(keptStart: replica.log.logStartOffset)
+        replica.minimumInSyncReplicas = rules.minimumInSyncReplicas
+    }
+
+    public var id: TopicPartition { replica.id }
+    public var topicID: UUID { replica.topicID }
+
+    func reconfigure(_ configuration: TopicConfiguration) {
+        let before = rules.log
+        rules = PartitionRules(configuration, logs: resources.configuration.atStart.logs)
+        log.configure(rules.log)
+        replica.minimumInSyncReplicas = rules.minimumInSyncReplicas
+        if rules.log.keepsLess(than: before) { retention.enforce() }
+    }
+
+    /// Follows a question to the log to its end: on the blocking pool where the disk has to be waited for.
+    public func consult<Value>(_ question: Consulted<Value>, then: @escaping (Result<Value, FileError>) -> Void) {
+        switch question {
+        case .answer(let value): then(.success(value))
+        case .failed(let error): then(.failure(error))
+        case .needsDisk(let job):
+            resources.runOnPool({ job.run() }) { [self] result in
+                let goOn = { [self] in consult(log.finish(result), then: then) }
+                if log.isTruncating { interruptions.postponedQuestions.append(goOn) } else { goOn() }
+            }
+        }
+    }
+
+    public var retention: PartitionRetention { PartitionRetention(hosted: self) }
+
+    /// Where the log stands, for the next start.
+    var checkpoint: LogCheckpoint {
+        LogCheckpoint(
+            id: id, directory: directory, recoveryPoint: log.recoveryPoint, logStartOffset: log.logStartOffset,
+            firstSegmentOffset: min(log.firstSegmentOffset, beginning.firstDeletedSegment ?? .max),
+            highWatermark: min(replica.highWatermark, log.logEndOffset), cleanedOffset: log.cleanedOffset)
+    }
+
+    /// Takes up what the metadata says about the replica.
+    func take(_ assignment: ReplicaAssignment) -> RoleChange {
+        let change = replica.take(assignment, now: resources.nowMs, into: &resources.outcomes.acknowledgements)
+        resources.loop.requestTick()
+        return change
+    }
+
+    /// Ends the partition: whatever waits for it is told, and nothing of it is kept. Its files stay as they are.
+    func close() {
+        replica.close(into: &resources.outcomes.acknowledgements)
+        following.failAll()
+        tail.clear()
+        resources.descriptors.remove(log)
+        resources.outcomes.moved[id] = nil
+    }
+
+    /// KIP-320: nil where the epoch that a client knows is the current one, or the client knows none.
+    public func checkLeaderEpoch(_ epoch: LeaderEpoch) -> ErrorCode? {
+        if epoch < 0 || epoch == replica.leaderEpoch { return nil }
+        return epoch < replica.leaderEpoch ? .fencedLeaderEpoch : .unknownLeaderEpoch
+    }
+
+    /// The reason why the partition or its disk accepts no batches now.
+    @inline(__always)
+    func refusal(_ resources: PartitionResources) -> ErrorCode? {
+        guard replica.isLeader else { return .notLeaderOrFollower }
+        if replica.failure != nil || resources.disk.isFailed(directory) { return .kafkaStorageError }
+        return interruptions.isDraining ? .notLeaderOrFollower : nil
+    }
+
+    /// Begins to move the partition to the log directory of this path, or ends a move that is under way where it is to stay.
+    public func move(to path: String) -> ErrorCode { resources.host.move(self, path) }
+
+    /// Syncs what is written now or after `flush.ms`, where the topic does not sync before it acknowledges.
+    private func scheduleFlush() {
+        guard rules.flushMessages > 1, rules.log.flushMs < Int64.max, !hasFlushTimer,
+            log.syncedOffset < log.writtenOffset
+        else { return }
+        hasFlushTimer = true
+        resources.loop.schedule(after: .milliseconds(rules.log.flushMs)) { [weak self] in
+            guard let self else { return }
+            hasFlushTimer = false
+            if log.syncedOffset < log.writtenOffset { resources.disk.requestSync(self) }
+        }
+    }
+}
+
+extension HostedPartition: DiskClient {
+    /// From this size on, records that are read go from the file to the socket by the kernel, without a copy; below it a read into
+    /// the answer is cheaper than a call of its own.
+    public static let fileThreshold = 32 << 10
+
+    public var keepsWrites: Bool { tail.isWanted && log.nextWriteBytes < HostedPartition.fileThreshold }
+
+    public func diskWritten(_ offsets: Range<Int64>, in buffers: [Buffer]?) {
+        tail.written(offsets, in: buffers)
+        resources.descriptors.touch(log)
+        resources.directoryWritten(directory)
+        advance()
+        scheduleFlush()
+    }
+
+    public func diskSynced() {
+        advance()
+        retention.logIsFree()
+    }
+
+    private func advance() {
+        replica.advance(into: &resources.outcomes.acknowledgements)
+        retention.followLeaderStart()
+        following.stored(upTo: log.followedOffset)
+        if !replica.isClosed { resources.outcomes.moved[id] = self }
+    }
+
+    public func diskFull(_ error: FileError) {
+        replica.revert(to: log.logEndOffset, because: .outOfSpace, into: &resources.outcomes.acknowledgements)
+        following.failAll()
+        resources.directoryFull(directory, error)
+        if PlantedBug.recordsTakenBackInEpoch.isOn, replica.isLeader {
+            follower.truncate(to: replica.highWatermark) { _ in }
+        }
+    }
+
+    public func diskFailed(_ error: FileError) {
+        replica.fail(.fenced, into: &resources.outcomes.acknowledgements)
+        following.failAll()
+        resources.directoryFailed(directory, error)
+    }
+}
+
+extension StorageFailure {
+    /// What a client is told.
+    public var errorCode: ErrorCode {
+        switch self {
+        case .outOfSpace, .fenced: .kafkaStorageError
+        case .closed, .deposed: .notLeaderOrFollower
+        }
+    }
+}
+
+extension LogConfiguration {
+    /// Whether retention may let go now what it had to keep before.
+    fileprivate func keepsLess(than before: LogConfiguration) -> Bool {
+        func limit(_ value: Int64) -> Int64 { value < 0 ? .max : value }
+        return cleanupPolicy.contains(.delete)
+            && (!before.cleanupPolicy.contains(.delete) || limit(retentionMs) < limit(before.retentionMs)
+                || limit(retentionBytes) < limit(before.retentionBytes))
+    }
+}

@@ -1,0 +1,188 @@
+import Bytes
+import DiskScheduler
+import Files
+public import KafkaProtocol
+import LogStorage
+import MartletLogging
+public import Records
+public import Replication
+import Runtime
+
+/// How a client's batch is appended.
+public struct ProduceOptions: Sendable {
+    /// Of the produce request.
+    public var version: Int16
+    public var acks: Int16
+    /// Is told when the batch is committed, unless `acks` is 0.
+    public var token: AcknowledgementToken
+    /// What the topic's `BatchPreparer` made of these very bytes. If nil, the partition's shard does that work, so a
+    /// batch that is compressed, or has to be, should come prepared.
+    public var prepared: PreparedBatch?
+
+    public init(version: Int16, acks: Int16, token: AcknowledgementToken, prepared: PreparedBatch? = nil) {
+        self.prepared = prepared
+        self.version = version
+        self.acks = acks
+        self.token = token
+    }
+}
+
+extension HostedPartition {
+    public var appender: PartitionAppender { PartitionAppender(hosted: self, resources: resources) }
+}
+
+/// Checks the batches of producers and coordinators, and stages them in the leader's log.
+///
+/// The steps of an append are inlined, because a batch with its header is large to hand over.
+public struct PartitionAppender {
+    let hosted: HostedPartition
+    /// The partition's `resources`, because reading that property again and again would count references.
+    let resources: PartitionResources
+
+    /// Checks a client's batch and stages it.
+    @inline(__always)
+    func append(_ records: UnsafeMutableRawBufferPointer, _ options: ProduceOptions, index: Int32) -> ProducedPartition
+    {
+        hosted.metrics.counts.produceRequests &+= 1
+        if let refusal = hosted.refusal(resources) { return ProducedPartition(index: index, error: refusal) }
+        if hosted.interruptions.isIsolated || options.acks == -1 && !hosted.replica.hasEnoughInSyncReplicas {
+            return ProducedPartition(index: index, error: .notEnoughReplicas)
+        }
+        if hosted.interruptions.copyGate != nil,
+            let refusal = hosted.copier.refusal(of: UnsafeRawBufferPointer(records))
+        {
+            return refusal
+        }
+        let now = resources.loop.wallClockMs
+        if let prepared = options.prepared { return append(records, prepared, options, index: index, now: now) }
+        let verifier = BatchVerifier(
+            rules: hosted.rules.verification, produceVersion: options.version, now: now, scratch: resources.codecs)
+        let facts: BatchFacts
+        do throws(BatchRejection) {
+            facts = try verifier.verify(UnsafeRawBufferPointer(records))
+        } catch {
+            return rejected(error, bytes: records.count, index: index)
+        }
+        guard !facts.needsRebuild(for: hosted.rules.preparer.compression) else {
+            let prepared = hosted.rules.preparer.prepare(
+                UnsafeRawBufferPointer(records), version: options.version, now: now, resources.codecs)
+            return append(records, prepared, options, index: index, now: now)
+        }
+        return stage(StorableBatch(records, facts), options, index: index, now: now)
+    }
+
+    /// The same for a batch that was copied out of its request.
+    public func append(_ parcel: BufferParcel, _ options: ProduceOptions) -> ProducedPartition {
+        append(resources.outcomes.keep(parcel), options, index: hosted.id.partition)
+    }
+
+    @inline(never)
+    private func append(
+        _ records: UnsafeMutableRawBufferPointer, _ prepared: PreparedBatch, _ options: ProduceOptions, index: Int32,
+        now: Int64
+    ) -> ProducedPartition {
+        switch prepared.outcome {
+        case .rejected(let rejection): return rejected(rejection, bytes: records.count, index: index)
+        case .accepted(var facts, let rebuilt):
+            var memory = records
+            if let rebuilt {
+                memory = resources.outcomes.allocate(rebuilt.count)
+                rebuilt.withUnsafeBytes { memory.copyMemory(from: $0) }
+            }
+            // Batches that were prepared later may have been appended meanwhile.
+            if hosted.rules.verification.timestampType == .logAppendTime {
+                facts.stamp = TimestampStamp(type: .logAppendTime, maxTimestamp: now)
+            }
+            return stage(StorableBatch(memory, facts), options, index: index, now: now)
+        }
+    }
+
+    @inline(__always)
+    private func stage(
+        _ batch: StorableBatch, _ options: ProduceOptions, index: Int32, now: Int64
+    ) -> ProducedPartition {
+        var produced = ProducedPartition(index: index)
+        produced.logStartOffset = hosted.log.logStartOffset
+        let token = options.acks == 0 ? nil : options.token
+        let level = options.acks == 1 ? CommitLevel.leader : .allInSync
+        switch hosted.log.append(batch, leaderEpoch: hosted.replica.leaderEpoch, now: now) {
+        case .appended(let appended):
+            staged(appended, bytes: batch.bytes.count, token, level)
+            produced.baseOffset = appended.baseOffset
+            if hosted.rules.verification.timestampType == .logAppendTime {
+                produced.logAppendTimeMs = appended.maxTimestamp
+            }
+            produced.isWaiting = token != nil && !PlantedBug.produceAnsweredBeforeSync.isOn
+        case .duplicate(let earlier):
+            produced.baseOffset = earlier.baseOffset
+            produced.logAppendTimeMs = earlier.maxTimestamp
+            if earlier.lastOffset >= hosted.replica.highWatermark, let token {
+                hosted.replica.wait(for: earlier.lastOffset + 1, token: token, level: level)
+                produced.isWaiting = true
+            }
+        case .rejected(let error):
+            produced.error = ErrorCode(rawValue: error.code)
+            hosted.metrics.rejected(produced.error, bytes: batch.bytes.count)
+            if error == .recordListTooLarge { produced.logStartOffset = -1 }
+        }
+        return produced
+    }
+
+    @inline(__always)
+    private func staged(
+        _ appended: AppendedBatch, bytes: Int, _ token: AcknowledgementToken?, _ level: CommitLevel
+    ) {
+        hosted.replica.appended(endOffset: appended.lastOffset + 1, bytes: bytes, token: token, level: level)
+        hosted.metrics.appended(messages: appended.lastOffset - appended.baseOffset + 1, bytes: bytes)
+        resources.disk.stage(hosted, bytes: bytes)
+    }
+
+    private func rejected(_ rejection: BatchRejection, bytes: Int, index: Int32) -> ProducedPartition {
+        hosted.metrics.rejected(ErrorCode(rawValue: rejection.errorCode), bytes: bytes)
+        var produced = ProducedPartition(index: index, error: ErrorCode(rawValue: rejection.errorCode))
+        if !rejection.isOfField,
+            [.invalidRecord, .invalidTimestamp, .unsupportedCompressionType].contains(rejection.reason)
+        {
+            produced.logStartOffset = hosted.log.logStartOffset
+        }
+        if rejection.isMessageForClient || !rejection.recordErrors.isEmpty {
+            produced.details = ProduceErrorDetails(
+                message: rejection.clientMessage,
+                recordErrors: rejection.recordErrors.map { .init(batchIndex: $0.batchIndex, message: $0.message) })
+        }
+        resources.log.debug(
+            "rejected a batch",
+            metadata: [
+                "topic": "\(hosted.id.topic)", "partition": .init(hosted.id.partition),
+                "error": .init(rejection.errorCode),
+                "reason": "\(rejection.message)",
+            ])
+        return produced
+    }
+
+    // MARK: Coordinators
+
+    /// Whether this leader has heard neither from etcd nor from another in-sync replica for as long as a lease lasts.
+    public var isIsolated: Bool { hosted.interruptions.isIsolated }
+
+    /// The largest batch that a client may append, in bytes.
+    public var maximumBatchSize: Int { hosted.rules.verification.maximumBatchSize }
+
+    /// Why the partition takes no batch now that all in-sync replicas must have.
+    public var refusal: ErrorCode? {
+        hosted.refusal(resources) ?? (hosted.replica.hasEnoughInSyncReplicas ? nil : .notEnoughReplicas)
+    }
+
+    /// Stages a coordinator's records or marker; `token` is told when the batch is committed or has failed. False where the
+    /// partition takes none.
+    public func append(ownBatch batch: Buffer, _ token: AcknowledgementToken) -> Bool {
+        guard refusal == nil, !hosted.isReadOnly else { return false }
+        let memory = resources.outcomes.allocate(batch.count)
+        batch.withUnsafeBytes { memory.copyMemory(from: $0) }
+        let outcome = hosted.log.append(
+            memory, leaderEpoch: hosted.replica.leaderEpoch, now: resources.loop.wallClockMs, origin: .coordinator)
+        guard case .appended(let appended) = outcome else { return false }
+        staged(appended, bytes: batch.count, token, .allInSync)
+        return true
+    }
+}

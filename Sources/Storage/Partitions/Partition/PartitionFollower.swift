@@ -1,0 +1,132 @@
+public import Bytes
+import DiskScheduler
+import Files
+import LogStorage
+import MartletLogging
+import Records
+import Replication
+import Runtime
+
+/// Where a follower goes on fetching.
+public struct FollowPosition: Sendable, Equatable {
+    /// The follower has all records before this offset, as durable as the topic demands.
+    public let offset: Int64
+    /// The leader epoch of the last record before `offset`; unknown if there is none.
+    public let lastEpoch: LeaderEpoch
+    /// The leader epoch in which the follower knows its leader.
+    public let leaderEpoch: LeaderEpoch
+    /// Where the log starts, also after a restart.
+    public let logStartOffset: Int64
+    public let highWatermark: Int64
+}
+
+/// Why a follower has not taken what its leader sent.
+public enum FollowRefusal: Error, Sendable, Equatable {
+    /// The bytes are damaged, or do not follow the end of the log.
+    case corrupt
+    /// The disk takes no writes now, or the partition has another role.
+    case unavailable
+}
+
+extension HostedPartition {
+    public var follower: PartitionFollower { PartitionFollower(hosted: self) }
+}
+
+/// Brings a partition's log in line with that of its leader.
+public struct PartitionFollower {
+    public let hosted: HostedPartition
+
+    private var log: Log { hosted.log }
+    private var replica: Partition { hosted.replica }
+    private var resources: PartitionResources { hosted.resources }
+
+    /// How long a throttle has the follower wait before it asks its leader for more.
+    public var followerPause: Interval { ReplicationThrottle(hosted: hosted).followerPause }
+
+    public var followPosition: FollowPosition {
+        let offset = log.followedOffset
+        let lastEpoch = offset > 0 ? log.leaderEpoch(at: offset - 1) : nil
+        return FollowPosition(
+            offset: offset, lastEpoch: lastEpoch ?? .unknown, leaderEpoch: replica.leaderEpoch,
+            logStartOffset: hosted.beginning.keptStart, highWatermark: replica.highWatermark)
+    }
+
+    /// Appends batches as the leader has them.
+    ///
+    /// - Parameters:
+    ///   - records: whole batches, perhaps with the beginning of another one behind them. They must stay valid until the end of
+    ///     the tick. Without any, `then` runs when all that the log has is durable.
+    ///   - then: runs once if this succeeds: with true when all of it is durable, with false if it could not be stored.
+    public func follow(
+        records: UnsafeMutableRawBufferPointer, then: @escaping (Bool) -> Void
+    ) throws(FollowRefusal) {
+        guard case .follower = replica.role, replica.failure == nil, !resources.disk.isFailed(hosted.directory),
+            !hosted.interruptions.isDraining
+        else { throw .unavailable }
+        var batches = FetchedBatches(records, leaderEpoch: replica.leaderEpoch)
+        while let batch = try PartitionFollower.next(&batches) {
+            switch log.append(
+                batch, leaderEpoch: replica.leaderEpoch, now: resources.loop.wallClockMs, origin: .replication)
+            {
+            case .appended: resources.disk.stage(hosted, bytes: batch.bytes.count)
+            // The fetch was sent again.
+            case .duplicate: break
+            case .rejected(.beginsBeforeEmptyLog):
+                return followAnew(from: batch.header.baseOffset, Array(records), then)
+            case .rejected(.storage): throw .unavailable
+            case .rejected: throw .corrupt
+            }
+        }
+        ReplicationThrottle(hosted: hosted).received(records.count)
+        hosted.following.wait(for: log.logEndOffset, then)
+        // The disk, which tells otherwise, has nothing to do.
+        if log.acknowledgeableOffset >= log.logEndOffset {
+            resources.loop.perform { hosted.following.stored(upTo: log.followedOffset) }
+        }
+        resources.loop.requestTick()
+    }
+
+    /// The leader has deleted the first records of a batch, and the log begins inside that batch: it has to begin with it. As
+    /// in Kafka the same bytes are appended then, since the leader does not answer a fetch from before its log's start.
+    private func followAnew(from offset: Int64, _ records: [UInt8], _ then: @escaping (Bool) -> Void) {
+        restart(at: offset) { isDone in
+            guard isDone else { return then(false) }
+            let memory = resources.outcomes.allocate(records.count)
+            memory.copyBytes(from: records)
+            do throws(FollowRefusal) { try follow(records: memory, then: then) } catch { then(false) }
+        }
+    }
+
+    static func next(_ batches: inout FetchedBatches) throws(FollowRefusal) -> StorableBatch? {
+        do throws(FetchedBatchError) { return try batches.next() } catch { throw .corrupt }
+    }
+
+    /// Takes up where the leader's log starts and what is committed.
+    public func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64) {
+        // Answers still arrive while the log is closed for the end of a move.
+        guard !replica.isClosed else { return }
+        replica.leaderTold(
+            highWatermark: highWatermark, logStartOffset: logStartOffset, into: &resources.outcomes.acknowledgements)
+        hosted.retention.followLeaderStart()
+    }
+
+    /// Cuts the log so that it ends at `offset`, while it stays open: waits until nothing is written, synced or compacted, does the
+    /// disk's work on the pool, then goes on. Nothing may be appended meanwhile.
+    ///
+    /// Batches stay whole: where `offset` lies inside one the log's end is lower afterwards. Where nothing is left of what can be read
+    /// the log begins anew there, as after `restart`.
+    ///
+    /// If a newer leader epoch begins before the log can be cut, the log stays as it is: it has to be compared with the new leader's.
+    ///
+    /// - Parameter then: hears whether the log ends at or before `offset` now; false where the partition was closed, or its log
+    ///   directory has failed.
+    public func truncate(to offset: Int64, then: @escaping (Bool) -> Void) {
+        PartitionTruncation(hosted, .end(offset), resources, then).begin()
+    }
+
+    /// Drops everything; the log is empty then and begins at `offset`. For a follower whose leader has nothing older. Otherwise as
+    /// `truncate`.
+    public func restart(at offset: Int64, then: @escaping (Bool) -> Void) {
+        PartitionTruncation(hosted, .beginning(offset), resources, then).begin()
+    }
+}

@@ -1,0 +1,83 @@
+import Bytes
+import Files
+public import LogStorage
+import MartletLogging
+import Replication
+
+extension HostedPartition {
+    public var repair: PartitionRepair { PartitionRepair(hosted: self) }
+}
+
+/// Replaces damaged records of a partition's log by those of another replica. Who asks that replica is on a floor above.
+public struct PartitionRepair {
+    let hosted: HostedPartition
+
+    private var resources: PartitionResources { hosted.resources }
+
+    /// A read has met damage.
+    ///
+    /// - Returns: whether another replica is expected to have the records, so that the reader should try again.
+    public func report(_ offsets: Range<Int64>) -> Bool {
+        guard hosted.interruptions.repair == .none else { return true }
+        resources.log.error("corrupt records: these offsets cannot be read", metadata: metadata(offsets))
+        resources.host.foundDamage(hosted)
+        return hosted.interruptions.repair != .none
+    }
+
+    /// Reads the segment that begins at `offset`, so that the log learns which of its records are damaged.
+    func examine(from offset: Int64) {
+        let log = hosted.log
+        hosted.consult(log.read(from: max(offset, log.logStartOffset), maximumBytes: .max >> 1, upTo: .max)) { _ in
+            if let offsets = log.corruptOffsets.first { _ = report(offsets) }
+        }
+    }
+
+    /// Sets whether readers of damaged records are told to try again.
+    public func setExpected(_ isExpected: Bool) { hosted.interruptions.repair = isExpected ? .copying : .none }
+
+    /// Stores what another replica has answered to a fetch from `repair.nextOffset`. If that was the last part, the log has the
+    /// records when `then` runs.
+    ///
+    /// - Parameter then: gets how far the repair is now; nil if it has failed, and its file is gone.
+    public func take(_ records: [UInt8], into repair: SegmentRepair, then: @escaping (SegmentRepair?) -> Void) {
+        // The directory may belong to another topic by now.
+        guard !hosted.replica.isClosed else { return then(nil) }
+        resources.runOnPool({ () -> SegmentRepair? in
+            var repair = repair
+            return (try? records.withUnsafeBytes { try repair.take($0) }) == true ? repair : nil
+        }) { next in
+            let fail = { resources.runOnPool({ repair.abandon() }) { then(nil) } }
+            guard let next else { return fail() }
+            guard next.isComplete else { return then(next) }
+            replace(by: next) { $0 ? then(next) : fail() }
+        }
+    }
+
+    private func replace(by repair: SegmentRepair, then: @escaping (Bool) -> Void) {
+        guard hosted.interruptions.move == .none, !hosted.replica.isClosed else { return then(false) }
+        enter(.replacing)
+        resources.host.endCompaction(hosted) {
+            PartitionTruncation(hosted, .repaired(repair), resources) { isReplaced in
+                enter(.copying)
+                if isReplaced {
+                    resources.log.warning(
+                        "corrupt records were replaced by those of another replica: check the disk",
+                        metadata: metadata(repair.offsets))
+                }
+                then(isReplaced)
+            }.begin()
+        }
+    }
+
+    private func enter(_ phase: RepairPhase) {
+        hosted.interruptions.repair = phase
+        if !hosted.replica.isClosed { resources.host.repairChanged(hosted) }
+    }
+
+    private func metadata(_ offsets: Range<Int64>) -> LogMetadata {
+        [
+            "topic": "\(hosted.id.topic)", "partition": .init(hosted.id.partition), "first": .init(offsets.lowerBound),
+            "end": .init(offsets.upperBound),
+        ]
+    }
+}

@@ -1,0 +1,168 @@
+import Bytes
+import DiskScheduler
+import Files
+import KafkaProtocol
+import LogStorage
+import MartletLogging
+import Records
+import Replication
+import Runtime
+
+/// What the partitions of one shard share: the way to the disk, the memory of a tick, and whom they tell.
+final class PartitionResources {
+    let loop: Shard
+    let environment: PartitionEnvironment
+    let configuration: LiveConfiguration
+    let keepers: [DirectoryKeeper]
+    let disk: DiskScheduler
+    let codecs = CodecScratch()
+    let tails = TailCache(capacity: 16 << 20)
+    /// Limits how many log files are open at once.
+    let descriptors: LogDescriptors
+    var health: DirectoryHealth
+    var members: ClusterMembers
+    /// What came of this tick's writes and syncs, for whoever waits for it.
+    var outcomes = TickOutcomes()
+    var host = HostActions()
+
+    init(
+        loop: Shard, environment: PartitionEnvironment, configuration: LiveConfiguration, keepers: [DirectoryKeeper]
+    ) {
+        self.loop = loop
+        self.environment = environment
+        self.configuration = configuration
+        self.keepers = keepers
+        disk = DiskScheduler(shard: loop, pool: environment.pool, syncThreads: environment.syncThreads)
+        descriptors = LogDescriptors(limit: max(environment.openFileLimit / environment.shardCount, 16))
+        health = DirectoryHealth(count: environment.directories.count)
+        members = ClusterMembers(node: environment.nodeID, incarnationID: environment.incarnationID)
+    }
+
+    /// Runs `job` on the blocking pool and `then` here with its result.
+    func runOnPool<Result: Sendable>(_ job: @escaping @Sendable () -> Result, then: @escaping (Result) -> Void) {
+        loop.run(patientlyOn: environment.pool, job: job, then: then)
+    }
+
+    private static let log = Logger(label: "log")
+    var log: Logger { PartitionResources.log }
+
+    /// The monotonic clock, in milliseconds.
+    var nowMs: Int64 { loop.now.nanoseconds / 1_000_000 }
+
+    func keeper(of directory: DirectoryIndex) -> DirectoryKeeper { keepers[directory.rawValue] }
+
+    /// Tells the keepers of every log that moved since they were told last.
+    func reportCheckpoints() {
+        let moved = outcomes.moved
+        guard !moved.isEmpty else { return }
+        outcomes.moved.removeAll(keepingCapacity: true)
+        for (directory, partitions) in Dictionary(grouping: moved.values, by: \.directory) {
+            keeper(of: directory).mailbox.post(.note(partitions.map(\.checkpoint)))
+        }
+    }
+
+    /// Something could not be written: deleted files go now.
+    func makeRoom(in directory: DirectoryIndex) { keeper(of: directory).mailbox.post(.makeRoom) }
+}
+
+/// What partitions have their host do. The host sets these before there are partitions.
+struct HostActions {
+    /// Looks at once at what retention lets go in a directory.
+    var enforceRetention: (DirectoryIndex) -> Void = { _ in }
+    /// Ends the compaction of a partition's log, then runs the action.
+    var endCompaction: (HostedPartition, @escaping () -> Void) -> Void = { _, action in action() }
+    /// Tells the floors above that records at the beginning of a log were deleted, also for a restart.
+    var keptStartMoved: (HostedPartition) -> Void = { _ in }
+    /// Has other replicas asked for records that are damaged here.
+    var foundDamage: (HostedPartition) -> Void = { _ in }
+    /// Leaves a partition to other brokers while its log is being repaired, or follows them again.
+    var repairChanged: (HostedPartition) -> Void = { _ in }
+    /// Begins to move a partition to the log directory of a path.
+    var move: (HostedPartition, String) -> ErrorCode = { _, _ in .unknownServerError }
+}
+
+/// What the disk work of one tick leaves to be told at its end, and the memory that it needs until then.
+struct TickOutcomes {
+    /// Batches that became committed, or failed.
+    var acknowledgements: [Acknowledgement] = []
+    /// Empty, with the memory of the list that was told last.
+    private var spareAcknowledgements: [Acknowledgement] = []
+    /// Partitions whose offsets moved since the keepers of their directories were told where the logs stand.
+    var moved: [TopicPartition: HostedPartition] = [:]
+    /// Leaders whose in-sync replicas may have to change.
+    var changing: [HostedPartition] = []
+    /// Memory of batches that do not lie in a frame, until they are written.
+    private var memory: [UnsafeMutableRawBufferPointer] = []
+
+    /// Memory that is valid until the end of the tick.
+    mutating func allocate(_ count: Int) -> UnsafeMutableRawBufferPointer {
+        let bytes = UnsafeMutableRawBufferPointer.allocate(byteCount: count, alignment: 16)
+        memory.append(bytes)
+        return bytes
+    }
+
+    /// Keeps a batch of another thread until the end of the tick.
+    mutating func keep(_ parcel: BufferParcel) -> UnsafeMutableRawBufferPointer {
+        let bytes = parcel.open()
+        memory.append(bytes)
+        return bytes
+    }
+
+    /// Takes the acknowledgements of this tick; `putBack` returns their memory.
+    mutating func takeAcknowledgements() -> [Acknowledgement] {
+        var taken: [Acknowledgement] = []
+        swap(&taken, &spareAcknowledgements)
+        swap(&taken, &acknowledgements)
+        return taken
+    }
+
+    mutating func putBack(_ told: consuming [Acknowledgement]) {
+        told.removeAll(keepingCapacity: true)
+        spareAcknowledgements = told
+    }
+
+    mutating func freeMemory() {
+        for bytes in memory { bytes.deallocate() }
+        memory.removeAll(keepingCapacity: true)
+    }
+}
+
+// MARK: - Log directories without room, or that have failed
+
+extension PartitionResources {
+    private static let reminderInterval = Interval.seconds(10)
+
+    /// Something could not be written for want of room or of file descriptors.
+    func directoryFull(_ directory: DirectoryIndex, _ error: FileError) {
+        if error.isOutOfSpace { makeRoom(in: directory) }
+        guard health.lacked(directory) else { return }
+        host.enforceRetention(directory)
+        log.error(
+            error.isOutOfDescriptors
+                ? "appends fail: the process has no file descriptors left"
+                : "appends fail: a log directory has no space left",
+            metadata: ["directory": "\(path(of: directory))", "error": "\(error)"])
+        loop.schedule(after: PartitionResources.reminderInterval) { [weak self] in
+            guard let self, health.reminded(directory) else { return }
+            tellRoom(in: directory)
+        }
+    }
+
+    func directoryWritten(_ directory: DirectoryIndex) {
+        if health.written(directory) { tellRoom(in: directory) }
+    }
+
+    func directoryFailed(_ directory: DirectoryIndex, _ error: FileError) {
+        guard health.fail(directory) else { return }
+        log.error(
+            "a write or a sync failed: the log directory takes no more writes until the broker is restarted",
+            metadata: ["directory": "\(path(of: directory))", "error": "\(error)"])
+    }
+
+    private func tellRoom(in directory: DirectoryIndex) {
+        log.info(
+            "appends succeed again: the log directory has space", metadata: ["directory": "\(path(of: directory))"])
+    }
+
+    private func path(of directory: DirectoryIndex) -> String { environment.directories[directory.rawValue].path }
+}

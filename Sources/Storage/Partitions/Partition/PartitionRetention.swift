@@ -1,0 +1,194 @@
+import Bytes
+import DiskScheduler
+import Files
+public import KafkaProtocol
+import LogStorage
+import MartletLogging
+import Replication
+public import Runtime
+
+/// What lets go of a partition's oldest records: retention, and DeleteRecords.
+public struct PartitionRetention {
+    /// How long is waited before what the disk had no room for is tried again.
+    private static let retryInterval = Interval.seconds(1)
+    /// How often a new log start is tried to be stored, while deleted segments make room for it.
+    private static let storeAttempts = 5
+    /// How often a leader looks whether its followers have a new log start.
+    private static let followerInterval = Interval.milliseconds(20)
+
+    let hosted: HostedPartition
+
+    private var log: Log { hosted.log }
+    private var resources: PartitionResources { hosted.resources }
+
+    /// Drops segments that are too old or too many; their files are removed after `file.delete.delay.ms`. Waits for the end of a
+    /// sync, a compaction or a truncation: a busy log is hardly ever without a sync.
+    func enforce(_ scope: RetentionScope = .all) {
+        if log.postponesRetention { return hosted.beginning.postpone(scope) }
+        guard scope == .all else { return deleteSegments(scope) }
+        hosted.consult(log.confirmTimes(now: resources.loop.expiryClockMs)) { _ in deleteSegments(scope) }
+    }
+
+    /// A sync, a compaction or a truncation of the log has ended.
+    func logIsFree() { if let scope = hosted.beginning.takePostponedLook() { enforce(scope) } }
+
+    private func deleteSegments(_ scope: RetentionScope) {
+        guard !resources.disk.isClosed else { return }
+        if log.postponesRetention { return hosted.beginning.postpone(scope) }
+        let (now, replica) = (resources.loop.expiryClockMs, hosted.replica)
+        guard let deletion = log.enforceRetention(now: now, highWatermark: replica.highWatermark, scope: scope) else {
+            return
+        }
+        for segment in deletion.segments {
+            resources.log.info(
+                "deleting segment",
+                metadata: [
+                    "topic": "\(hosted.id.topic)", "partition": .init(hosted.id.partition),
+                    "base": .init(segment.baseOffset), "bytes": .init(segment.size), "reason": "\(segment.reason)",
+                ])
+        }
+        resources.outcomes.moved[hosted.id] = hosted
+        hosted.replica.logStartMoved()
+        if hosted.beginning.add(deletion) { renameNext() }
+    }
+
+    /// Renames the files of the first deletion; where there is no room for what that needs, tries again until there is.
+    private func renameNext() {
+        guard !hosted.replica.isClosed, let deletion = hosted.beginning.deletions.first else { return }
+        resources.runOnPool({ deletion.renamed() }) { error in
+            // The files of a closed partition are deleted with its directory.
+            if !hosted.replica.isClosed { renamed(deletion, error) }
+        }
+    }
+
+    private func renamed(_ deletion: SegmentDeletion, _ error: FileError?) {
+        if let error, error.passes {
+            resources.makeRoom(in: hosted.directory)
+            resources.loop.schedule(after: PartitionRetention.retryInterval) { renameNext() }
+            return
+        }
+        if let error {
+            resources.log.warning(
+                "segments could not be renamed for deletion",
+                metadata: ["partition": "\(hosted.id)", "error": "\(error)"])
+        }
+        hosted.beginning.endFirst(isRenamed: error == nil)
+        resources.host.keptStartMoved(hosted)
+        resources.outcomes.moved[hosted.id] = hosted
+        resources.keeper(of: hosted.directory).mailbox.post(
+            .removeLater(.milliseconds(deletion.delayMs)) { deletion.removed() })
+        renameNext()
+    }
+
+    // MARK: Deleted records
+
+    /// Why records were not deleted.
+    public struct Refusal: Error, Sendable {
+        public let error: ErrorCode
+    }
+
+    /// DeleteRecords: raises the log start. `then` runs when a restart would find it, and so would all replicas
+    /// that may be elected.
+    ///
+    /// - Parameter offset: the new start; -1 stands for the high watermark.
+    public func deleteRecords(before offset: Int64, timeout: Interval, then: @escaping (Result<Int64, Refusal>) -> Void)
+    {
+        let policy = log.configuration.cleanupPolicy
+        if policy.contains(.compact) && !policy.contains(.delete) || hosted.isReadOnly {
+            return then(.failure(Refusal(error: .policyViolation)))
+        }
+        let wanted = offset == -1 ? hosted.replica.highWatermark : offset
+        guard wanted >= 0, wanted <= hosted.replica.highWatermark else {
+            return then(.failure(Refusal(error: .offsetOutOfRange)))
+        }
+        let deadline = resources.loop.now + timeout
+        raiseStart(to: wanted) { result in
+            if case .success(let start) = result { awaitFollowers(start, until: deadline, then) } else { then(result) }
+        }
+    }
+
+    /// Has a follower delete what its leader has deleted, as far as its own high watermark allows now.
+    func followLeaderStart() {
+        let start = hosted.replica.followedLogStartOffset
+        guard start > hosted.beginning.keptStart, !hosted.beginning.isStoringLeaderStart, !log.isTruncating,
+            !hosted.replica.isClosed, !resources.disk.isClosed
+        else { return }
+        hosted.beginning.isStoringLeaderStart = true
+        raiseStart(to: start) { _ in
+            hosted.beginning.isStoringLeaderStart = false
+            followLeaderStart()
+        }
+    }
+
+    /// `then` runs when a restart would find the new start.
+    func raiseStart(to offset: Int64, then: @escaping (Result<Int64, Refusal>) -> Void) {
+        if log.deleteRecords(before: offset) {
+            hosted.replica.logStartMoved()
+            enforce(.deletedRecords)
+            resources.disk.requestSync(hosted)
+        } else if offset <= hosted.beginning.keptStart {
+            return then(.success(log.logStartOffset))
+        }
+        storeStart(log.logStartOffset, attempts: PartitionRetention.storeAttempts, then)
+    }
+
+    /// A follower that does not know the new start would serve the records again as a leader.
+    private func awaitFollowers(
+        _ start: Int64, until deadline: MonotonicTime, _ then: @escaping (Result<Int64, Refusal>) -> Void
+    ) {
+        guard let leadership = hosted.replica.leadership, !hosted.replica.isClosed else {
+            return then(.failure(Refusal(error: .notLeaderOrFollower)))
+        }
+        if leadership.haveFollowersDeleted(before: start) { return then(.success(start)) }
+        guard resources.loop.now < deadline else { return then(.failure(Refusal(error: .requestTimedOut))) }
+        resources.loop.schedule(after: PartitionRetention.followerInterval) {
+            awaitFollowers(start, until: deadline, then)
+        }
+    }
+
+    private func storeStart(_ start: Int64, attempts: Int, _ then: @escaping (Result<Int64, Refusal>) -> Void) {
+        guard !hosted.replica.isClosed else { return then(.failure(Refusal(error: .notLeaderOrFollower))) }
+        let checkpoint = hosted.checkpoint
+        let truncations = hosted.interruptions.truncations
+        resources.keep(checkpoint) { isKept in
+            if isKept {
+                // A log that has begun anew meanwhile may start lower.
+                if truncations == hosted.interruptions.truncations {
+                    hosted.beginning.keptStart = max(hosted.beginning.keptStart, checkpoint.logStartOffset)
+                    resources.host.keptStartMoved(hosted)
+                }
+                return then(.success(start))
+            }
+            guard attempts > 1 else { return then(.failure(Refusal(error: .kafkaStorageError))) }
+            resources.makeRoom(in: hosted.directory)
+            resources.loop.schedule(after: PartitionRetention.retryInterval) {
+                storeStart(start, attempts: attempts - 1, then)
+            }
+        }
+    }
+}
+
+extension PartitionResources {
+    /// Has a checkpoint stored at once; `then` hears whether a restart would find it.
+    func keep(_ checkpoint: LogCheckpoint, then: @escaping (Bool) -> Void) {
+        let answered = loop.expect(then)
+        keeper(of: checkpoint.directory).mailbox.post(.keep(checkpoint, reply: answered))
+    }
+}
+
+extension SegmentDeletion {
+    fileprivate func renamed() -> FileError? { FileError.caught(rename) }
+    fileprivate func removed() -> FileError? { FileError.caught(remove) }
+}
+
+extension FileError {
+    /// The error that an action ends with; nil where it succeeds.
+    static func caught(_ action: () throws(FileError) -> Void) -> FileError? {
+        do throws(FileError) {
+            try action()
+            return nil
+        } catch {
+            return error
+        }
+    }
+}

@@ -1,0 +1,190 @@
+import Bytes
+import DiskScheduler
+import Files
+import LogStorage
+import MartletLogging
+import Replication
+import Runtime
+
+/// One truncation of an open partition's log.
+///
+/// Its steps: *waiting* until nothing else uses the files; *preparing*, from when on the log has its new offsets; *storing* them in
+/// the checkpoints; *cutting* the files. A step that finds no room on the disk is repeated until there is some.
+final class PartitionTruncation {
+    enum Target {
+        /// No record from this offset on stays.
+        case end(Int64)
+        /// No record stays, and the log begins at this offset.
+        case beginning(Int64)
+        /// All records stay, and a repaired segment replaces a damaged one.
+        case repaired(SegmentRepair)
+    }
+
+    private static let restInterval = Interval.milliseconds(1)
+    private static let retryInterval = Interval.seconds(1)
+
+    private let hosted: HostedPartition
+    private let target: Target
+    private let resources: PartitionResources
+    /// The leader epoch in which the log was compared with the leader's.
+    private let leaderEpoch: LeaderEpoch
+    private let then: (Bool) -> Void
+
+    init(
+        _ hosted: HostedPartition, _ target: Target, _ resources: PartitionResources, _ then: @escaping (Bool) -> Void
+    ) {
+        self.hosted = hosted
+        self.target = target
+        self.resources = resources
+        leaderEpoch = hosted.replica.leaderEpoch
+        self.then = then
+    }
+
+    private var log: Log { hosted.log }
+    private var dropsRecords: Bool { if case .repaired = target { false } else { true } }
+    private var isPossible: Bool { !hosted.replica.isClosed && log.failure == nil && !resources.disk.isClosed }
+
+    // MARK: Waiting
+
+    func begin() {
+        guard isPossible else { return then(false) }
+        // The broker may lead now, and have taken records that must not be cut.
+        guard hosted.replica.leaderEpoch == leaderEpoch || !dropsRecords else { return then(true) }
+        if log.isCompacting { return resources.host.endCompaction(hosted) { [self] in begin() } }
+        guard log.isIdle, hosted.beginning.deletions.isEmpty else {
+            resources.loop.schedule(after: PartitionTruncation.restInterval) { [self] in begin() }
+            return
+        }
+        switch target {
+        case .beginning(let offset): restart(at: offset)
+        case .repaired(let repair):
+            guard let replacement = log.beginReplacement(by: repair, now: resources.loop.wallClockMs) else {
+                return then(false)
+            }
+            prepare(replacement)
+        case .end(let offset) where offset >= log.logEndOffset: then(true)
+        case .end(let offset): findCut(before: offset)
+        }
+    }
+
+    private func findCut(before offset: Int64) {
+        hosted.consult(log.cut(before: offset)) { [self] found in
+            switch found {
+            case .failure(let error):
+                resources.disk.fail(hosted, error)
+                then(false)
+            case .success(let cut):
+                // The answer may have taken a while.
+                guard isPossible, log.isIdle, hosted.beginning.deletions.isEmpty,
+                    hosted.replica.leaderEpoch == leaderEpoch
+                else { return begin() }
+                if cut.end < log.logStartOffset { return restart(at: cut.end) }
+                truncate(at: cut)
+            }
+        }
+    }
+
+    private func truncate(at cut: LogCut) {
+        var truncation = log.beginTruncation(at: cut, now: resources.loop.wallClockMs)
+        if cut.end < hosted.replica.highWatermark {
+            truncation.keepsCutRecords = true
+            resources.log.error(
+                "the leader lacks committed records, after an unclean election or with a directory from a backup: this replica keeps them in files named .cut",
+                metadata: [
+                    "directory": "\(log.directory)", "first": .init(cut.end),
+                    "end": .init(hosted.replica.highWatermark),
+                ])
+        }
+        prepare(truncation)
+    }
+
+    private func restart(at offset: Int64) {
+        let truncation = log.beginRestart(at: offset, now: resources.loop.wallClockMs)
+        hosted.beginning = LogBeginning(keptStart: offset)
+        prepare(truncation)
+    }
+
+    // MARK: The disk
+
+    private func prepare(_ truncation: LogTruncation) {
+        // The broker may become the leader before the files are cut.
+        if dropsRecords { hosted.replica.logWasCut() }
+        hosted.tail.clear()
+        hosted.interruptions.truncations += 1
+        resources.disk.hold(hosted)
+        guard truncation.needsPreparation else { return store(truncation) }
+        run({ () throws(FileError) in try truncation.prepare() }) { [self] in store(truncation) }
+    }
+
+    private func store(_ truncation: LogTruncation) {
+        guard isPossible else { return abandon() }
+        resources.keep(hosted.checkpoint) { [self] isKept in
+            guard isKept else { return retry { [self] in store(truncation) } }
+            run({ () throws(FileError) in try truncation.perform() }, then: end)
+        }
+    }
+
+    /// Runs a step on the pool, again and again where there is no room for it.
+    private func run<Value: Sendable>(
+        _ step: @escaping @Sendable () throws(FileError) -> Value, then next: @escaping (Value) -> Void
+    ) {
+        guard isPossible else { return abandon() }
+        resources.runOnPool({ () -> Result<Value, FileError> in
+            do throws(FileError) { return .success(try step()) } catch { return .failure(error) }
+        }) { [self] outcome in
+            switch outcome {
+            case .success(let value): next(value)
+            case .failure(let error) where error.passes: retry { [self] in run(step, then: next) }
+            case .failure(let error):
+                if isPossible { resources.disk.fail(hosted, error) }
+                abandon()
+            }
+        }
+    }
+
+    /// Meanwhile the broker may stop: the next start recovers the log.
+    private func retry(_ step: @escaping () -> Void) {
+        resources.makeRoom(in: hosted.directory)
+        resources.disk.release(hosted)
+        resources.loop.schedule(after: PartitionTruncation.retryInterval) { [self] in
+            resources.disk.hold(hosted)
+            step()
+        }
+    }
+
+    // MARK: The end
+
+    private func end(_ recovered: RecoveredLog) {
+        log.endTruncation(recovered)
+        resources.disk.release(hosted)
+        guard isPossible else { return finish(false) }
+        resources.outcomes.moved[hosted.id] = hosted
+        guard dropsRecords else {
+            hosted.diskSynced()
+            return finish(true)
+        }
+        resources.log.info(
+            "truncated the log",
+            metadata: [
+                "topic": "\(hosted.id.topic)", "partition": .init(hosted.id.partition),
+                "start": .init(log.logStartOffset), "end": .init(log.logEndOffset),
+            ])
+        finish(true)
+    }
+
+    /// The partition was closed, or its directory has failed: its log stays as it is until it is recovered.
+    private func abandon() {
+        log.abandonTruncation()
+        resources.disk.release(hosted)
+        finish(false)
+    }
+
+    private func finish(_ isTruncated: Bool) {
+        if isTruncated, dropsRecords { hosted.replica.logWasCut() }
+        then(isTruncated)
+        let questions = hosted.interruptions.postponedQuestions
+        hosted.interruptions.postponedQuestions = []
+        for question in questions { question() }
+        hosted.retention.logIsFree()
+    }
+}

@@ -1,0 +1,51 @@
+import Bytes
+import MartletConfiguration
+import Replication
+import Runtime
+
+/// Limits how fast replicas are copied that the topic names (KIP-73). All records that they take or send count, but only replicas
+/// that are not in sync wait: others would fall out of sync.
+struct ReplicationThrottle {
+    let hosted: HostedPartition
+
+    /// Whether the leader has to let this follower wait.
+    func mustWait(_ follower: NodeID) -> Bool {
+        guard leaderLimit != nil, let leadership = hosted.replica.leadership else { return false }
+        return !leadership.inSyncReplicas.contains(follower)
+            && hosted.resources.environment.replicationPaces.leader.pause(at: hosted.resources.loop.now) > .zero
+    }
+
+    /// The leader sends records to a follower.
+    func sent(_ byteCount: Int) {
+        guard let leaderLimit else { return }
+        hosted.resources.environment.replicationPaces.leader.copied(
+            Int64(byteCount), bytesPerSecond: leaderLimit, now: hosted.resources.loop.now)
+    }
+
+    /// The follower has received records.
+    func received(_ byteCount: Int) {
+        guard let followerLimit else { return }
+        hosted.resources.environment.replicationPaces.follower.copied(
+            Int64(byteCount), bytesPerSecond: followerLimit, now: hosted.resources.loop.now)
+    }
+
+    /// How long the follower has to wait before it asks its leader for more.
+    var followerPause: Interval {
+        guard followerLimit != nil, hosted.replica.lacksCommittedRecords else { return .zero }
+        return hosted.resources.environment.replicationPaces.follower.pause(at: hosted.resources.loop.now)
+    }
+
+    /// Bytes per second; nil if nothing limits this replica as a leader.
+    private var leaderLimit: Int64? {
+        limit(hosted.rules.leaderThrottle, hosted.resources.configuration.current.quotas.leaderBytesPerSecond)
+    }
+
+    /// Bytes per second; nil if nothing limits this replica as a follower.
+    private var followerLimit: Int64? {
+        limit(hosted.rules.followerThrottle, hosted.resources.configuration.current.quotas.followerBytesPerSecond)
+    }
+
+    private func limit(_ throttled: ThrottledReplicas, _ bytesPerSecond: Int64?) -> Int64? {
+        throttled.contains(partition: hosted.id.partition, broker: hosted.replica.node.rawValue) ? bytesPerSecond : nil
+    }
+}

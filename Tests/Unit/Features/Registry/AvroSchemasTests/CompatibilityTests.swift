@@ -1,0 +1,45 @@
+import AvroSchemas
+import SchemaCore
+import Testing
+import TextFormats
+
+struct CompatibilityTests {
+    @Test func rulesAreThoseOfJava() throws {
+        for row in try table("pairs") {
+            let rules = try row.schema("reader").incompatibilities(withWriter: row.schema("writer")).map(\.rule)
+            if let expected = row["rules"]?.elements {
+                #expect(rules == expected.compactMap(\.stringValue), "\(row)")
+            } else {
+                #expect(rules.contains("AMBIGUOUS_FIELD_ALIAS"), "\(row)")
+            }
+        }
+    }
+
+    @Test func aChangeInsideAnOptionalRecordIsNamed() throws {
+        func page(_ visitor: String) throws -> AvroSchema { try schema(record("Page", array("['null',\(visitor)]"))) }
+        let old = try page(record("Visitor", "'int'"))
+        let expected = Incompatibility(
+            rule: "MISSING_UNION_BRANCH", path: "Page.f0[].f1",
+            problem: "the reader needs the field f1, which has no default, and the writer does not write it",
+            adviceForReader: quoted(
+                "give the field f1 a 'default', or if it was renamed, put its old name in 'aliases'"),
+            adviceForWriter: quoted("keep the field f1 until every reader has a 'default' for it"))
+        #expect(try page(record("Visitor", "'int'", "'int'")).incompatibilities(withWriter: old) == [expected])
+        #expect(try page(record("Visitor", "'int'", "'int','default':0")).incompatibilities(withWriter: old).isEmpty)
+    }
+
+    @Test func eachUseOfATypeHasItsOwnPath() throws {
+        let writer = try schema(record("R", record("S", "['null','int']"), "'S'"))
+        let found = try schema(record("R", record("S", "'int'"), "'S'")).incompatibilities(withWriter: writer)
+        #expect(found.map(\.path) == ["R.f0.f0", "R.f1.f0"])
+        #expect(found.first?.problem == "the reader expects int, but the writer may write null")
+        #expect(found.first?.adviceForReader.hasPrefix("keep the type [null, int]") == true)
+    }
+
+    @Test func referencedTypesAreCompared() throws {
+        func version(_ type: String) throws -> AvroSchema {
+            try AvroSchema(quoted(array("'S'")), dependencies: [.init(name: "S", text: quoted(record("S", type)))])
+        }
+        #expect(try version("'int'").incompatibilities(withWriter: version("'long'")).map(\.path) == ["value[].f0"])
+    }
+}

@@ -1,0 +1,114 @@
+import Bytes
+import MartletConfiguration
+import DiskScheduler
+import Files
+import LogStorage
+import Metadata
+import Records
+import Replication
+import Runtime
+
+@testable import Partitions
+
+/// One shard with one partition, over a directory in /tmp.
+final class HostThread {
+    static let partition = TopicPartition(topic: "t", partition: 0)
+    static let topicID = UUID(high: 2, low: 2)
+
+    let path = "/tmp/martlet-partitions-\(UInt64.random(in: 0 ... .max))"
+    private let mailbox: Mailbox<@Sendable (PartitionHost) -> Void>
+    private let handle: ShardHandle
+    private let keeper: DirectoryKeeper
+    private let syncThread: SyncThread
+
+    init() throws {
+        let disk = RealFileSystem()
+        let directory = try LogDirectory.open(
+            path, disk, clusterID: "c", nodeID: 1, newID: UUID(high: 1, low: 1))
+        try directory.takeOver()
+        let place = try BrokerDirectory(directory, disk)
+        let pool = try BlockingPool(name: "pool")
+        let syncThread = try SyncThread(directory: 0, on: disk.volume(of: path))
+        let keeper = try DirectoryKeeper(0, of: place, disk, pool: pool)
+        keeper.hold([:])
+        var input = ConfigurationInput()
+        input.arguments = [.init(key: "log.dirs", value: path), .init(key: "node.id", value: "1")]
+        let configuration = try BrokerConfiguration(input)
+        let environment = PartitionEnvironment(
+            nodeID: 1, incarnationID: UUID(high: 4, low: 4), shardCount: 1, fileSystem: disk, pool: pool,
+            compactors: try BlockingPool(name: "compactor"),
+            directories: [place], syncThreads: [syncThread], openFileLimit: 100, progress: OpeningProgress())
+        let change = try ClusterDelta(base: .empty, snapshot: HostThread.metadata(replicas: [2, 1]))
+        (handle, mailbox) = try Shard.start(
+            name: "shard", receiving: (@Sendable (PartitionHost) -> Void).self
+        ) { loop, inbox in
+            let mesh = ShardMesh<PartitionHost>(index: 0, loop: loop)
+            let host = PartitionHost(
+                loop: loop, environment: environment, configuration: LiveConfiguration(configuration),
+                keepers: [keeper], peers: mesh.peers { $0 }, series: TopicSeries(maximumTopics: 1, maximumPartitions: 1)
+            )
+            let mailbox = inbox.mailbox
+            mesh.connect(host, [{ message in mailbox.post(message) }])
+            loop.onEndOfTick {
+                host.finishTick()
+                host.freeTickMemory()
+            }
+            host.apply(change) { inbox.open { $0(host) } }
+        }
+        self.keeper = keeper
+        self.syncThread = syncThread
+    }
+
+    deinit {
+        handle.stop()
+        handle.join()
+        keeper.stop()
+        syncThread.stop()
+        try? RealFileSystem().removeDirectory(path)
+    }
+
+    /// - Parameter replicas: the brokers that have the partition; the first one leads. This broker is 1.
+    static func metadata(replicas: [NodeID], leaderEpoch: LeaderEpoch = 0) -> MetadataSnapshot {
+        let state = PartitionState(
+            replicas: replicas, directories: replicas.map { _ in .zero }, inSyncReplicas: replicas, leader: replicas[0],
+            leaderEpoch: leaderEpoch)
+        return MetadataSnapshot(
+            position: MetadataPosition(offset: 1, controllerEpoch: 0),
+            records: [
+                .topic(TopicRecord(name: "t", id: topicID)),
+                .partition(PartitionRecord(topicId: topicID, partition: 0, state: state)),
+            ])
+    }
+
+    /// Runs code on the shard.
+    func run(_ action: @escaping @Sendable (PartitionHost) -> Void) { mailbox.post(action) }
+
+    func call(_ action: @escaping @Sendable (HostedPartition) -> Void) {
+        mailbox.post { host in
+            guard let hosted = host.topics.hosted(HostThread.topicID, 0) else {
+                preconditionFailure("the partition is open before the first message is taken")
+            }
+            action(hosted)
+        }
+    }
+
+    static func batch(of count: Int) -> [UInt8] {
+        var builder = BatchBuilder()
+        for _ in 0..<count { _ = builder.append(timestamp: 1, key: nil, value: [1, 2, 3]) }
+        return builder.finish().all.bytes
+    }
+
+    /// Appends batches of one record, written and synced.
+    static func fill(_ log: Log, batches: Int, beforeEachWrite: () -> Void = {}) -> Bool {
+        for _ in 0..<batches {
+            var bytes = batch(of: 1)
+            let isWritten = bytes.withUnsafeMutableBytes { bytes in
+                guard case .appended = log.append(bytes, leaderEpoch: 0, now: 1) else { return false }
+                beforeEachWrite()
+                return log.writeStaged(now: 1) == nil
+            }
+            guard isWritten, (try? log.syncDue(now: 1)) != nil else { return false }
+        }
+        return true
+    }
+}

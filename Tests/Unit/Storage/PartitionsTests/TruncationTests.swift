@@ -1,0 +1,120 @@
+import Bytes
+import MartletConfiguration
+import DiskScheduler
+import Files
+import LogStorage
+import Metadata
+import Records
+import Replication
+import Runtime
+import Testing
+
+@testable import Partitions
+
+/// Truncations of a partition that stays open, with the threads and files of a broker.
+@Suite struct TruncationTests {
+    private let host: HostThread
+
+    init() throws { host = try HostThread() }
+
+    /// Runs a step on the shard, and waits until it has called back.
+    private func wait<Answer: Sendable>(
+        _ step: @escaping @Sendable (HostedPartition, @escaping @Sendable (Answer) -> Void) -> Void
+    ) throws -> Answer {
+        let answer = try Rendezvous<Answer>()
+        host.call { step($0, { answer.put($0) }) }
+        return answer.wait()
+    }
+
+    private func offsets() throws -> Range<Int64> {
+        try wait { hosted, reply in reply(hosted.log.logStartOffset..<hosted.log.logEndOffset) }
+    }
+
+    private func append(_ count: Int) throws {
+        let failure: Bool = try wait { hosted, reply in reply(!HostThread.fill(hosted.log, batches: count)) }
+        #expect(!failure)
+    }
+
+    private func checkpoint(_ kind: OffsetCheckpoint) throws -> Int64? {
+        try kind.read(in: host.path, RealFileSystem())?[HostThread.partition]
+    }
+
+    @Test func theLogGoesOnBehindTheCut() throws {
+        try append(30)
+        let isCut: Bool = try wait { hosted, reply in hosted.follower.truncate(to: 12, then: reply) }
+        #expect(isCut)
+        #expect(try offsets() == 0..<12)
+        #expect(try checkpoint(.recoveryPoint) == 12)
+        try append(3)
+        #expect(try offsets() == 0..<15)
+        let hasNothingToCut: Bool = try wait { hosted, reply in hosted.follower.truncate(to: 100, then: reply) }
+        #expect(hasNothingToCut)
+        #expect(try offsets() == 0..<15)
+    }
+
+    @Test func theLogBeginsAnew() throws {
+        try append(30)
+        let isEmpty: Bool = try wait { hosted, reply in hosted.follower.restart(at: 500, then: reply) }
+        #expect(isEmpty)
+        #expect(try offsets() == 500..<500)
+        #expect(try checkpoint(.recoveryPoint) == 500)
+        try append(2)
+        #expect(try offsets() == 500..<502)
+    }
+
+    /// The leader has deleted the first records of the batch that it sends.
+    @Test func aFollowerBeginsWithAWholeBatch() throws {
+        let isEmpty: Bool = try wait { hosted, reply in hosted.follower.restart(at: 15, then: reply) }
+        #expect(isEmpty)
+        let isStored: Bool = try wait { hosted, reply in
+            _ = hosted.take(ReplicaAssignment(role: .follower(of: 2), leaderEpoch: 0))
+            let memory = hosted.resources.outcomes.allocate(HostThread.batch(of: 10).count)
+            memory.copyBytes(from: HostThread.batch(of: 10))
+            do {
+                try MutableRecordBatchView(memory).assign(baseOffset: 10, partitionLeaderEpoch: 0)
+                try hosted.follower.follow(records: memory, then: reply)
+            } catch {
+                reply(false)
+            }
+        }
+        #expect(isStored)
+        #expect(try offsets() == 10..<20)
+    }
+
+    /// A question that comes while the files are being cut is answered afterwards, from what is left.
+    @Test func questionsWait() throws {
+        try append(30)
+        let found: Int64 = try wait { hosted, reply in
+            hosted.follower.restart(at: 7) { _ in }
+            #expect(hosted.log.isTruncating)
+            let question = hosted.log.offset(forTimestamp: 0)
+            hosted.consult(question) { _ in reply(hosted.log.isTruncating ? -1 : hosted.log.logEndOffset) }
+        }
+        #expect(found == 7)
+    }
+
+    /// The broker leads before the log is idle. What it has is not cut on behalf of the last leader.
+    @Test func aNewLeaderEpochEndsAWaitingTruncation() throws {
+        try append(30)
+        let isDone: Bool = try wait { hosted, reply in
+            _ = hosted.take(ReplicaAssignment(role: .follower(of: 2), leaderEpoch: 7))
+            let isWritten = HostThread.fill(hosted.log, batches: 1) {
+                hosted.follower.truncate(to: 12, then: reply)
+                #expect(!hosted.log.isTruncating)
+                _ = hosted.take(ReplicaAssignment(role: .leader, leaderEpoch: 8))
+            }
+            #expect(isWritten)
+        }
+        #expect(isDone)
+        #expect(try offsets() == 0..<31)
+    }
+
+    @Test func aClosedPartitionIsLeftAlone() throws {
+        try append(30)
+        let isCut: Bool = try wait { hosted, reply in
+            hosted.follower.truncate(to: 12, then: reply)
+            hosted.close()
+        }
+        #expect(!isCut)
+    }
+}

@@ -1,0 +1,86 @@
+import Files
+import Glibc
+import MartletLogging
+import Simulator
+
+/// Plants one bug after the other, lets the simulation look for it, and prints a table of what it found. The same seeds
+/// without the bug must find nothing.
+///
+///     PlantedBugs              looks for all of them, from seed MARTLET_SEED (1) on
+///     PlantedBugs BUG          looks for this one
+///     PlantedBugs MODEL        looks for those that this model has to find
+///     PlantedBugs BUG SEED     shows what a run with the bug did before it failed
+///     PlantedBugs list         prints the names of the bugs
+@main struct PlantedBugs {
+    /// Seconds of the processor for each bug.
+    private static let limit = 300.0
+
+    static func main() throws {
+        guard isPlantable else {
+            print("This was built without bugs: see `make planted`")
+            exit(2)
+        }
+        let arguments = CommandLine.arguments.dropFirst()
+        if arguments == ["list"] { return print(PlantedBug.allCases.map { "\($0)" }.joined(separator: "\n")) }
+        let wanted = arguments.first.map(bugs) ?? PlantedBug.allCases
+        if arguments.count == 2, let seed = UInt64(arguments[2]) { return try show(wanted[0], seed) }
+        LogSystem.shared.setLevel(.critical)
+        let first = getenv("MARTLET_SEED").flatMap { UInt64(String(cString: $0)) } ?? 1
+        let searches = wanted.flatMap { bug in bug.models.map { (bug, $0) } }
+        var failed = 0
+        print("| planted bug | model | seed | runs | lives in the last | seconds | what was noticed |")
+        print("|---|---|---|---|---|---|---|")
+        for (bug, model) in searches {
+            let found = try row(of: bug, with: model, from: first)
+            if found == nil { failed += 1 }
+            defer { fflush(nil) }
+            print(found ?? "| \(bug) | \(model) | not found | | | \(limit) | |")
+        }
+        print("\n\(searches.count - failed) of \(searches.count) were found, from seed \(first) on.")
+        exit(failed == 0 ? 0 : 1)
+    }
+
+    private static var isPlantable: Bool {
+        #if PLANTED_BUGS
+        return true
+        #else
+        return false
+        #endif
+    }
+
+    /// nil where the bug was not found, or where its seed fails without it as well.
+    private static func row(of bug: PlantedBug, with model: Model, from first: UInt64) throws -> String? {
+        guard let found = try search(bug, with: model, from: first, limit: limit) else { return nil }
+        if let failure = try model.failure(of: found.seed) {
+            print("seed \(found.seed) fails without \(bug): \(failure.description)")
+            return nil
+        }
+        let seconds = (found.time * 100).rounded() / 100
+        let noticed = found.failure.description.prefix(90).replacing("|", with: "/")
+        let figures = "\(found.seed) | \(found.runs) | \(found.failure.lives) | \(seconds)"
+        return "| \(bug) | \(model) | \(figures) | \(noticed) |"
+    }
+
+    private static func bugs(named name: String) -> [PlantedBug] {
+        if let model = Model(rawValue: name) { return PlantedBug.allCases.filter { $0.models.contains(model) } }
+        guard let bug = PlantedBug.allCases.first(where: { "\($0)" == name }) else {
+            print("There is no bug \(name): \(PlantedBug.allCases)")
+            exit(2)
+        }
+        return [bug]
+    }
+
+    private static func show(_ bug: PlantedBug, _ seed: UInt64) throws {
+        #if PLANTED_BUGS
+        PlantedBug.plant(bug)
+        #endif
+        for model in bug.models {
+            guard let failure = try model.failure(of: seed) else {
+                print("seed \(seed) of \(model) does not meet \(bug)")
+                continue
+            }
+            for line in failure.trace { print(line) }
+            print(failure.description)
+        }
+    }
+}
