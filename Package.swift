@@ -15,11 +15,17 @@ let openSSL = [":libssl.a", ":libcrypto.a"]
 func name(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
 
 func library(_ path: String, _ dependencies: [Target.Dependency] = [], links: [String] = []) -> Target {
-    .target(name: name(path), dependencies: dependencies, path: "Sources/\(path)", exclude: ["README.md"], swiftSettings: strict, linkerSettings: links.map { .linkedLibrary($0) })
+    .target(
+        name: name(path), dependencies: dependencies, path: "Sources/\(path)", exclude: ["README.md"],
+        swiftSettings: strict, linkerSettings: links.map { .linkedLibrary($0) })
 }
 
-func cLibrary(_ path: String, _ dependencies: [Target.Dependency] = [], links: [String] = [], exclude: [String] = []) -> Target {
-    .target(name: name(path), dependencies: dependencies, path: "Sources/\(path)", exclude: ["README.md"] + exclude, cSettings: [.define("_GNU_SOURCE")], linkerSettings: links.map { .linkedLibrary($0) })
+func cLibrary(_ path: String, _ dependencies: [Target.Dependency] = [], links: [String] = [], exclude: [String] = [])
+    -> Target
+{
+    .target(
+        name: name(path), dependencies: dependencies, path: "Sources/\(path)", exclude: ["README.md"] + exclude,
+        cSettings: [.define("_GNU_SOURCE")], linkerSettings: links.map { .linkedLibrary($0) })
 }
 
 func systemLibrary(_ path: String) -> Target { .systemLibrary(name: name(path), path: "Sources/\(path)") }
@@ -29,12 +35,17 @@ func executable(_ path: String, _ dependencies: [Target.Dependency] = [], exclud
 }
 
 /// The tests of a target, at the same path below `Tests/Unit`.
-func tests(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [], resources: [Resource] = []) -> Target {
-    .testTarget(name: "\(name(path))Tests", dependencies: [.byName(name: name(path)), "TestSupport"] + dependencies, path: "Tests/Unit/\(path)Tests", exclude: exclude, resources: resources, swiftSettings: strict)
+func tests(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [], resources: [Resource] = [])
+    -> Target
+{
+    .testTarget(
+        name: "\(name(path))Tests", dependencies: [.byName(name: name(path)), "TestSupport"] + dependencies,
+        path: "Tests/Unit/\(path)Tests", exclude: exclude, resources: resources, swiftSettings: strict)
 }
 
 func testSupport(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
-    .target(name: name(path), dependencies: dependencies, path: "Tests/\(path)", exclude: exclude, swiftSettings: strict)
+    .target(
+        name: name(path), dependencies: dependencies, path: "Tests/\(path)", exclude: exclude, swiftSettings: strict)
 }
 
 /// C code and C libraries.
@@ -84,8 +95,12 @@ let wireTargets: [Target] = [
     library("Wire/KafkaProtocol", ["Bytes"]),
     tests("Wire/KafkaProtocol", ["Bytes", "CAllocations"]),
     library("Wire/KafkaMessages", ["Bytes", "KafkaProtocol"]),
-    tests("Wire/KafkaMessages", ["Bytes", "CAllocations", "KafkaProtocol", "MessageCodecs", "MessageGenerator"], resources: [.copy("Resources/vectors.txt")]),
-    library("Wire/Records", ["Bytes", "CLz4", "CMartletSystem", "CSnappy", "CZlib", "CZstd"], links: [":libzstd.a", ":liblz4.a", ":libsnappy.a", ":libz.a", "stdc++"]),
+    tests(
+        "Wire/KafkaMessages", ["Bytes", "CAllocations", "KafkaProtocol", "MessageCodecs", "MessageGenerator"],
+        resources: [.copy("Resources/vectors.txt")]),
+    library(
+        "Wire/Records", ["Bytes", "CLz4", "CMartletSystem", "CSnappy", "CZlib", "CZstd"],
+        links: [":libzstd.a", ":liblz4.a", ":libsnappy.a", ":libz.a", "stdc++"]),
     tests("Wire/Records", ["Bytes", "CAllocations", "CMartletSystem"], resources: [.copy("Interop")]),
     library("Wire/SASL", ["Cryptography", "TextFormats"]),
     tests("Wire/SASL", ["TextFormats"]),
@@ -98,18 +113,37 @@ let storageTargets: [Target] = [
     library("Storage/DiskScheduler", ["Bytes", "Files", "LogStorage", "MartletMetrics", "Runtime"]),
     library("Storage/Replication", ["Bytes", "Files", "LogStorage", "MartletCollections", "Metadata", "Records"]),
     tests("Storage/Replication", ["Bytes", "Records", "Simulator"]),
-    library("Storage/Partitions", ["Bytes", "DiskScheduler", "Files", "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "Metadata", "Records", "Replication", "Runtime"]),
-    tests("Storage/Partitions", ["Bytes", "DiskScheduler", "Files", "LogStorage", "MartletConfiguration", "Metadata", "Records", "Replication", "Runtime"]),
+    library(
+        "Storage/Partitions",
+        [
+            "Bytes", "DiskScheduler", "Files", "KafkaProtocol", "LogStorage", "MartletCollections",
+            "MartletConfiguration", "MartletLogging", "Metadata", "Records", "Replication", "Runtime",
+        ]),
+    tests(
+        "Storage/Partitions",
+        [
+            "Bytes", "DiskScheduler", "Files", "LogStorage", "MartletConfiguration", "Metadata", "Records",
+            "Replication", "Runtime",
+        ]),
 ]
 
 /// Settings, metadata, the controller, and where the metadata is stored.
 let clusterTargets: [Target] = [
     library("Cluster/MartletConfiguration", ["Cryptography", "SASL"]),
     tests("Cluster/MartletConfiguration"),
-    library("Cluster/Metadata", ["Bytes", "Cryptography", "KafkaProtocol", "MartletCollections", "MartletConfiguration", "SASL"]),
+    library(
+        "Cluster/Metadata",
+        ["Bytes", "Cryptography", "KafkaProtocol", "MartletCollections", "MartletConfiguration", "SASL"]),
     tests("Cluster/Metadata", ["Bytes"]),
-    library("Cluster/Controller", ["Authorization", "Bytes", "Files", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "SASL"]),
-    tests("Cluster/Controller", ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "Simulator"]),
+    library(
+        "Cluster/Controller",
+        [
+            "Authorization", "Bytes", "Files", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata",
+            "Mirroring", "SASL",
+        ]),
+    tests(
+        "Cluster/Controller",
+        ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "Simulator"]),
     library("Cluster/EmbeddedStore", ["Bytes", "CMartletSystem", "Files", "Metadata"]),
     tests("Cluster/EmbeddedStore", ["Bytes", "Files", "Metadata", "Simulator"]),
     library("Cluster/EtcdStore", ["Bytes", "CMartletSystem", "Files", "Metadata"]),
@@ -125,18 +159,52 @@ let serverTargets: [Target] = [
     tests("Server/Quotas", ["Metadata"]),
     library("Server/Coordination", ["Bytes", "KafkaProtocol", "MartletCollections"]),
     tests("Server/Coordination", ["Bytes", "KafkaProtocol"]),
-    library("Server/Broker", ["Authorization", "Bytes", "Controller", "Coordination", "Cryptography", "DiskScheduler", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Quotas", "Re2Patterns", "Records", "RegularExpressions", "Replication", "Runtime", "SASL", "SchemaCore", "SchemaRegistry", "TLS", "TransactionCoordinator"]),
-    tests("Server/Broker", ["Bytes", "Files", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "MartletTesting", "Metadata", "Mirroring", "Partitions", "Records", "Replication", "Runtime", "SchemaRegistry", "ScriptedLinks", "Simulator"]),
+    library(
+        "Server/Broker",
+        [
+            "Authorization", "Bytes", "Controller", "Coordination", "Cryptography", "DiskScheduler", "EmbeddedStore",
+            "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer", "KafkaClientCore",
+            "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
+            "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Quotas",
+            "Re2Patterns", "Records", "RegularExpressions", "Replication", "Runtime", "SASL", "SchemaCore",
+            "SchemaRegistry", "TLS", "TransactionCoordinator",
+        ]),
+    tests(
+        "Server/Broker",
+        [
+            "Bytes", "Files", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration",
+            "MartletTesting", "Metadata", "Mirroring", "Partitions", "Records", "Replication", "Runtime",
+            "SchemaRegistry", "ScriptedLinks", "Simulator",
+        ]),
 ]
 
 /// What the broker offers besides Produce and Fetch.
 let featuresTargets: [Target] = [
-    library("Features/Groups/GroupCoordinator", ["Bytes", "Coordination", "Files", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration", "Metadata"]),
-    tests("Features/Groups/GroupCoordinator", ["Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration", "Metadata", "Re2Patterns", "Transcripts"], exclude: ["README.md", "Stories"]),
+    library(
+        "Features/Groups/GroupCoordinator",
+        [
+            "Bytes", "Coordination", "Files", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "MartletConfiguration", "Metadata",
+        ]),
+    tests(
+        "Features/Groups/GroupCoordinator",
+        [
+            "Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
+            "Metadata", "Re2Patterns", "Transcripts",
+        ], exclude: ["README.md", "Stories"]),
     library("Features/Groups/Re2Patterns", ["GroupCoordinator", "RegularExpressions"]),
-    library("Features/Transactions/TransactionCoordinator", ["Bytes", "Coordination", "Files", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration"]),
-    tests("Features/Transactions/TransactionCoordinator", ["Bytes", "Coordination", "KafkaProtocol", "Transcripts"], exclude: ["Stories"]),
-    library("Features/Mirrors/Mirroring", ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"]),
+    library(
+        "Features/Transactions/TransactionCoordinator",
+        [
+            "Bytes", "Coordination", "Files", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "MartletConfiguration",
+        ]),
+    tests(
+        "Features/Transactions/TransactionCoordinator", ["Bytes", "Coordination", "KafkaProtocol", "Transcripts"],
+        exclude: ["Stories"]),
+    library(
+        "Features/Mirrors/Mirroring",
+        ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"]),
     tests("Features/Mirrors/Mirroring", ["Bytes", "KafkaProtocol", "Metadata", "Records"]),
     library("Features/Registry/SchemaCore", ["TextFormats"]),
     library("Features/Registry/AvroSchemas", ["SchemaCore", "TextFormats"]),
@@ -145,28 +213,60 @@ let featuresTargets: [Target] = [
     tests("Features/Registry/ProtobufSchemas", ["SchemaCore", "TextFormats"], exclude: ["Tables"]),
     library("Features/Registry/JSONSchemas", ["RegularExpressions", "SchemaCore", "TextFormats"]),
     tests("Features/Registry/JSONSchemas", ["SchemaCore", "TextFormats"], exclude: ["Tables"]),
-    library("Features/Registry/SchemaRegistry", ["AvroSchemas", "Bytes", "CMd", "JSONSchemas", "MartletCollections", "MartletConfiguration", "ProtobufSchemas", "Records", "SchemaCore", "TextFormats"], links: [":libmd.a"]),
+    library(
+        "Features/Registry/SchemaRegistry",
+        [
+            "AvroSchemas", "Bytes", "CMd", "JSONSchemas", "MartletCollections", "MartletConfiguration",
+            "ProtobufSchemas", "Records", "SchemaCore", "TextFormats",
+        ], links: [":libmd.a"]),
 ]
 
 /// The client of the commands and of mirrors.
 let clientTargets: [Target] = [
-    library("Client/KafkaConnections", ["Bytes", "Cryptography", "Files", "HTTPClient", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration", "Runtime", "SASL", "TLS", "TextFormats"]),
+    library(
+        "Client/KafkaConnections",
+        [
+            "Bytes", "Cryptography", "Files", "HTTPClient", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "MartletConfiguration", "Runtime", "SASL", "TLS", "TextFormats",
+        ]),
     tests("Client/KafkaConnections", ["Bytes", "KafkaProtocol", "Runtime"]),
-    library("Client/KafkaClientCore", ["Authorization", "Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections", "Metadata", "Mirroring", "Records", "Runtime", "SASL"]),
-    tests("Client/KafkaClientCore", ["Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Records", "ReferenceKafka", "Runtime", "ScriptedLinks"]),
+    library(
+        "Client/KafkaClientCore",
+        [
+            "Authorization", "Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "Metadata", "Mirroring", "Records", "Runtime", "SASL",
+        ]),
+    tests(
+        "Client/KafkaClientCore",
+        [
+            "Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Records", "ReferenceKafka", "Runtime",
+            "ScriptedLinks",
+        ]),
 ]
 
 /// The `martlet` executable.
 let cliTargets: [Target] = [
     library("CLI/ArgumentParsing"),
     tests("CLI/ArgumentParsing"),
-    executable("Sources/CLI/martlet", ["ArgumentParsing", "Authorization", "Broker", "Bytes", "CMartletSystem", "CProgram", "Cryptography", "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Mirroring", "ProtobufSchemas", "Records", "RegularExpressions", "Runtime", "SASL", "SchemaCore", "SchemaRegistry", "TLS", "TextFormats"], exclude: ["README.md"]),
-    tests("CLI/martlet", ["ArgumentParsing", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaProtocol", "MartletConfiguration", "MartletTesting", "ReferenceKafka", "Runtime"]),
+    executable(
+        "Sources/CLI/martlet",
+        [
+            "ArgumentParsing", "Authorization", "Broker", "Bytes", "CMartletSystem", "CProgram", "Cryptography",
+            "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
+            "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Mirroring", "ProtobufSchemas",
+            "Records", "RegularExpressions", "Runtime", "SASL", "SchemaCore", "SchemaRegistry", "TLS", "TextFormats",
+        ], exclude: ["README.md"]),
+    tests(
+        "CLI/martlet",
+        [
+            "ArgumentParsing", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaProtocol", "MartletConfiguration",
+            "MartletTesting", "ReferenceKafka", "Runtime",
+        ]),
 ]
 
 /// For the tests of this package and of others.
 let testingTargets: [Target] = [
-    library("Testing/MartletTesting", ["Broker", "MartletConfiguration"]),
+    library("Testing/MartletTesting", ["Broker", "MartletConfiguration"])
 ]
 
 /// Programs for those who work on Martlet.
@@ -174,7 +274,8 @@ let toolTargets: [Target] = [
     executable("Tools/MessageGenerator", exclude: ["README.md"]),
     tests("Tools/MessageGenerator"),
     executable("Tools/PlantedBugs", ["Files", "MartletLogging", "Simulator"]),
-    executable("Tools/Simulate", ["MartletLogging", "Runtime", "Simulator"], exclude: ["CAMPAIGNS.md", "campaign.py"]),
+    executable(
+        "Tools/Simulate", ["MartletLogging", "Runtime", "Simulator"], exclude: ["CAMPAIGNS.md", "campaign.py"]),
 ]
 
 /// What several test targets share, and the checks of the source code.
@@ -186,7 +287,14 @@ let testTargets: [Target] = [
     testSupport("Support/ReferenceKafka", ["MartletTesting", "TestSupport"]),
     testSupport("Support/ScriptedLinks", ["Bytes", "KafkaConnections", "Runtime"]),
     testSupport("Support/Transcripts", ["Bytes", "Coordination", "KafkaProtocol"], exclude: ["README.md"]),
-    testSupport("Simulator", ["Broker", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore", "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "Records", "Replication", "Runtime", "SchemaRegistry", "TransactionCoordinator"], exclude: ["README.md"]),
+    testSupport(
+        "Simulator",
+        [
+            "Broker", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore", "EtcdStore", "Files",
+            "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
+            "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "Records", "Replication", "Runtime",
+            "SchemaRegistry", "TransactionCoordinator",
+        ], exclude: ["README.md"]),
     .testTarget(name: "TidyTests", swiftSettings: strict),
 ]
 
@@ -197,7 +305,8 @@ let package = Package(
         .library(name: "MartletTesting", targets: ["MartletTesting"]),
     ],
     targets: [
-        systemTargets, supportTargets, wireTargets, storageTargets, clusterTargets, serverTargets, featuresTargets, clientTargets, cliTargets, testingTargets, toolTargets, testTargets,
+        systemTargets, supportTargets, wireTargets, storageTargets, clusterTargets, serverTargets, featuresTargets,
+        clientTargets, cliTargets, testingTargets, toolTargets, testTargets,
     ].flatMap { $0 },
     swiftLanguageModes: [.v6]
 )
@@ -205,7 +314,8 @@ let package = Package(
 // The sources in Fuzz are a program that links only with libFuzzer, which contains the main function, or else a part of its tests;
 // see Fuzz/README.md.
 let fuzzed: [Target.Dependency] = [
-    "Bytes", "MartletConfiguration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaProtocol",
+    "Bytes", "MartletConfiguration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "HTTPClient",
+    "KafkaProtocol",
     "LogStorage", "MessageCodecs", "Metadata", "Records", "SASL", "TLS", "TextFormats",
 ]
 if Context.environment["MARTLET_FUZZ"] != nil {

@@ -45,7 +45,7 @@ enum FuzzTarget: String, CaseIterable {
         case .jaas: Logins.runSetting(&input)
         case .names: CertificateNames.run(&input)
         case .properties: Properties.run(&input)
-        case .etcd: EtcdAnswers.run(&input)
+        case .etcd: EtcdResponses.run(&input)
         }
     }
 }

@@ -157,7 +157,7 @@ enum Segments {
         }
     }
 
-    private static func settle<Value>(_ log: Log, _ answer: Consulted<Value>) -> Value {
+    private static func settle<Value>(_ log: Log, _ answer: LogQueryResult<Value>) -> Value {
         var answer = answer
         for _ in 0..<100 {
             switch answer {
@@ -166,6 +166,6 @@ enum Segments {
             case .failed(let error): fatalError("the disk fails: \(error)")
             }
         }
-        fatalError("a question to the log finds no answer")
+        fatalError("a question to the log finds no response")
     }
 }

@@ -117,7 +117,7 @@ class Cluster:
         try:
             self.await_fence(broker)
         finally:
-            machine.mend()
+            machine.repair()
 
     def refuse(self, broker, meanwhile):
         """Has a firewall refuse whoever connects to a broker. The others lead then, and the broker only follows them."""
@@ -126,7 +126,7 @@ class Cluster:
         try:
             meanwhile()
         finally:
-            machine.mend()
+            machine.repair()
 
     def await_fence(self, broker):
         """Waits until another broker says that this one is taken for dead."""

@@ -18,7 +18,7 @@ consumer protocol of KIP-848, and committed offsets) are compared with those of 
 are the differences that are known and meant; any other fails the tests. A line goes when the feature that it waits for
 comes.
 
-Some 850 further answers are [compared on three brokers](../Tests/Acceptance/test_wire_cluster.py): at a partition's leader, at its
+Some 850 further responses are [compared on three brokers](../Tests/Acceptance/test_wire_cluster.py): at a partition's leader, at its
 follower, at a broker without it, at the wrong coordinator, while a broker is stopped, and with names that a request repeats.
 
 What the comparison leaves open, because a broker is free there: ids, epochs and addresses of its own, the texts of error
@@ -58,7 +58,7 @@ With an authorizer ([the comparison](../Tests/Acceptance/test_authorization_matr
 
 
 def differences(text):
-    """(scenario, part of the answer, reason) of every line."""
+    """(scenario, part of the response, reason) of every line."""
     for line in text.splitlines():
         if line.strip() and not line.startswith("#"):
             yield tuple(cell.strip() for cell in line.split("|", 2))
@@ -82,7 +82,7 @@ def sections(text):
 def document():
     parts = [INTRODUCTION]
     for section, rows in sections(ACCEPTED.read_text() + ACCEPTED_IN_A_CLUSTER.read_text()):
-        parts.append(f"\n{section}\n\n| Why | Part of the answer | Scenarios |\n|---|---|---|\n")
+        parts.append(f"\n{section}\n\n| Why | Part of the response | Scenarios |\n|---|---|---|\n")
         for (reason, part), group in groupby(rows, key=lambda row: (row[2], row[1])):
             part = "the whole answer" if part == "*" else f"`{part}`"
             scenarios = ", ".join(f"`{row[0]}`" for row in group)

@@ -69,7 +69,7 @@ class Machine:
             self.run("nft", f"add chain inet faults {direction} {{ type filter hook {direction} priority 0; }}")
             self.run("nft", f"add rule inet faults {direction} {rule}")
 
-    def mend(self):
+    def repair(self):
         self.run("nft", "delete table inet faults")
 
 

@@ -135,7 +135,7 @@ def test_what_the_source_refuses_becomes_a_line(kafka, broker):
     done = run(broker, "import", "--from-config", kafka.login("bob"), "--dry-run")
     print(done.stdout)
     assert (done.returncode, done.stderr) == (0, "")
-    assert "login.restricted" in findings(done.stdout) and "no answer" not in done.stdout
+    assert "login.restricted" in findings(done.stdout) and "no response" not in done.stdout
     for question in "ACLs", "users", "quotas", "sizes", "settings of the brokers":
         assert f"the source does not tell the {question}" in findings(done.stdout)["unanswered"]
 

@@ -51,7 +51,7 @@ class Application:
         self.work = Background(self.run)
 
     def note(self, error):
-        # librdkafka tells of each connection that a restart closes, and mends it by itself.
+        # librdkafka tells of each connection that a restart closes, and restores it by itself.
         if error and error.code() not in (KafkaError._TRANSPORT, KafkaError._ALL_BROKERS_DOWN):
             self.errors.append(error)
 

@@ -38,12 +38,12 @@ class OneBroker:
         if "broker" in victims:
             self.servers.restart_after_kill()
 
-    def mend(self):
+    def repair(self):
         pass
 
 
 class ThreeBrokers:
-    """A single broker stays away until `mend`: the copy has to go on with the other two."""
+    """A single broker stays away until `repair`: the copy has to go on with the other two."""
 
     victims = [("broker",), ("copier", "broker"), ("broker",), ("copier",), ("all brokers",)]
 
@@ -59,7 +59,7 @@ class ThreeBrokers:
             self.away = [next(self.turns)]
             self.away[0].kill()
 
-    def mend(self):
+    def repair(self):
         self.servers.start(self.away)
         self.away = []
         self.servers.heal()
@@ -94,7 +94,7 @@ def strike(site, copier, victims, chance):
     copier.advance()
     copier.advance()
     with copier.paused():
-        site.mend()
+        site.repair()
 
 
 def written_again(site, copier):

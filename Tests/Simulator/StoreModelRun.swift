@@ -9,7 +9,7 @@ package struct StoreModelRun: ModelRun {
 
     private var generator: SeededGenerator
     private var disk: SimulatedFileSystem
-    /// What was acknowledged, and behind it what may have been written without an answer.
+    /// What was acknowledged, and behind it what may have been written without a response.
     private var acknowledged: [EncodedRecord] = []
     private var unanswered: [EncodedRecord] = []
     private var epoch: Int32 = 0

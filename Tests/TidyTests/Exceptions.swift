@@ -3,10 +3,19 @@ enum Exceptions {
     typealias Place = (path: String, reason: String)
 
     static let unchecked: [Place] = [
-        ("Sources/Support/Bytes/Buffer.swift", "memory that is written by one owner, then frozen; the proof stands there"),
-        ("Sources/Features/Registry/ProtobufSchemas/Library.swift", "types of a C++ library that are built once and allow for threads"),
+        (
+            "Sources/Support/Bytes/Buffer.swift",
+            "memory that is written by one owner, then frozen; the proof stands there"
+        ),
+        (
+            "Sources/Features/Registry/ProtobufSchemas/Library.swift",
+            "types of a C++ library that are built once and allow for threads"
+        ),
         ("Sources/Support/TLS/OpenSSLObject.swift", "objects of a C library that are built once and allow for threads"),
-        ("Sources/Support/RegularExpressions/", "an expression of a C++ library that never changes and allows for threads"),
+        (
+            "Sources/Support/RegularExpressions/",
+            "an expression of a C++ library that never changes and allows for threads"
+        ),
     ]
 
     static let locks: [Place] = [
@@ -15,12 +24,18 @@ enum Exceptions {
         ("Sources/Server/Broker/Context/BrokerStatus.swift", "health is told while every other thread is busy"),
         ("Sources/Server/Broker/Startup/StartInterruption.swift", "a signal ends a start, on a thread of its own"),
         ("Sources/Server/Broker/Context/ClusterIdentity.swift", "an id that the control plane finds out at the start"),
-        ("Sources/Server/Broker/Registry/RegistryHTTP.swift", "the HTTP thread takes the newest image that shard 0 has left"),
+        (
+            "Sources/Server/Broker/Registry/RegistryHTTP.swift",
+            "the HTTP thread takes the newest image that shard 0 has left"
+        ),
         (
             "Sources/Features/Registry/SchemaRegistry/Store/SchemaParser.swift",
             "parsed schemas that the registry's pools share; no shard does"
         ),
-        ("Sources/Server/Broker/Context/Renewable.swift", "any thread takes the newest certificate, once for a connection"),
+        (
+            "Sources/Server/Broker/Context/Renewable.swift",
+            "any thread takes the newest certificate, once for a connection"
+        ),
         ("Sources/Support/MartletLogging/", "levels that can be changed while the program runs"),
         ("Sources/Support/Files/", "the simulated disk, which tests share between threads"),
         ("Sources/Support/Bytes/Buffer.swift", "one bit by which memory for another thread is handed over once"),
@@ -28,7 +43,10 @@ enum Exceptions {
             "Sources/Storage/Partitions/Environment/",
             "words that the shards share: turns at compacting, a limit of bytes, counts"
         ),
-        ("Sources/Storage/Partitions/Compaction/RunningCompaction.swift", "how a compaction on its own thread is told to end"),
+        (
+            "Sources/Storage/Partitions/Compaction/RunningCompaction.swift",
+            "how a compaction on its own thread is told to end"
+        ),
     ]
 
     /// What a core would have to name in order to read a clock, throw dice, touch a file or a socket, or end the process.

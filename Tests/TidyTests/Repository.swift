@@ -18,7 +18,8 @@ struct Repository {
     /// The folders of the targets in `Sources`, by the targets' names. They lie in the folder of their layer, or of their feature.
     static let modules: [String: String] = {
         let layers = folders(in: "Sources").flatMap { $0 == "Sources/Features" ? folders(in: $0) : [$0] }
-        return Dictionary(uniqueKeysWithValues: layers.flatMap(folders).map { (URL(filePath: $0).lastPathComponent, $0) })
+        return Dictionary(
+            uniqueKeysWithValues: layers.flatMap(folders).map { (URL(filePath: $0).lastPathComponent, $0) })
     }()
 
     private static func folders(in path: String) -> [String] {

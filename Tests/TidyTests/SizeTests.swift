@@ -25,7 +25,7 @@ struct SizeTests {
 
     /// Each new feature is tempted to add something to these.
     @Test(arguments: [
-        "BrokerShard", "ClientSession", "ConnectionDesk", "CoordinatorHost", "FetchDesk", "HostedPartition",
+        "BrokerShard", "ClientSession", "ConnectionManager", "CoordinatorHost", "FetchManager", "HostedPartition",
         "LocalCoordinator", "Partition", "PartitionHost", "PartitionResources", "RequestContext",
     ])
     func typesOnThePathOfARequestStaySmall(name: String) {

@@ -152,7 +152,7 @@ package final class BrokerConnection {
         finish(requests.unsent, error)
     }
 
-    /// Without an answer to wait for, having been written is all that can be known.
+    /// Without a response to wait for, having been written is all that can be known.
     private func finishUnanswered() {
         for request in channel.takeUnanswered() {
             request.complete(
@@ -178,7 +178,7 @@ package final class BrokerConnection {
         finish(expired, RequestError(.timedOut, "\(endpoint): \(lastFailure ?? "no connection in time")"))
         let isStuck = !expired.isEmpty && channel.state != .ready && channel.state != .connecting
         if channel.isOverdue(loop.now) || isStuck {
-            fail(.timedOut, "no answer in time")
+            fail(.timedOut, "no response in time")
         } else {
             armDeadline()
         }

@@ -1,7 +1,7 @@
 import Bytes
 import Runtime
 
-/// What a client needs of the event loop it lives on. `ShardLoop` provides it with a shard, tests with a clock of their own
+/// What a client needs of the event loop it lives on. `SocketClientLoop` provides it with an event loop, tests with a clock of their own
 /// and brokers that follow a script.
 public protocol ClientLoop: AnyObject {
     var now: MonotonicTime { get }

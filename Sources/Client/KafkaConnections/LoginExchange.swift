@@ -1,12 +1,12 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import SASL
 
 /// One login in Kafka's frames: SaslHandshake, then SaslAuthenticate until the mechanism is done. A pure machine.
 struct LoginExchange: Sendable {
     enum Step: Sendable {
-        /// A frame with its length, and the exchange that takes the answer.
+        /// A frame with its length, and the exchange that takes the response.
         case send([UInt8], LoginExchange)
         /// The lifetime is 0 for a session without an end.
         case done(lifetimeMs: Int64)

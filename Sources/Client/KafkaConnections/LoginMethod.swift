@@ -80,28 +80,28 @@ extension SaslCredentials {
     }
 }
 
-/// Gets credentials without blocking its shard. An endpoint's token is used for 80 % of its life, as by Java's client.
+/// Gets credentials without blocking its event loop. An endpoint's token is used for 80 % of its life, as by Java's client.
 package final class CredentialSource {
     package typealias Outcome = Result<SaslCredentials, LinkFailure>
 
     private let method: LoginMethod
-    private let shard: Shard
+    private let eventLoop: EventLoop
     private let pool: BlockingPool
-    private lazy var http = Result { [shard] () throws(HTTPClientError) in try HTTPClient(on: shard) }
+    private lazy var http = Result { [eventLoop] () throws(HTTPClientError) in try HTTPClient(on: eventLoop) }
     private var token: (text: String, renewal: MonotonicTime)?
     private var waiting: [(Outcome) -> Void] = []
 
-    package init(_ method: LoginMethod, on shard: Shard, pool: BlockingPool) {
-        (self.method, self.shard, self.pool) = (method, shard, pool)
+    package init(_ method: LoginMethod, on eventLoop: EventLoop, pool: BlockingPool) {
+        (self.method, self.eventLoop, self.pool) = (method, eventLoop, pool)
     }
 
     /// `then` may run before this returns.
     package func get(then: @escaping (Outcome) -> Void) {
         switch method {
         case .password(let credentials): then(.success(credentials))
-        case .tokenFile(let path): shard.run(patientlyOn: pool, job: { CredentialSource.read(path) }, then: then)
+        case .tokenFile(let path): eventLoop.run(patientlyOn: pool, job: { CredentialSource.read(path) }, then: then)
         case .tokenEndpoint(let request):
-            if let token, shard.now < token.renewal { return then(.success(.bearer(token: token.text))) }
+            if let token, eventLoop.now < token.renewal { return then(.success(.bearer(token: token.text))) }
             waiting.append(then)
             if waiting.count == 1 { ask(request) }
         }
@@ -128,14 +128,14 @@ package final class CredentialSource {
         }
     }
 
-    private func take(_ answer: HTTPAnswer) -> Outcome {
+    private func take(_ answer: HTTPClientResponse) -> Outcome {
         let json = try? JSON(answer.body)
         guard answer.status == 200, let text = json?["access_token"]?.stringValue else {
             let reason = "the token endpoint gives no token: status \(answer.status)"
             return .failure(answer.status >= 500 || answer.status == 429 ? .passing(reason) : .refused(reason))
         }
         let seconds = UInt16(clamping: json?["expires_in"]?.integerValue ?? 0)
-        token = (text, shard.now + .milliseconds(Int64(seconds) * 800))
+        token = (text, eventLoop.now + .milliseconds(Int64(seconds) * 800))
         return .success(.bearer(token: text))
     }
 

@@ -2,7 +2,7 @@ import Bytes
 import KafkaProtocol
 import Runtime
 
-/// A request that waits to be sent, or for its answer.
+/// A request that waits to be sent, or for its response.
 package struct OutgoingRequest {
     package let apiKey: ApiKey
     /// The versions that the sender can write and read, without gaps.

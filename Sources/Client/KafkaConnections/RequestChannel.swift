@@ -1,6 +1,6 @@
 import Bytes
-import MartletCollections
 import KafkaProtocol
+import MartletCollections
 import Runtime
 
 /// The protocol of one connection: versions are agreed first, then responses come in the order of their requests.
@@ -18,7 +18,7 @@ struct RequestChannel {
 
     /// What an incoming frame means.
     enum Arrival {
-        /// The answer to this request.
+        /// The response to this request.
         case response(OutgoingRequest, ReceivedResponse)
         /// Versions are agreed, or asked for again: there is something to send, and these requests cannot be.
         case negotiated(refused: [(OutgoingRequest, RequestError)])
@@ -92,7 +92,7 @@ struct RequestChannel {
         }
     }
 
-    /// Takes out the requests that were written and get no answer.
+    /// Takes out the requests that were written and get no response.
     mutating func takeUnanswered() -> [OutgoingRequest] {
         defer { unanswered = [] }
         return unanswered
@@ -106,7 +106,7 @@ struct RequestChannel {
         return earliest
     }
 
-    /// Whether a request that was sent is over its time. Its answer may still come, and others behind it, so the connection
+    /// Whether a request that was sent is over its time. Its response may still come, and others behind it, so the connection
     /// is given up then.
     func isOverdue(_ now: MonotonicTime) -> Bool {
         (0..<pending.count).contains { pending[$0].request.deadline <= now }
@@ -154,7 +154,7 @@ extension RequestChannel {
         _ cursor: inout ByteCursor, version: Int16, into writer: inout ByteWriter
     ) throws(DecodeError) -> Arrival {
         let header = try ResponseHeader(from: &cursor, headerVersion: 0)
-        guard header.correlationId == nextCorrelationId &- 1 else { return .violation("an answer out of turn") }
+        guard header.correlationId == nextCorrelationId &- 1 else { return .violation("a response out of turn") }
         // A broker that does not know the version says so in the format of version 0.
         var peek = cursor
         let isRefused = try peek.int16() == ErrorCode.unsupportedVersion.rawValue

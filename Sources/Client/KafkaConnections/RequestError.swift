@@ -1,11 +1,11 @@
-/// Why a request got no answer from a broker.
+/// Why a request got no response from a broker.
 package struct RequestError: Error, Equatable, Sendable, CustomStringConvertible {
     package enum Code: Equatable, Sendable {
-        /// No connection could be made, or it broke before the answer came.
+        /// No connection could be made, or it broke before the response came.
         case disconnected
         /// A certificate, the login or the security protocol is wrong.
         case refused
-        /// The answer did not come in time.
+        /// The response did not come in time.
         case timedOut
         /// The two sides share no version of the request, or the version cannot say what was asked.
         case unsupportedVersion
@@ -16,7 +16,7 @@ package struct RequestError: Error, Equatable, Sendable, CustomStringConvertible
     package let code: Code
     /// One sentence without a full stop.
     package let message: String
-    /// Whether the broker may have done what it was asked: the request was sent, and no answer came.
+    /// Whether the broker may have done what it was asked: the request was sent, and no response came.
     package let isInDoubt: Bool
 
     package init(_ code: Code, _ message: String, isInDoubt: Bool = false) {

@@ -3,9 +3,9 @@ import Cryptography
 import Runtime
 import TLS
 
-/// Gives the connections of one shard their `LinkSecurity`.
+/// Gives the connections of one event loop their `LinkSecurity`.
 package final class LinkSecurer {
-    fileprivate let shard: Shard
+    fileprivate let eventLoop: EventLoop
     fileprivate let pool: BlockingPool
     fileprivate let credentials: CredentialSource?
     /// How many connections a broker has closed after nothing but ApiVersions; nil once one has got further.
@@ -13,9 +13,9 @@ package final class LinkSecurer {
     private let tls: (@Sendable () -> TLSContext)?
 
     /// - Parameter pool: salts passwords and reads tokens.
-    package init(_ security: LinkSecurity, on shard: Shard, pool: BlockingPool) {
-        (self.shard, self.pool, tls) = (shard, pool, security.tls)
-        credentials = security.login.map { CredentialSource($0, on: shard, pool: pool) }
+    package init(_ security: LinkSecurity, on eventLoop: EventLoop, pool: BlockingPool) {
+        (self.eventLoop, self.pool, tls) = (eventLoop, pool, security.tls)
+        credentials = security.login.map { CredentialSource($0, on: eventLoop, pool: pool) }
     }
 
     /// The options for a connection whose handler is to be a `SecuredLink`.
@@ -48,17 +48,17 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
     package init(_ connection: Connection, _ securer: LinkSecurer, handler: any ClientLinkHandler) {
         (self.connection, self.securer, self.handler) = (connection, securer, handler)
         tls = connection.secureTransport as? TLSTransport
-        state = .passing(until: securer.credentials == nil ? .distantFuture : securer.shard.now)
-        securer.shard.perform { self.handler?.linkOpened() }
+        state = .passing(until: securer.credentials == nil ? .distantFuture : securer.eventLoop.now)
+        securer.eventLoop.perform { self.handler?.linkOpened() }
     }
 
     package func send(_ frames: consuming ByteWriter) {
         let bytes = frames.finish().all
         guard let connection else { return }
         guard case .passing(let renewal) = state else { return held.append(bytes) }
-        if securer.shard.now < renewal { return connection.send(bytes) }
+        if securer.eventLoop.now < renewal { return connection.send(bytes) }
         (state, held) = (.working, [bytes])
-        securer.shard.perform(logIn)
+        securer.eventLoop.perform(logIn)
     }
 
     package func close() {
@@ -74,7 +74,7 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
             let answer = LoginExchange.answer(in: UnsafeRawBufferPointer(frame))
         {
             state = .working
-            securer.shard.run(patientlyOn: securer.pool, job: { exchange.received(answer) }, then: take)
+            securer.eventLoop.run(patientlyOn: securer.pool, job: { exchange.received(answer) }, then: take)
         } else {
             handler?.linkReceived(frame)
         }
@@ -114,7 +114,7 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
             connection.withOutput { $0.write(frame) }
         case (.done(let lifetimeMs), let connection?):
             let used = Interval.milliseconds(Int64(UInt32(clamping: lifetimeMs)) * 85 / 100)
-            state = .passing(until: lifetimeMs > 0 ? securer.shard.now + used : .distantFuture)
+            state = .passing(until: lifetimeMs > 0 ? securer.eventLoop.now + used : .distantFuture)
             for bytes in held { connection.send(bytes) }
             held = []
         }
@@ -150,7 +150,7 @@ extension CloseReason {
         case .failed(let code): SystemError.text(of: code)
         case .invalidFrameLength(let length): "a frame of \(length) bytes (is this a Kafka broker's port?)"
         case .idle: "nothing moved for a long time"
-        case .noFirstFrame, .frameStalled: "the broker stopped in the middle of an answer"
+        case .noFirstFrame, .frameStalled: "the broker stopped in the middle of a response"
         case .flushTimedOut, .fileEnded, .drained, .shardEnded: "closed (\(self))"
         }
     }

@@ -1,6 +1,6 @@
 import Bytes
-import MartletConfiguration
 import KafkaProtocol
+import MartletConfiguration
 import Metadata
 
 /// Settings on which decisions depend. In a cluster every broker decides, so all must use the same values: the metadata has

@@ -1,6 +1,6 @@
 import Bytes
-import MartletConfiguration
 import KafkaProtocol
+import MartletConfiguration
 import Metadata
 
 /// Checks the settings that a resource may have at run time.

@@ -1,6 +1,6 @@
 import Authorization
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 extension Controller {

@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 extension Controller {
@@ -90,7 +90,7 @@ extension Controller {
         }
         var replicas: [[NodeID]] = []
         for (index, assignment) in assignments.enumerated() {
-            let assignment = try ReplicaAssignment(assignment.brokerIds.map(NodeID.init), width: width, image)
+            let assignment = try RequestedAssignment(assignment.brokerIds.map(NodeID.init), width: width, image)
             try assignment.checkLeader(of: Int32(clamping: first + index))
             replicas.append(assignment.brokerIds)
         }

@@ -1,13 +1,13 @@
 import Bytes
-import MartletConfiguration
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import Metadata
 
 extension Controller {
     /// The largest number of partitions that one request may create.
     public static let maximumPartitionsPerRequest = 10_000
-    /// How many new topics of an answer come with all their settings. For further topics the answer says that the
+    /// How many new topics of a response come with all their settings. For further topics the response says that the
     /// settings are left out: a topic with settings takes a hundred times as much as a name.
     static let maximumDescribedTopics = 1_000
 
@@ -212,7 +212,7 @@ private struct TopicCreation {
                     "Found multiple manual partition assignments for partition \(assignment.partitionIndex)")
             }
             let replicas = assignment.brokerIds.map(NodeID.init)
-            try ReplicaAssignment(replicas, width: width, image).checkLeader(of: assignment.partitionIndex)
+            try RequestedAssignment(replicas, width: width, image).checkLeader(of: assignment.partitionIndex)
             width = replicas.count
             assignments[assignment.partitionIndex] = replicas
         }

@@ -1,8 +1,8 @@
 import Bytes
+import KafkaMessages
+import KafkaProtocol
 import MartletCollections
 import MartletConfiguration
-import KafkaProtocol
-import KafkaMessages
 import Metadata
 
 /// Delegation tokens (KIP-48). `nowMs` is in milliseconds since 1970.
@@ -95,7 +95,7 @@ extension CreateDelegationTokenResponse {
     }
 }
 
-/// The answer to a request that moves the expiry of a delegation token.
+/// The response to a request that moves the expiry of a delegation token.
 public protocol TokenExpiryResponse: Sendable {
     init()
     var errorCode: Int16 { get set }

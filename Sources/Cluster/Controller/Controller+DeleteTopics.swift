@@ -1,7 +1,7 @@
 import Bytes
-import MartletConfiguration
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import Metadata
 
 extension Controller {
@@ -61,7 +61,7 @@ private struct TopicDeletion {
     }
 
     /// Deletes the topic of a row. A name or id that the request has several times is answered once; each row without a
-    /// name and an id, or with both, gets its own answer.
+    /// name and an id, or with both, gets its own response.
     mutating func delete(_ row: Row, _ permits: (Int) -> Bool) {
         switch Key(row) {
         case .name(let name)?:
@@ -98,7 +98,7 @@ private struct TopicDeletion {
         guard let topic = image.topics[id] else {
             return answer(nil, id, ControllerError(.unknownTopicId, "This server does not host this topic ID."))
         }
-        // If the request has the topic's name as well, the answer for the name reports the error.
+        // If the request has the topic's name as well, the response for the name reports the error.
         if counts[.name(Name(topic.name))] != 1 { remove(topic, permits) }
     }
 

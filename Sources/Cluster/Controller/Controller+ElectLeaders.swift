@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 extension Controller {
@@ -10,7 +10,7 @@ extension Controller {
     }
 
     /// Elects the preferred replica of partitions as their leader, or (unclean) a replica that may lack acknowledged records,
-    /// for partitions without a leader. A request without a list concerns all partitions; its answer leaves out those that need no
+    /// for partitions without a leader. A request without a list concerns all partitions; its response leaves out those that need no
     /// election.
     public func electLeaders(_ request: ElectLeadersRequest) -> ControllerResult<ElectLeadersResponse> {
         var result = ControllerResult(reply: ElectLeadersResponse())

@@ -1,9 +1,9 @@
 import Bytes
+import Files
+import KafkaMessages
+import KafkaProtocol
 import MartletCollections
 import MartletConfiguration
-import Files
-import KafkaProtocol
-import KafkaMessages
 import Metadata
 import Mirroring
 
@@ -12,7 +12,7 @@ extension Controller {
     ///
     /// - Returns: as its reply, a line for each thing that is not copied.
     public func align(
-        mirror: String, with survey: SourceSurvey, using generator: inout some RandomNumberGenerator
+        mirror: String, with survey: SourceSnapshot, using generator: inout some RandomNumberGenerator
     ) -> ControllerResult<[String]> {
         guard let settings = image.mirrors.settings[mirror].flatMap({ try? MirrorSettings($0) }),
             settings.state == .running
@@ -32,7 +32,7 @@ extension Controller {
     }
 
     /// Returns a line for each quota that it has removed.
-    private func removeInvalidQuotas(from survey: inout SourceSurvey) -> [String] {
+    private func removeInvalidQuotas(from survey: inout SourceSnapshot) -> [String] {
         var remarks: [String] = []
         for (entity, values) in survey.quotas ?? [:] {
             for (key, value) in values {
@@ -51,7 +51,7 @@ extension Controller {
 private struct TopicAlignment {
     let mirror: String
     let settings: MirrorSettings
-    let survey: SourceSurvey
+    let survey: SourceSnapshot
     /// Its image has `records` already.
     var controller: Controller
     var records: [MetadataRecord] = []
@@ -117,7 +117,8 @@ private struct TopicAlignment {
         room -= Int(source.partitionCount)
         add(
             result.records + [
-                .mirror(.topic(row.topicId, CopiedTopic(mirror: mirror, sourceName: source.name, sourceID: source.id)))
+                .mirror(
+                    .topic(row.topicId, MirroredTopic(mirror: mirror, sourceName: source.name, sourceID: source.id)))
             ])
     }
 

@@ -10,7 +10,7 @@ extension Controller {
     ///
     /// - Returns: the topics that would be copied and a remark on each thing that would not; or the `problem` if the mirror would be refused.
     public func dryRun(
-        mirror: String, _ settings: MirrorSettings, with survey: SourceSurvey,
+        mirror: String, _ settings: MirrorSettings, with survey: SourceSnapshot,
         using generator: inout some RandomNumberGenerator
     ) -> MirrorStatus {
         var status = MirrorStatus()
@@ -27,7 +27,7 @@ extension Controller {
             if round.records.isEmpty || round.reply.isEmpty { break }
         }
         status.topics = next.image.copies(of: mirror).map { topic, copy in
-            var row = CopyStatus()
+            var row = MirroredTopicStatus()
             (row.name, row.sourceName) = (topic.name, copy.sourceName)
             return row
         }

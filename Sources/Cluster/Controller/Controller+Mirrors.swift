@@ -1,8 +1,8 @@
 import Bytes
+import KafkaMessages
+import KafkaProtocol
 import MartletCollections
 import MartletConfiguration
-import KafkaProtocol
-import KafkaMessages
 import Metadata
 import Mirroring
 
@@ -105,7 +105,7 @@ extension Controller {
     }
 
     /// Makes a rule this cluster's own, so that no mirror changes or removes it. Empty unless it is a copy.
-    func adopt(_ rule: CopiedRule) -> [MetadataRecord] {
+    func adopt(_ rule: MirroredRule) -> [MetadataRecord] {
         let releases = image.mirrors.holders(of: rule).map { MirrorRecord.rule(mirror: $0, rule, isHeld: false) }
         let origins: [MirrorRecord] = image.mirrors.origins(of: rule) == nil ? [] : [.ruleOrigins(rule, nil)]
         return (releases + origins).map { .mirror($0) }
@@ -120,7 +120,7 @@ extension Controller {
 
     /// The named topics of a mirror; all if there are no names.
     private func copies(of mirror: String, named names: [String]) throws(ControllerError) -> [(
-        topic: TopicImage, copy: CopiedTopic
+        topic: TopicImage, copy: MirroredTopic
     )] {
         let all = image.copies(of: mirror)
         let wanted = Set(names)
@@ -141,7 +141,7 @@ extension Controller {
     }
 
     /// Stores what the leaders of copied partitions have found. The notes of a leader that was replaced meanwhile are dropped.
-    public func note(_ findings: [CopyFinding]) -> ControllerResult<Void> {
+    public func note(_ findings: [MirroredPartitionUpdate]) -> ControllerResult<Void> {
         let current = findings.filter { finding in
             guard let partitions = image.topics[finding.topicID]?.partitions,
                 partitions.indices.contains(Int(finding.partition))
@@ -155,13 +155,13 @@ extension Controller {
 }
 
 /// New notes of a copied partition, by its leader.
-public struct CopyFinding: Sendable {
+public struct MirroredPartitionUpdate: Sendable {
     let topicID: UUID
     let partition: Int32
     let leaderEpoch: LeaderEpoch
-    let notes: CopyNotes
+    let notes: MirroredPartitionState
 
-    public init(_ notes: CopyNotes, topicID: UUID, partition: Int32, leaderEpoch: LeaderEpoch) {
+    public init(_ notes: MirroredPartitionState, topicID: UUID, partition: Int32, leaderEpoch: LeaderEpoch) {
         (self.notes, self.topicID, self.partition, self.leaderEpoch) = (notes, topicID, partition, leaderEpoch)
     }
 }

@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 extension Controller {
@@ -50,7 +50,7 @@ extension Controller {
         var partition = PartitionChange(topic.partitions[index])
         if let replicas = wanted.replicas?.map(NodeID.init) {
             let present = partition.state.replicas.count - partition.state.removingReplicas.count
-            let target = try ReplicaAssignment(replicas, width: nil, image)
+            let target = try RequestedAssignment(replicas, width: nil, image)
             guard mayChangeFactor || replicas.count == present else {
                 throw ControllerError(
                     .invalidReplicationFactor,

@@ -1,6 +1,6 @@
-import MartletConfiguration
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import Metadata
 
 extension Controller {
@@ -11,7 +11,7 @@ extension Controller {
     }
 
     /// Changes the finalized levels of features: all that the request names, or none. In version 0 a flag says whether
-    /// a level may go down. Up to version 1 the answer has a row for each feature.
+    /// a level may go down. Up to version 1 the response has a row for each feature.
     public func updateFeatures(
         _ request: UpdateFeaturesRequest, version: Int16
     ) -> ControllerResult<UpdateFeaturesResponse> {

@@ -1,8 +1,8 @@
 import Bytes
+import KafkaMessages
+import KafkaProtocol
 import MartletCollections
 import MartletConfiguration
-import KafkaProtocol
-import KafkaMessages
 import Metadata
 import SASL
 

@@ -1,10 +1,10 @@
 import Bytes
-import MartletConfiguration
 import KafkaProtocol
+import MartletConfiguration
 import Metadata
 
 /// Decides on changes of the cluster: from the present metadata and a request it makes the records of the change, and
-/// the answer. It changes nothing itself. The records take effect when they are in the metadata log and in the next
+/// the response. It changes nothing itself. The records take effect when they are in the metadata log and in the next
 /// image.
 ///
 /// Decisions are made one at a time. `image` has the records of a decision before the next one is made.

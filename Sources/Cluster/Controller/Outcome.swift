@@ -1,7 +1,7 @@
-import KafkaProtocol
 public import KafkaMessages
+import KafkaProtocol
 
-/// An answer, or a row of one, that says whether something was done.
+/// A response, or a row of one, that says whether something was done.
 public protocol Outcome {
     init()
     var errorCode: Int16 { get set }

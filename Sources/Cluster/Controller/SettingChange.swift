@@ -1,6 +1,6 @@
 import Bytes
-import MartletConfiguration
 import KafkaProtocol
+import MartletConfiguration
 import Metadata
 
 /// A requested change of one setting.

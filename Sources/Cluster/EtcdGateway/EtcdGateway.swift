@@ -3,7 +3,7 @@ public import HTTPClient
 public import Runtime
 import TextFormats
 
-/// Talks to etcd over its HTTP gateway. A request that gets no answer makes the next one go to another endpoint.
+/// Talks to etcd over its HTTP gateway. A request that gets no response makes the next one go to another endpoint.
 public final class EtcdGateway: EtcdClient {
     public struct Settings: Sendable {
         public var address: EtcdAddress
@@ -32,19 +32,19 @@ public final class EtcdGateway: EtcdClient {
     // MARK: Requests
 
     public func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
-        send(GatewayRequest(transaction), GatewayAnswer.response, then)
+        send(GatewayRequest(transaction), GatewayResponse.response, then)
     }
 
     public func readUsage(then: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {
-        send(.status, GatewayAnswer.usage, then)
+        send(.status, GatewayResponse.usage, then)
     }
 
     public func makeLease(seconds: Int, then: @escaping (Result<Int64, EtcdError>) -> Void) {
-        send(.lease(seconds: seconds), GatewayAnswer.lease, then)
+        send(.lease(seconds: seconds), GatewayResponse.lease, then)
     }
 
     public func renewLease(_ lease: Int64, then: @escaping (Result<Int, EtcdError>) -> Void) {
-        send(.renewal(of: lease), GatewayAnswer.leaseTime, then)
+        send(.renewal(of: lease), GatewayResponse.leaseTime, then)
     }
 
     public func endLease(_ lease: Int64) {
@@ -95,15 +95,15 @@ public final class EtcdGateway: EtcdClient {
         let asked = endpoint
         client.send(self.request(request, timeout: settings.timeout)) { [self] result in
             do throws(GatewayError) {
-                let answer: HTTPAnswer
+                let answer: HTTPClientResponse
                 do throws(HTTPClientError) {
                     answer = try result.get()
                 } catch {
-                    throw .other(.noAnswer("\(error)"))
+                    throw .other(.noResponse("\(error)"))
                 }
-                then(.success(try read(try GatewayAnswer.json(answer))))
+                then(.success(try read(try GatewayResponse.json(answer))))
             } catch {
-                if case .other(.noAnswer) = error { leave(asked) }
+                if case .other(.noResponse) = error { leave(asked) }
                 then(.failure(error))
             }
         }
@@ -145,13 +145,13 @@ public final class EtcdGateway: EtcdClient {
     }
 }
 
-/// The timers of a shard, for a metadata log that lives there.
-public final class ShardTimers: EtcdTimers {
-    private let shard: Shard
+/// The timers of an event loop, for a metadata log that lives there.
+public final class EventLoopTimers: EtcdTimers {
+    private let eventLoop: EventLoop
 
-    public init(_ shard: Shard) { self.shard = shard }
+    public init(_ eventLoop: EventLoop) { self.eventLoop = eventLoop }
 
     public func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) {
-        shard.schedule(after: .milliseconds(wait), action)
+        eventLoop.schedule(after: .milliseconds(wait), action)
     }
 }

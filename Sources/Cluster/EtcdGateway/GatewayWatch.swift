@@ -1,7 +1,7 @@
 import EtcdStore
 import HTTPClient
 
-/// A watch: one request whose answer is a JSON object in each line, and does not end by itself.
+/// A watch: one request whose response is a JSON object in each line, and does not end by itself.
 final class GatewayWatch: EtcdWatch {
     /// The largest line that is taken, in bytes. An entry has up to 1.2 MiB, and a line may have several.
     private static let largestLine = 256 << 20
@@ -21,7 +21,7 @@ final class GatewayWatch: EtcdWatch {
             then: { [weak self] result in
                 failed()
                 switch result {
-                case .success(let answer): self?.end("the answer has ended with HTTP status \(answer.status)")
+                case .success(let answer): self?.end("the response has ended with HTTP status \(answer.status)")
                 case .failure(let error): self?.end("\(error)")
                 }
             })
@@ -45,7 +45,7 @@ final class GatewayWatch: EtcdWatch {
             let whole = line + rest[..<end]
             line = []
             rest = rest[(end + 1)...]
-            guard let report = GatewayAnswer.report(whole) else { continue }
+            guard let report = GatewayResponse.report(whole) else { continue }
             if case .ended(let reason) = report { return self.end(reason) }
             receive?(report)
             guard receive != nil else { return }

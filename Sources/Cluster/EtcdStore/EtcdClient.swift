@@ -132,11 +132,11 @@ public struct EtcdUsage: Sendable, Equatable {
 }
 
 public enum EtcdError: Error, Sendable, Equatable {
-    /// There is no answer. The request may have been carried out, or may still be.
-    case noAnswer(String)
+    /// There is no response. The request may have been carried out, or may still be.
+    case noResponse(String)
     /// etcd has no space left. The request was not carried out.
     case full(String)
-    /// The request or its answer is too large. The request was not carried out.
+    /// The request or its response is too large. The request was not carried out.
     case tooLarge(String)
     /// etcd has refused the request for another reason, and has not carried it out.
     case refused(String)
@@ -145,7 +145,7 @@ public enum EtcdError: Error, Sendable, Equatable {
 extension EtcdError: CustomStringConvertible {
     public var description: String {
         switch self {
-        case .noAnswer(let reason): "etcd does not answer: \(reason)"
+        case .noResponse(let reason): "etcd does not answer: \(reason)"
         case .full(let reason): "etcd has no space left: \(reason)"
         case .tooLarge(let reason): "a request to etcd is too large: \(reason)"
         case .refused(let reason): "etcd has refused a request: \(reason)"

@@ -63,7 +63,7 @@ public final class EtcdMetadataLog: MetadataLog {
     /// Reads the id of the cluster, which the first broker of the cluster stores.
     ///
     /// - Parameters:
-    ///   - candidate: is the answer if there is no id yet.
+    ///   - candidate: is the response if there is no id yet.
     ///   - mayStore: whether the candidate is stored then.
     ///   - then: runs when etcd has answered, however long that takes.
     public func takeClusterID(_ candidate: String, mayStore: Bool, then: @escaping (String) -> Void) {
@@ -112,7 +112,7 @@ public final class EtcdMetadataLog: MetadataLog {
         MetadataRecovery(client, reader.keys, LogReplacement(source), if: .lacks(source.newest), then: then)
             .run(isTrial: isTrial) { [reader] in
                 guard reader.newest == source.newest else { return .outdated }
-                // An answer from before the loss may still be on its way, and would put this broker ahead of its own recovery.
+                // A response from before the loss may still be on its way, and would put this broker ahead of its own recovery.
                 reader.stop(.otherHistory("it lacks record \(source.newest.position.offset)"))
                 return nil
             }

@@ -3,7 +3,7 @@ import Metadata
 /// Judges whether etcd still has the log that this broker has followed. An etcd that was restored from a backup lacks
 /// entries, or has others in their place.
 struct LogHistory {
-    /// How many looks in a row must find that etcd lacks entries before that is believed: an answer may be an old one.
+    /// How many looks in a row must find that etcd lacks entries before that is believed: a response may be an old one.
     private static let looksThatProve = 10
 
     /// An entry that an earlier run has delivered, and that the log therefore has to contain; nil once that is checked.

@@ -105,7 +105,7 @@ final class LogReader {
             switch result {
             case .success(let response): take(response, behind: asked)
             case .failure where pageSize > 1:
-                // The answer was too large.
+                // The response was too large.
                 pageSize = max(1, pageSize / 4)
                 look()
             case .failure: lookLater()
@@ -128,9 +128,9 @@ final class LogReader {
         }
     }
 
-    /// Reads the answer to the operations of a look, which may have been part of another transaction.
+    /// Reads the response to the operations of a look, which may have been part of another transaction.
     ///
-    /// - Returns: nil if the answer cannot be read or comes from another log. The reader has stopped then.
+    /// - Returns: nil if the response cannot be read or comes from another log. The reader has stopped then.
     func view(_ response: EtcdResponse, behind asked: AppliedEntry) -> LogView? {
         let view: LogView
         do throws(StoredValueError) {

@@ -27,7 +27,7 @@ public final class LogRemoval {
     public func remove(upTo newest: AppliedEntry, then: @escaping (Bool) -> Void) {
         let transaction = EtcdTransaction(if: [keys.headIs(newest)], [.delete(.under(keys.prefix))])
         client.run(transaction) { [self] result in
-            // An earlier attempt may have succeeded without an answer.
+            // An earlier attempt may have succeeded without a response.
             if (try? result.get())?.conditionsHeld == true { then(true) } else { hasLog { then(!$0) } }
         }
     }

@@ -15,7 +15,7 @@ struct LogView {
         [.read(EtcdKeys(keys.head)), .read(keys.entries(from: offset), limit: limit)]
     }
 
-    /// Reads the answer to `operations`.
+    /// Reads the response to `operations`.
     init(_ response: EtcdResponse) throws(StoredValueError) {
         guard response.reads.count == 2 else { throw .malformed(.truncated) }
         head = if let value = response.reads[0].first?.value { try AppliedEntry(value) } else { .none }

@@ -27,7 +27,7 @@ final class Proposer {
     }
 
     private let reader: LogReader
-    private let turn: Turn
+    private let turn: FairnessLease
     /// The proposal under way. No entry behind its predecessor has been delivered.
     private var current: Proposal?
 
@@ -36,7 +36,7 @@ final class Proposer {
 
     init(_ reader: LogReader) {
         self.reader = reader
-        turn = Turn(reader.client, reader.keys)
+        turn = FairnessLease(reader.client, reader.keys)
     }
 
     /// Proposes records behind the newest entry that the reader has delivered.
@@ -117,7 +117,7 @@ final class Proposer {
             guard let proposal = current, proposal.entry.id == id else { return }
             switch result {
             case .success(let response): take(response, proposal)
-            case .failure(.noAnswer):
+            case .failure(.noResponse):
                 if PlantedBug.unknownProposalTakenForStored.isOn {
                     return end(id, .stored(proposal.entry.applied.position))
                 }
@@ -180,7 +180,7 @@ final class Proposer {
     private static func outcome(of error: EtcdError) -> ProposalOutcome {
         switch error {
         case .full, .tooLarge: .refused("\(error)")
-        case .noAnswer, .refused: .failed("\(error)")
+        case .noResponse, .refused: .failed("\(error)")
         }
     }
 }

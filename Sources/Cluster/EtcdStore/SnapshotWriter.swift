@@ -108,7 +108,7 @@ final class SnapshotWriter {
                 (erases ? deletions(by: snapshot.newest.endOffset) : []) + [.put(key: key, value: snapshot.encoded)],
                 otherwise: [.read(EtcdKeys(key))])
             run(transaction) { [self] response in
-                // If it exists, another broker was faster, or an earlier attempt has succeeded without an answer.
+                // If it exists, another broker was faster, or an earlier attempt has succeeded without a response.
                 let exists = response.conditionsHeld || response.reads.first?.isEmpty == false
                 if exists {
                     then()

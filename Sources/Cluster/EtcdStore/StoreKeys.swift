@@ -17,7 +17,7 @@ struct StoreKeys: Sendable {
     /// How much was recovered of the logs that etcd has lost; see `FormerLogs`.
     var formerLogs: String { prefix + "former-logs" }
 
-    /// The broker that may append, if there is such a key; see `Turn`.
+    /// The broker that may append, if there is such a key; see `FairnessLease`.
     var turn: String { prefix + "turn" }
 
     /// Holds if an entry is the newest one.

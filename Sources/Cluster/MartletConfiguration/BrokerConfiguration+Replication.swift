@@ -8,7 +8,7 @@ extension BrokerConfiguration {
         public let fetchMinimumBytes: Int
         /// For one partition.
         public let fetchMaximumBytes: Int
-        /// For one answer.
+        /// For one response.
         public let fetchResponseMaximumBytes: Int
         public let fetchBackoff: Int64
         /// The partitions of a log directory that takes longer for a write or sync go to other brokers.

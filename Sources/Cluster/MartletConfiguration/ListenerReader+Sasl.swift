@@ -149,7 +149,7 @@ extension ListenerReader {
         let key = "sasl.oauthbearer.jwks.endpoint.url"
         guard let url = text(key) else { return nil }
         if url.hasPrefix("http://") {
-            warn(own.name(of: key), "is not https: whoever can change the answer can log in as anybody")
+            warn(own.name(of: key), "is not https: whoever can change the response can log in as anybody")
         } else if !url.hasPrefix("https://"), !url.hasPrefix("file:/") {
             fail(own.name(of: key), "must begin with https://, http:// or file:/")
         }

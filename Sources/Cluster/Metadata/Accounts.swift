@@ -1,6 +1,6 @@
 import Bytes
-import MartletCollections
 import Cryptography
+import MartletCollections
 import SASL
 
 /// The users and delegation tokens of a cluster.

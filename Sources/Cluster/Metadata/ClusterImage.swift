@@ -68,7 +68,7 @@ public struct ClusterImage: Sendable, Equatable {
 
     /// The broker that does what nobody asks for, and that clients take for the controller: the one with the lowest id among
     /// those that are not fenced. `none` if all are fenced.
-    public var caretaker: NodeID { brokers.values.filter { !$0.isFenced }.map(\.id).min() ?? .none }
+    public var controllerID: NodeID { brokers.values.filter { !$0.isFenced }.map(\.id).min() ?? .none }
 
     /// Whether a broker is registered, and neither fenced nor stopping.
     public func isActive(_ id: NodeID) -> Bool { brokers[id]?.isActive ?? false }

@@ -5,11 +5,11 @@ public enum MirrorRecord: Sendable, Equatable {
     /// A new mirror, or all settings of one.
     case settings(mirror: String, [String: String])
     case removal(mirror: String)
-    case topic(UUID, CopiedTopic)
-    case notes(UUID, partition: Int32, CopyNotes)
-    case rule(mirror: String, CopiedRule, isHeld: Bool)
+    case topic(UUID, MirroredTopic)
+    case notes(UUID, partition: Int32, MirroredPartitionState)
+    case rule(mirror: String, MirroredRule, isHeld: Bool)
     /// The ids of the clusters that a rule has come through, with commas between them; nil if it is this cluster's own.
-    case ruleOrigins(CopiedRule, String?)
+    case ruleOrigins(MirroredRule, String?)
     /// The same for the schemas that a mirror copies as they are.
     case schemaOrigins(mirror: String, String)
 
@@ -72,7 +72,7 @@ extension MirrorRecord {
         case .ruleOrigins(let rule, let origins):
             MirrorRecord.rule(mirror: "/" + (origins ?? ""), rule, isHeld: origins != nil).encode(into: &writer)
         case .schemaOrigins(let mirror, let origins):
-            MirrorRecord.topic(.zero, CopiedTopic(mirror: mirror, sourceName: origins, sourceID: .zero)).encode(
+            MirrorRecord.topic(.zero, MirroredTopic(mirror: mirror, sourceName: origins, sourceID: .zero)).encode(
                 into: &writer)
         }
     }
@@ -88,13 +88,13 @@ extension MirrorRecord {
         case .removal: self = .removal(mirror: try cursor.field())
         case .topic:
             let id = try cursor.uuid()
-            var topic = try CopiedTopic(mirror: cursor.field(), sourceName: cursor.field(), sourceID: cursor.uuid())
+            var topic = try MirroredTopic(mirror: cursor.field(), sourceName: cursor.field(), sourceID: cursor.uuid())
             let count = try cursor.int32()
             topic.promotedPartitions = count < 0 ? nil : count
             self = id.isZero ? .schemaOrigins(mirror: topic.mirror, topic.sourceName) : .topic(id, topic)
-        case .notes: self = try .notes(cursor.uuid(), partition: cursor.int32(), CopyNotes(from: &cursor))
+        case .notes: self = try .notes(cursor.uuid(), partition: cursor.int32(), MirroredPartitionState(from: &cursor))
         case .rule:
-            let (mirror, rule, isHeld) = try (cursor.field(), CopiedRule(from: &cursor), cursor.bool())
+            let (mirror, rule, isHeld) = try (cursor.field(), MirroredRule(from: &cursor), cursor.bool())
             if mirror.utf8.first == UInt8(ascii: "/") {
                 self = .ruleOrigins(rule, isHeld ? String(decoding: mirror.utf8.dropFirst(), as: UTF8.self) : nil)
             } else {
@@ -105,7 +105,7 @@ extension MirrorRecord {
     }
 }
 
-extension CopyNotes {
+extension MirroredPartitionState {
     fileprivate func encode(into writer: inout ByteWriter) {
         writer.writeOptionalField(halt)
         writer.writeUnsignedVarint(UInt32(gaps.count))
@@ -131,16 +131,16 @@ extension CopyNotes {
         }
         guard try cursor.bool() else { return }
         let (offset, sourceEnd) = try (cursor.int64(), cursor.int64())
-        guard (0...CopyEnd.offsetLimit).contains(offset) else { throw .invalidNumber }
+        guard (0...MirrorEnd.offsetLimit).contains(offset) else { throw .invalidNumber }
         let transactions = try cursor.elements(minimumSize: 18) { cursor throws(DecodeError) in
-            try CopyEnd.Transaction(
+            try MirrorEnd.Transaction(
                 producerID: cursor.int64(), producerEpoch: cursor.int16(), firstOffset: cursor.int64())
         }
-        end = CopyEnd(offset: offset, sourceEndOffset: sourceEnd, openTransactions: transactions)
+        end = MirrorEnd(offset: offset, sourceEndOffset: sourceEnd, openTransactions: transactions)
     }
 }
 
-extension CopiedRule {
+extension MirroredRule {
     var encoded: [UInt8] {
         var writer = ByteWriter()
         encode(into: &writer)

@@ -2,7 +2,7 @@ public import Bytes
 import MartletCollections
 
 /// A topic that a mirror copies, or has copied, from another cluster.
-public struct CopiedTopic: Sendable, Equatable {
+public struct MirroredTopic: Sendable, Equatable {
     /// The mirror's name. The mirror of a promoted topic may be gone.
     public var mirror: String
     public var sourceName: String
@@ -11,7 +11,7 @@ public struct CopiedTopic: Sendable, Equatable {
     /// How many partitions the topic had when it was promoted; nil until then. Later ones are no copies.
     public var promotedPartitions: Int32?
 
-    /// Whether the copying has ended for good. Each partition takes records once its `CopyNotes.end` is set.
+    /// Whether the copying has ended for good. Each partition takes records once its `MirroredPartitionState.end` is set.
     public var isPromoted: Bool { promotedPartitions != nil }
 
     public init(mirror: String, sourceName: String, sourceID: UUID) {
@@ -20,18 +20,18 @@ public struct CopiedTopic: Sendable, Equatable {
 }
 
 /// What the leaders of a copied partition have found, and the next leader has to know.
-public struct CopyNotes: Sendable, Equatable {
+public struct MirroredPartitionState: Sendable, Equatable {
     /// Why nothing more can be copied.
     public var halt: String?
     /// Offsets that the source had deleted before they were copied, the oldest first.
     public var gaps: [Range<Int64>] = []
-    public var end: CopyEnd?
+    public var end: MirrorEnd?
 
     public init() {}
 }
 
-/// Where the copy of a promoted partition ends. An abort marker for each open transaction follows there, and then a `CopyEndMarker`.
-public struct CopyEnd: Sendable, Equatable {
+/// Where the copy of a promoted partition ends. An abort marker for each open transaction follows there, and then a `MirrorEndMarker`.
+public struct MirrorEnd: Sendable, Equatable {
     public struct Transaction: Sendable, Equatable {
         public let producerID: Int64
         public let producerEpoch: Int16
@@ -60,7 +60,7 @@ public struct CopyEnd: Sendable, Equatable {
 }
 
 /// An ACL or a quota that a mirror has copied, and removes when the source does not have it any more.
-public enum CopiedRule: Sendable, Hashable {
+public enum MirroredRule: Sendable, Hashable {
     case acl(AclBinding)
     case quota(ClientQuotaEntity, key: String)
 }
@@ -70,26 +70,28 @@ public struct MirrorsImage: Sendable, Equatable {
     /// The settings of each mirror, secrets included, by its name.
     public private(set) var settings: [String: [String: String]] = [:]
     /// By the topics' ids in this cluster.
-    public private(set) var topics: PersistentMap<UUID, CopiedTopic> = [:]
-    private var notes: PersistentMap<UUID, [Int32: CopyNotes]> = [:]
-    private var rules: [String: Set<CopiedRule>] = [:]
-    private var ruleOrigins: PersistentMap<CopiedRule, String> = [:]
+    public private(set) var topics: PersistentMap<UUID, MirroredTopic> = [:]
+    private var notes: PersistentMap<UUID, [Int32: MirroredPartitionState]> = [:]
+    private var rules: [String: Set<MirroredRule>] = [:]
+    private var ruleOrigins: PersistentMap<MirroredRule, String> = [:]
     /// By mirror: the ids of the clusters that its schemas have come through, with commas between them.
     public private(set) var schemaOrigins: [String: String] = [:]
 
     /// Whether the value of a mirror's setting is never shown again.
     public static func isSecret(_ key: String) -> Bool { ["ssl.", "sasl.", "schemas."].contains(where: key.hasPrefix) }
 
-    public func notes(of topic: UUID, _ partition: Int32) -> CopyNotes { notes[topic]?[partition] ?? CopyNotes() }
+    public func notes(of topic: UUID, _ partition: Int32) -> MirroredPartitionState {
+        notes[topic]?[partition] ?? MirroredPartitionState()
+    }
 
-    public func rules(of mirror: String) -> Set<CopiedRule> { rules[mirror] ?? [] }
+    public func rules(of mirror: String) -> Set<MirroredRule> { rules[mirror] ?? [] }
 
     /// The mirrors that remove a rule when their sources do, sorted.
-    public func holders(of rule: CopiedRule) -> [String] { rules.filter { $0.value.contains(rule) }.keys.sorted() }
+    public func holders(of rule: MirroredRule) -> [String] { rules.filter { $0.value.contains(rule) }.keys.sorted() }
 
     /// The ids of the clusters that a rule has come through, with commas between them; nil for a rule of this cluster. They are kept
     /// for as long as the rule exists, also when its mirror was promoted or deleted.
-    public func origins(of rule: CopiedRule) -> String? { ruleOrigins[rule] }
+    public func origins(of rule: MirroredRule) -> String? { ruleOrigins[rule] }
 
     /// The offset from which on the partition takes this cluster's records: `max` while it is being copied, nil if it never was.
     public func firstOwnOffset(of topic: UUID, _ partition: Int32) -> Int64? {
@@ -127,7 +129,7 @@ public struct MirrorsImage: Sendable, Equatable {
         }
     }
 
-    mutating func removeOrigins(of rule: CopiedRule) {
+    mutating func removeOrigins(of rule: MirroredRule) {
         if ruleOrigins[rule] != nil { ruleOrigins[rule] = nil }
     }
 
@@ -160,7 +162,7 @@ public struct MirrorsImage: Sendable, Equatable {
 
 extension ClusterImage {
     /// The topics that a mirror copies or has copied, by name.
-    public func copies(of mirror: String) -> [(topic: TopicImage, copy: CopiedTopic)] {
+    public func copies(of mirror: String) -> [(topic: TopicImage, copy: MirroredTopic)] {
         mirrors.topics.filter { $0.value.mirror == mirror }.compactMap { id, copy in topics[id].map { ($0, copy) } }
             .sorted { $0.topic.name < $1.topic.name }
     }

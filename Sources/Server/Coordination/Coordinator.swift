@@ -250,7 +250,7 @@ public final class Coordinator<Machine: CoordinatorMachine> {
 
     // MARK: Answers
 
-    /// Returns the answers that became due since the last call, in order.
+    /// Returns the responses that became due since the last call, in order.
     @inlinable public func takeAnswers() -> [Answer] {
         defer { answers.removeAll() }
         return answers

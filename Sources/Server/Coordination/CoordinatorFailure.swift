@@ -6,12 +6,12 @@ public enum CoordinatorFailure: Error, Sendable, Hashable {
     case loading
     /// The coordinator's log takes no records at the moment.
     case notStored
-    /// The answer needs a record that is larger than the log accepts.
+    /// The response needs a record that is larger than the log accepts.
     case tooLarge
     /// The coordinator is not on this broker, or no longer.
     case notHere
 
-    /// The error code of the answer to a client.
+    /// The error code of the response to a client.
     public var errorCode: ErrorCode {
         switch self {
         case .loading: .coordinatorLoadInProgress

@@ -3,7 +3,7 @@ public struct ProducerIDAndEpoch: Sendable, Hashable {
     public var id: Int64
     public var epoch: Int16
 
-    /// What requests and answers have where they name no producer.
+    /// What requests and responses have where they name no producer.
     public static let unknown = ProducerIDAndEpoch(id: -1, epoch: -1)
 
     public init(id: Int64, epoch: Int16) {

@@ -18,7 +18,7 @@ public final class DiskScheduler {
     /// processor's cache.
     private static let earlyWriteBytes = 256 << 10
 
-    let shard: Shard
+    let shard: EventLoop
     let pool: BlockingPool
     var directories: [DirectoryState] = []
     private var staged: [any DiskClient] = []
@@ -40,7 +40,7 @@ public final class DiskScheduler {
     /// Counts for the metrics: writes, bytes, and the times of the sync rounds.
     public internal(set) var statistics = DiskStatistics()
 
-    public init(shard: Shard, pool: BlockingPool, syncThreads: [SyncThread]) {
+    public init(shard: EventLoop, pool: BlockingPool, syncThreads: [SyncThread]) {
         self.shard = shard
         self.pool = pool
         directories = syncThreads.map { DirectoryState(syncThread: $0.mailbox) }

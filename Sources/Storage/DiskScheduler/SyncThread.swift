@@ -31,13 +31,13 @@ public struct SyncOutcome: Sendable {
 /// Syncs the logs of one log directory, one round at a time: what arrives during a round joins the next (group commit).
 public struct SyncThread: Sendable {
     let mailbox: Mailbox<SyncMessage>
-    private let handle: ShardHandle
+    private let handle: EventLoopHandle
 
     /// Starts the thread for the directory with this index.
     ///
     /// - Parameter volume: the file system that holds the directory. It must have been opened before the first write.
     public init(directory index: Int, on volume: any Volume) throws(SystemError) {
-        (handle, mailbox) = try Shard.start(name: "sync-\(index)", receiving: SyncMessage.self) { loop, inbox in
+        (handle, mailbox) = try EventLoop.start(name: "sync-\(index)", receiving: SyncMessage.self) { loop, inbox in
             let rounds = SyncLoop(loop, directory: index, on: volume)
             inbox.open { rounds.receive($0) }
         }
@@ -56,7 +56,7 @@ private final class SyncLoop {
     private var rounds: SyncRounds
     private let index: Int
 
-    init(_ loop: Shard, directory index: Int, on volume: any Volume) {
+    init(_ loop: EventLoop, directory index: Int, on volume: any Volume) {
         self.index = index
         rounds = SyncRounds(on: volume)
         // The shard holds this closure, which keeps the sync loop alive.

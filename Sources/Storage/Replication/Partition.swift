@@ -209,7 +209,7 @@ public final class Partition {
         // The sizes of batches that this broker has not appended as a leader are not known, nor those that a marker
         // makes stable.
         consumers.moved(to: target, bytes: bytes > 0 && !hasEndedTransaction ? bytes : .max)
-        // Followers hear of it with their next answer, and need not be answered at once.
+        // Followers hear of it with their next response, and need not be answered at once.
         followers.moved(to: log.writtenOffset, bytes: 0)
     }
 

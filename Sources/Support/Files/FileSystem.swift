@@ -1,5 +1,5 @@
 /// What the storage engine needs of a disk. `RealFileSystem` is Linux; `SimulatedFileSystem` is a model of it that forgets
-/// what was not synced when it crashes. Calls block: they run on a shard only where they are known to be short.
+/// what was not synced when it crashes. Calls block: they run on an event loop only where they are known to be short.
 public protocol FileSystem: Sendable {
     func open(_ path: String, _ mode: OpenMode) throws(FileError) -> any File
     /// Creates the directory and those above it that are missing.
@@ -97,7 +97,7 @@ public struct FileError: Error, Sendable, Equatable {
     /// ENFILE or EMFILE: goes away when files are closed.
     public var isOutOfDescriptors: Bool { code == 23 || code == 24 }
     /// Out of space or of descriptors: nothing is broken, and a later attempt may succeed.
-    public var passes: Bool { isOutOfSpace || isOutOfDescriptors }
+    public var isTransient: Bool { isOutOfSpace || isOutOfDescriptors }
     /// ENOENT.
     public var isMissing: Bool { code == 2 }
     /// ENOTDIR: what the path has above its last part is a file.

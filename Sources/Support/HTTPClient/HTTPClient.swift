@@ -1,11 +1,11 @@
 import CCurl
 public import Runtime
 
-/// Sends HTTP requests from a shard, without blocking it. Connections are kept for later requests.
+/// Sends HTTP requests from an event loop, without blocking it. Connections are kept for later requests.
 ///
-/// It belongs to the thread of its shard, and closes when the shard ends.
+/// It belongs to the thread of its event loop, and closes when the event loop ends.
 public final class HTTPClient {
-    private let shard: Shard
+    private let eventLoop: EventLoop
     private var library: OpaquePointer?
     private var nextNumber: UInt64 = 1
     private var exchanges: [UInt64: HTTPExchange] = [:]
@@ -17,24 +17,24 @@ public final class HTTPClient {
     private var streaming: [HTTPExchange] = []
 
     /// Loads the library with the first client of the process.
-    public init(on shard: Shard) throws(HTTPClientError) {
-        self.shard = shard
+    public init(on eventLoop: EventLoop) throws(HTTPClientError) {
+        self.eventLoop = eventLoop
         if let reason = martlet_curl_load() {
             throw HTTPClientError("libcurl cannot be loaded (Debian package libcurl4): \(String(cString: reason))")
         }
         library = martlet_curl_open(Unmanaged.passUnretained(self).toOpaque(), HTTPClient.callbacks)
         if library == nil { throw HTTPClientError("libcurl has no memory") }
-        shard.onEnd { [weak self] in self?.close() }
+        eventLoop.onEnd { [weak self] in self?.close() }
     }
 
     deinit { close() }
 
-    /// Ends all requests without an answer.
+    /// Ends all requests without a response.
     public func close() {
         guard let library else { return }
         for exchange in exchanges.values { exchange.release(library) }
         exchanges = [:]
-        if let timer { shard.cancel(timer) }
+        if let timer { eventLoop.cancel(timer) }
         for watch in watches.values { watch.cancel() }
         watches = [:]
         martlet_curl_close(library)
@@ -44,19 +44,21 @@ public final class HTTPClient {
     /// Sends a request.
     ///
     /// - Parameters:
-    ///   - stream: gets the parts of the body as they arrive. Without it the answer has the whole body.
-    ///   - then: runs once, in a later call of the shard's loop, unless the exchange is cancelled.
+    ///   - stream: gets the parts of the body as they arrive. Without it the response has the whole body.
+    ///   - then: runs once, in a later call of the event loop's loop, unless the exchange is cancelled.
     @discardableResult
     public func send(
         _ request: HTTPClientRequest, stream: (([UInt8]) -> Void)? = nil,
-        then: @escaping (Result<HTTPAnswer, HTTPClientError>) -> Void
+        then: @escaping (Result<HTTPClientResponse, HTTPClientError>) -> Void
     ) -> HTTPExchange {
         let exchange = HTTPExchange(self, number: nextNumber, request, stream: stream, then: then)
         nextNumber += 1
         if let library, exchange.begin(library) {
             exchanges[exchange.number] = exchange
         } else {
-            shard.perform { exchange.end(.failure(HTTPClientError("libcurl refuses the request to \(request.url)"))) }
+            eventLoop.perform {
+                exchange.end(.failure(HTTPClientError("libcurl refuses the request to \(request.url)")))
+            }
         }
         return exchange
     }
@@ -87,14 +89,14 @@ public final class HTTPClient {
             watch.change(to: events)
         } else {
             // Without a watch the request ends when its time is over.
-            watches[descriptor] = try? shard.watch(descriptor, for: events) { [unowned self] events in
+            watches[descriptor] = try? eventLoop.watch(descriptor, for: events) { [unowned self] events in
                 work { martlet_curl_ready($0, descriptor, Int32(events.rawValue)) }
             }
         }
     }
 
     private func setTimer(_ milliseconds: Int) {
-        if let timer { shard.cancel(timer) }
+        if let timer { eventLoop.cancel(timer) }
         timer = nil
         timerNumber += 1
         let number = timerNumber
@@ -104,9 +106,9 @@ public final class HTTPClient {
             work { martlet_curl_timeout($0) }
         }
         if milliseconds == 0 {
-            shard.perform(action)
+            eventLoop.perform(action)
         } else if milliseconds > 0 {
-            timer = shard.schedule(after: .milliseconds(Int64(milliseconds)), action)
+            timer = eventLoop.schedule(after: .milliseconds(Int64(milliseconds)), action)
         }
     }
 
@@ -124,7 +126,7 @@ public final class HTTPClient {
         streaming = []
         for exchange in parts { exchange.deliverPart() }
         var result = martlet_curl_result()
-        // Whoever got a part or an answer may have closed the client.
+        // Whoever got a part or a response may have closed the client.
         while let library = self.library, martlet_curl_next(library, &result) {
             guard let exchange = exchanges.removeValue(forKey: result.number) else { continue }
             let outcome = exchange.outcome(result)

@@ -8,12 +8,12 @@ public struct HTTPClientRequest: Sendable {
     public var body: [UInt8]?
     public var headers: [(name: String, value: String)] = []
     public var connectTimeout = Interval.seconds(1)
-    /// How long everything may take; nil for a request whose answer does not end.
+    /// How long everything may take; nil for a request whose response does not end.
     public var timeout: Interval?
     public var tls = TLSFiles()
     /// Certificates in PEM by which the server is checked, in place of the file `tls.authorities`.
     public var authorities: String?
-    /// How many bytes of the answer are kept at a time.
+    /// How many bytes of the response are kept at a time.
     public var largestBody = 256 << 20
 
     public init(url: String, body: [UInt8]? = nil, timeout: Interval?) {
@@ -53,7 +53,7 @@ public struct TLSFiles: Sendable, Equatable {
     }
 }
 
-public struct HTTPAnswer: Sendable, Equatable {
+public struct HTTPClientResponse: Sendable, Equatable {
     public var status: Int
     /// Empty if the body was streamed.
     public var body: [UInt8]
@@ -66,7 +66,7 @@ public struct HTTPAnswer: Sendable, Equatable {
     }
 }
 
-/// A request, and its answer as far as it has arrived.
+/// A request, and its response as far as it has arrived.
 public final class HTTPExchange {
     let number: UInt64
     /// The part of the body that nobody has got yet.
@@ -77,13 +77,13 @@ public final class HTTPExchange {
     private let body: UnsafeMutableRawBufferPointer
     private var handle: OpaquePointer?
     private var stream: (([UInt8]) -> Void)?
-    private var then: ((Result<HTTPAnswer, HTTPClientError>) -> Void)?
+    private var then: ((Result<HTTPClientResponse, HTTPClientError>) -> Void)?
 
     var isStreamed: Bool { stream != nil }
 
     init(
         _ client: HTTPClient, number: UInt64, _ request: HTTPClientRequest, stream: (([UInt8]) -> Void)?,
-        then: @escaping (Result<HTTPAnswer, HTTPClientError>) -> Void
+        then: @escaping (Result<HTTPClientResponse, HTTPClientError>) -> Void
     ) {
         self.client = client
         self.number = number
@@ -145,9 +145,9 @@ public final class HTTPExchange {
         return true
     }
 
-    func outcome(_ result: martlet_curl_result) -> Result<HTTPAnswer, HTTPClientError> {
+    func outcome(_ result: martlet_curl_result) -> Result<HTTPClientResponse, HTTPClientError> {
         if let error = result.error { return .failure(HTTPClientError(String(cString: error))) }
-        var answer = HTTPAnswer(status: Int(result.status), body: received)
+        var answer = HTTPClientResponse(status: Int(result.status), body: received)
         answer.redirect = result.redirect.map { String(cString: $0) }
         return .success(answer)
     }
@@ -159,7 +159,7 @@ public final class HTTPExchange {
         stream?(part)
     }
 
-    func end(_ outcome: Result<HTTPAnswer, HTTPClientError>) {
+    func end(_ outcome: Result<HTTPClientResponse, HTTPClientError>) {
         let then = self.then
         (self.stream, self.then) = (nil, nil)
         then?(outcome)

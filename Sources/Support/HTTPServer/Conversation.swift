@@ -64,7 +64,7 @@ final class Conversation {
         case .route(let route, let parameters):
             let headers = connection.headers
             if let length = headers["Content-Length"].flatMap({ UInt64($0) }), length > UInt64(route.maximumBodyBytes) {
-                // Many clients read no answer before they have sent everything, so the routes' own answer waits for that.
+                // Many clients read no response before they have sent everything, so the routes' own response waits for that.
                 isTooLarge = core.routes.bodyTooLarge != nil && length <= Conversation.maximumOverflow
                 if !isTooLarge { return refuse(.contentTooLarge, connection) }
             }
@@ -73,7 +73,7 @@ final class Conversation {
         }
     }
 
-    /// Adds bytes to the body. A body beyond the limit is read and dropped, since the answer can only be sent after its
+    /// Adds bytes to the body. A body beyond the limit is read and dropped, since the response can only be sent after its
     /// end. Returns false if the body takes too long, or is far too large.
     private func append(_ bytes: UnsafeRawBufferPointer, limit: Int) -> Bool {
         guard MonotonicTime.current() - beginning < core.limits.bodyTimeout else { return false }
@@ -103,7 +103,7 @@ final class Conversation {
             if core.reserve(body.count) {
                 reservedBytes = body.count
             } else {
-                response = .text("Too many large answers are being sent.\n", status: .serviceUnavailable)
+                response = .text("Too many large responses are being sent.\n", status: .serviceUnavailable)
             }
         }
         return connection.send(response, closing: core.isStopping)

@@ -1,23 +1,23 @@
 import Synchronization
 
-/// Takes the answer to one request, at once or later, from any thread. Until then the connection is suspended, and the
-/// server handles other connections. If a responder is released without an answer, the request is answered with status
+/// Takes the response to one request, at once or later, from any thread. Until then the connection is suspended, and the
+/// server handles other connections. If a responder is released without a response, the request is answered with status
 /// 500.
 public final class HTTPResponder: Sendable {
     private let exchange: Exchange
 
     init(_ exchange: Exchange) { self.exchange = exchange }
 
-    deinit { exchange.answer(.text("No answer was given.\n", status: .internalServerError)) }
+    deinit { exchange.answer(.text("No response was given.\n", status: .internalServerError)) }
 
-    /// Answers the request. Returns false if the answer comes too late, because there was another one or the server
+    /// Answers the request. Returns false if the response comes too late, because there was another one or the server
     /// stops.
     @discardableResult
     public func respond(_ response: HTTPResponse) -> Bool { exchange.answer(response) }
 }
 
 /// A request that was given to a handler: *awaited* until the handler has returned → *suspended* until there is an
-/// answer → *answered* until the server's thread sends the answer → *sent* → *ended*.
+/// answer → *answered* until the server's thread sends the response → *sent* → *ended*.
 final class Exchange: Sendable {
     private enum State {
         case awaited
@@ -45,7 +45,7 @@ final class Exchange: Sendable {
         return isTaken
     }
 
-    /// Returns the answer. If there is none yet, returns nil and suspends the connection until there is one.
+    /// Returns the response. If there is none yet, returns nil and suspends the connection until there is one.
     func takeAnswer(orSuspend connection: LibraryConnection) -> HTTPResponse? {
         state.withLock { state in
             switch state {
@@ -58,7 +58,7 @@ final class Exchange: Sendable {
                 state = .suspended(connection)
                 return nil
             case .suspended, .sent, .ended:
-                preconditionFailure("a suspended or answered connection does not ask for its answer")
+                preconditionFailure("a suspended or answered connection does not ask for its response")
             }
         }
     }

@@ -1,4 +1,4 @@
-/// An answer to a request.
+/// A response to a request.
 public struct HTTPResponse: Sendable {
     public enum Body: Sendable {
         case bytes([UInt8])

@@ -4,7 +4,7 @@ public struct HTTPRoutes: Sendable {
     /// not block.
     public typealias Handler = @Sendable (HTTPRequest, HTTPResponder) -> Void
 
-    /// The answer to a request whose body is too large, instead of status 413 with a sentence.
+    /// The response to a request whose body is too large, instead of status 413 with a sentence.
     public var bodyTooLarge: HTTPResponse?
     private var routes: [HTTPRoute] = []
 

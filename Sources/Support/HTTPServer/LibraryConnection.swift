@@ -3,7 +3,7 @@ import Runtime
 
 /// A connection of the library. Any thread may have the value, but its functions have rules of their own.
 struct LibraryConnection: Sendable, Hashable {
-    /// The library's pointer to the connection. It is stored as a number, so that the thread that has the answer can
+    /// The library's pointer to the connection. It is stored as a number, so that the thread that has the response can
     /// resume the connection.
     private let address: Int
 

@@ -14,7 +14,7 @@ final class ServerCore: Sendable {
         var isStopping = false
         var connections = ConnectionTable()
         var shownCertificates: [LibraryConnection: HTTPCertificate] = [:]
-        /// The requests that handlers have, or whose answers are being sent.
+        /// The requests that handlers have, or whose responses are being sent.
         var exchanges: [ObjectIdentifier: Exchange] = [:]
         var statistics = HTTPStatistics()
         var unsentBytes = 0
@@ -42,7 +42,7 @@ final class ServerCore: Sendable {
         }
     }
 
-    /// Counts the body of a large answer, until `release`. Returns false if there are too many already.
+    /// Counts the body of a large response, until `release`. Returns false if there are too many already.
     func reserve(_ bytes: Int) -> Bool {
         state.withLock { state in
             guard state.unsentBytes <= limits.unsentBytes else { return false }

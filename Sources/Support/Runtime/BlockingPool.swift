@@ -39,16 +39,16 @@ public final class BlockingPool: Sendable {
     /// Runs the job on one of the pool's threads. Jobs start in order.
     public func submit(_ job: @escaping @Sendable () -> Void) throws(Refused) { try workers.submit(job) }
 
-    /// Takes no more jobs and blocks until the accepted ones are done and the threads have ended. Not for use on a shard.
+    /// Takes no more jobs and blocks until the accepted ones are done and the threads have ended. Not for use on an event loop.
     public func shutDown() {
         for thread in workers.stop() { thread.join() }
         Simulation.onThisThread?.wait { workers.isIdle }
     }
 }
 
-extension Shard {
-    /// Runs `job` on the pool and then `completion` with its result on this shard, in the input phase of a tick. If the
-    /// shard has ended by then, the result is dropped.
+extension EventLoop {
+    /// Runs `job` on the pool and then `completion` with its result on this event loop, in the input phase of a tick. If the
+    /// event loop has ended by then, the result is dropped.
     public func run<Result: Sendable>(
         on pool: BlockingPool, job: @escaping @Sendable () -> Result, then completion: @escaping (Result) -> Void
     ) throws(BlockingPool.Refused) {
@@ -64,7 +64,7 @@ extension Shard {
     }
 }
 
-/// Where another thread leaves a result for the shard that asked for it.
+/// Where another thread leaves a result for the event loop that asked for it.
 final class JobResult<Value: Sendable>: Sendable {
     private let value = Mutex<Value?>(nil)
 

@@ -58,11 +58,11 @@ extension Connection {
 
     /// Takes no input until then (throttling). A later moment replaces an earlier one, not the other way round.
     public func pauseReading(until moment: MonotonicTime) {
-        guard isOpen, moment > (pauseEnds ?? shard.now) else { return }
+        guard isOpen, moment > (pauseEnds ?? eventLoop.now) else { return }
         pauseEnds = moment
         stop(.paused)
-        if let pauseTimer { shard.cancel(pauseTimer) }
-        pauseTimer = shard.schedule(at: moment) { [unowned self] in
+        if let pauseTimer { eventLoop.cancel(pauseTimer) }
+        pauseTimer = eventLoop.schedule(at: moment) { [unowned self] in
             pauseTimer = nil
             pauseEnds = nil
             start(.paused)
@@ -73,7 +73,7 @@ extension Connection {
         guard !stops.contains(reason) else { return }
         stops.insert(reason)
         // Who does not read does not get its frame whole either.
-        shard.leaveOverdraft(self)
+        eventLoop.leaveOverdraft(self)
         markDirty()
     }
 
@@ -90,7 +90,7 @@ extension Connection {
     func continueInTheNextTick() {
         guard !isResumed else { return }
         isResumed = true
-        shard.resumed.append(self)
+        eventLoop.resumed.append(self)
     }
 
     /// Goes on with what was received before input was stopped.
@@ -115,19 +115,19 @@ extension Connection {
     }
 
     private func readIntoScratch(_ allowance: Int) {
-        guard !shard.scratch.isUsedUp else {
+        guard !eventLoop.scratch.isUsedUp else {
             if transport.hasBufferedInput { continueInTheNextTick() }
             return
         }
-        let room = shard.scratch.free
+        let room = eventLoop.scratch.free
         guard let base = room.baseAddress else { return }
         let prefixCount = input.prefixCount
         withUnsafeBytes(of: input.prefix) { base.copyMemory(from: $0.baseAddress.unsafelyUnwrapped, byteCount: 3) }
-        shard.pieces[0] = iovec(
+        eventLoop.pieces[0] = iovec(
             iov_base: base + prefixCount, iov_len: min(room.count - prefixCount, allowance))
-        guard let count = moved(transport.read(descriptor, shard.pieces, 1)) else { return }
+        guard let count = moved(transport.read(descriptor, eventLoop.pieces, 1)) else { return }
         input.prefixCount = 0
-        shard.scratch.take(prefixCount + count)
+        eventLoop.scratch.take(prefixCount + count)
         deliverScratch(base, prefixCount + count)
     }
 
@@ -136,17 +136,17 @@ extension Connection {
         if let full = input.frame, input.frameFilled == full.capacity { growFrame(full) }
         guard let buffer = input.frame else { return }
         let frameRoom = min(buffer.capacity, input.frameSize) - input.frameFilled
-        shard.pieces[0] = iovec(iov_base: buffer.base + input.frameFilled, iov_len: frameRoom)
+        eventLoop.pieces[0] = iovec(iov_base: buffer.base + input.frameFilled, iov_len: frameRoom)
         var pieceCount: Int32 = 1
-        let free = shard.scratch.free
-        if buffer.capacity >= input.frameSize, allowance > 0, !shard.scratch.isUsedUp {
-            shard.pieces[1] = iovec(iov_base: free.baseAddress, iov_len: min(free.count, allowance))
+        let free = eventLoop.scratch.free
+        if buffer.capacity >= input.frameSize, allowance > 0, !eventLoop.scratch.isUsedUp {
+            eventLoop.pieces[1] = iovec(iov_base: free.baseAddress, iov_len: min(free.count, allowance))
             pieceCount = 2
         }
-        guard let count = moved(transport.read(descriptor, shard.pieces, pieceCount)) else { return }
+        guard let count = moved(transport.read(descriptor, eventLoop.pieces, pieceCount)) else { return }
         input.frameFilled += min(count, frameRoom)
         let rest = count - min(count, frameRoom)
-        if rest > 0 { shard.scratch.take(rest) }
+        if rest > 0 { eventLoop.scratch.take(rest) }
         if input.frameFilled == input.frameSize {
             completeFrame(buffer, followedBy: free.baseAddress, rest)
         }
@@ -154,11 +154,11 @@ extension Connection {
 
     /// The bytes that a read brought; nil if it brought none, which has been dealt with then.
     private func moved(_ result: TransportResult) -> Int? {
-        shard.statistics.reads += 1
+        eventLoop.statistics.reads += 1
         switch result {
         case .bytes(let count):
-            shard.statistics.bytesReceived += count
-            lastActivity = shard.now
+            eventLoop.statistics.bytesReceived += count
+            lastActivity = eventLoop.now
             if transport.hasBufferedInput { continueInTheNextTick() }
             return count
         case .wantsInput: break
@@ -199,8 +199,8 @@ extension Connection {
     }
 
     func discardInput() {
-        if let buffer = input.frame { shard.retire(buffer) }
-        if let buffer = input.backlog { shard.retire(buffer) }
+        if let buffer = input.frame { eventLoop.retire(buffer) }
+        if let buffer = input.backlog { eventLoop.retire(buffer) }
         input.frame = nil
         input.backlog = nil
         input.prefixCount = 0
@@ -234,7 +234,7 @@ extension Connection {
                 hold()
                 break
             }
-            shard.statistics.framesReceived += 1
+            eventLoop.statistics.framesReceived += 1
             offset += 4 + length
         }
         return offset
@@ -243,17 +243,17 @@ extension Connection {
     /// Begins the time slice at the first call. When it is over, input stops until the next tick.
     private func hasTimeLeft(until end: inout MonotonicTime?) -> Bool {
         let now = MonotonicTime.current()
-        if end == nil { end = now + Shard.timeSlice }
+        if end == nil { end = now + EventLoop.timeSlice }
         guard let end, now >= end else { return true }
         stop(.yielded)
-        shard.perform { self.start(.yielded) }
+        eventLoop.perform { self.start(.yielded) }
         return false
     }
 
     private func hold() {
         stop(.held)
         // Resumed before it said that it holds: the next tick delivers the frame again.
-        if input.wasResumedInDelivery { shard.perform { self.start(.held) } }
+        if input.wasResumedInDelivery { eventLoop.perform { self.start(.held) } }
     }
 
     private func deliverScratch(_ base: UnsafeMutableRawPointer, _ count: Int) {
@@ -264,14 +264,14 @@ extension Connection {
     private func completeFrame(_ buffer: InputBuffer, followedBy rest: UnsafeMutableRawPointer?, _ restCount: Int) {
         input.frame = nil
         frameWindowStart = .distantFuture
-        shard.leaveOverdraft(self)
+        eventLoop.leaveOverdraft(self)
         markDirty()
         let size = input.frameSize
         guard deliver(buffer.base, size) == size else {
-            guard state == .open else { return shard.retire(buffer) }
+            guard state == .open else { return eventLoop.retire(buffer) }
             return keepBacklog(buffer, size, followedBy: rest, restCount)
         }
-        shard.retire(buffer)
+        eventLoop.retire(buffer)
         if let rest, restCount > 0 { deliverScratch(rest, restCount) }
     }
 
@@ -289,7 +289,7 @@ extension Connection {
         }
         input.backlog = nil
         if delivered < count { keep(buffer.base + start + delivered, count - delivered) }
-        shard.retire(buffer)
+        eventLoop.retire(buffer)
     }
 
     // MARK: - Keeping what is not delivered
@@ -299,7 +299,7 @@ extension Connection {
         guard state == .open else { return }
         markDirty()
         if !stops.isEmpty {
-            let buffer = shard.inputBuffers.take(count)
+            let buffer = eventLoop.inputBuffers.take(count)
             buffer.base.copyMemory(from: start, byteCount: count)
             input.backlog = buffer
             input.backlogOffset = 0
@@ -312,7 +312,7 @@ extension Connection {
             openFrameWindow()
         } else {
             input.frameSize = 4 + Int(Int32(bigEndian: start.loadUnaligned(as: Int32.self)))
-            let buffer = shard.inputBuffers.take(frameCapacity(filled: count))
+            let buffer = eventLoop.inputBuffers.take(frameCapacity(filled: count))
             buffer.base.copyMemory(from: start, byteCount: count)
             input.frame = buffer
             input.frameFilled = count
@@ -331,11 +331,11 @@ extension Connection {
             input.backlog = buffer
             return
         }
-        let joined = shard.inputBuffers.take(size + restCount)
+        let joined = eventLoop.inputBuffers.take(size + restCount)
         joined.base.copyMemory(from: buffer.base, byteCount: size)
         (joined.base + size).copyMemory(from: rest, byteCount: restCount)
         input.backlog = joined
-        shard.retire(buffer)
+        eventLoop.retire(buffer)
     }
 
     /// Room for a frame of which `filled` bytes came: never more than twice that, beyond a small step.
@@ -345,7 +345,7 @@ extension Connection {
 
     private func growFrame(_ buffer: InputBuffer) {
         let filled = input.frameFilled
-        input.frame = shard.inputBuffers.grow(buffer, filled: filled, to: frameCapacity(filled: filled))
+        input.frame = eventLoop.inputBuffers.grow(buffer, filled: filled, to: frameCapacity(filled: filled))
         chargeMemory()
     }
 }

@@ -43,7 +43,7 @@ extension Connection {
         }
         guard wanted != interest else { return }
         interest = wanted
-        shard.poll.change(descriptor, events: wanted, key: key)
+        eventLoop.poll.change(descriptor, events: wanted, key: key)
     }
 
     /// Everything is sent. What the peer still sends is read away first, as far as it is there: a socket closed with
@@ -65,15 +65,15 @@ extension Connection {
 
     /// Lets go of everything and tells the handler.
     func release() {
-        if let timer { shard.cancel(timer) }
-        if let pauseTimer { shard.cancel(pauseTimer) }
+        if let timer { eventLoop.cancel(timer) }
+        if let pauseTimer { eventLoop.cancel(pauseTimer) }
         timer = nil
         pauseTimer = nil
-        shard.leaveOverdraft(self)
+        eventLoop.leaveOverdraft(self)
         discardInput()
         output.removeAll()
         releaseOutputBuffer()
-        shard.memory.charge(-charged)
+        eventLoop.memory.charge(-charged)
         charged = 0
         Socket.close(descriptor)
         let handler = self.handler
@@ -87,23 +87,23 @@ extension Connection {
     func chargeMemory() {
         let owned = input.memoryBytes + output.memoryBytes
         guard owned != charged else { return }
-        shard.memory.charge(owned - charged)
+        eventLoop.memory.charge(owned - charged)
         charged = owned
     }
 
     /// How much a read may bring: anything within the budget. Beyond it, one that owns nothing still gets small requests
     /// through, so that nobody is shut out by others who do not take their output; one that is inside a frame may fill
-    /// the memory that is there; and one connection of a shard may exceed the budget, so that somebody's frame gets whole
+    /// the memory that is there; and one connection of an event loop may exceed the budget, so that somebody's frame gets whole
     /// and frees its memory. The others stop reading (nil).
     func readAllowance() -> Int? {
-        guard shard.memory.isExceeded else {
+        guard eventLoop.memory.isExceeded else {
             // What is read may have to be kept, so a peer that may send only small frames gets only small reads.
             return min(Connection.readLimit, max(maximumFrameSize, Scratch.smallestRead))
         }
         if charged == 0, input.memoryBytes == 0 { return Scratch.smallestRead }
-        if let buffer = input.frame, input.frameFilled < buffer.capacity || shard.enterOverdraft(self) { return 0 }
+        if let buffer = input.frame, input.frameFilled < buffer.capacity || eventLoop.enterOverdraft(self) { return 0 }
         stop(.starved)
-        shard.starved.append(self)
+        eventLoop.starved.append(self)
         return nil
     }
 
@@ -126,13 +126,13 @@ extension Connection {
     func armTimer() {
         let due = dueTime
         guard due < timerDue else { return }
-        if let timer { shard.cancel(timer) }
+        if let timer { eventLoop.cancel(timer) }
         timerDue = due
-        timer = shard.schedule(at: due) { [unowned self] in timerFired() }
+        timer = eventLoop.schedule(at: due) { [unowned self] in timerFired() }
     }
 
     func openFrameWindow() {
-        frameWindowStart = shard.now
+        frameWindowStart = eventLoop.now
         frameWindowBytes = input.frame == nil ? input.prefixCount : input.frameFilled
         armTimer()
     }
@@ -141,10 +141,10 @@ extension Connection {
         timer = nil
         timerDue = .distantFuture
         guard state != .closed else { return }
-        if state == .flushing, flushDeadline <= shard.now { return shut(.flushTimedOut) }
-        if let idle = options.idleTimeout, lastActivity + idle <= shard.now { return shut(.idle) }
+        if state == .flushing, flushDeadline <= eventLoop.now { return shut(.flushTimedOut) }
+        if let idle = options.idleTimeout, lastActivity + idle <= eventLoop.now { return shut(.idle) }
         if state == .open {
-            if input.framesReceived == 0, let first = options.firstFrameTimeout, opened + first <= shard.now {
+            if input.framesReceived == 0, let first = options.firstFrameTimeout, opened + first <= eventLoop.now {
                 return shut(.noFirstFrame)
             }
             if isFrameStalled { endInput(.frameStalled) }
@@ -155,11 +155,11 @@ extension Connection {
     /// Whether a window has passed in which the frame did not grow enough; opens the next one otherwise.
     private var isFrameStalled: Bool {
         guard input.isInsideFrame, stops.isEmpty, let progress = options.frameProgressTimeout,
-            frameWindowStart + progress <= shard.now
+            frameWindowStart + progress <= eventLoop.now
         else { return false }
         let filled = input.frame == nil ? input.prefixCount : input.frameFilled
         guard filled - frameWindowBytes >= options.frameProgressBytes else { return true }
-        frameWindowStart = shard.now
+        frameWindowStart = eventLoop.now
         frameWindowBytes = filled
         return false
     }

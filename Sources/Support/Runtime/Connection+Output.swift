@@ -39,9 +39,9 @@ extension Connection {
     /// Where output is written to; what a closed connection writes is thrown away.
     @usableFromInline
     func outputBuffer() -> OutputBuffer {
-        guard isOpen else { return shard.discardedOutput() }
+        guard isOpen else { return eventLoop.discardedOutput() }
         if let buffer = output.buffer { return buffer }
-        let buffer = shard.takeOutputBuffer()
+        let buffer = eventLoop.takeOutputBuffer()
         output.buffer = buffer
         return buffer
     }
@@ -53,10 +53,10 @@ extension Connection {
         // Without memory to spare it gets nothing more to do until this has left: otherwise each of many connections would
         // own what one may.
         let pending = output.pendingBytes
-        guard pending > options.outputLowWater || shard.memory.isExceeded else { return }
+        guard pending > options.outputLowWater || eventLoop.memory.isExceeded else { return }
         // At once, as many connections may write in one tick.
         chargeMemory()
-        if pending > options.outputHighWater || shard.memory.isExceeded { stop(.output) }
+        if pending > options.outputHighWater || eventLoop.memory.isExceeded { stop(.output) }
     }
 
     /// The socket can be written to again.
@@ -67,9 +67,9 @@ extension Connection {
 
     func flushOutput() {
         guard !output.isEmpty, outputWait == nil else { return }
-        let sentBefore = shard.statistics.bytesSent
-        let step = output.flush(transport, descriptor, shard.pieces, &shard.statistics)
-        if shard.statistics.bytesSent != sentBefore { lastActivity = shard.now }
+        let sentBefore = eventLoop.statistics.bytesSent
+        let step = output.flush(transport, descriptor, eventLoop.pieces, &eventLoop.statistics)
+        if eventLoop.statistics.bytesSent != sentBefore { lastActivity = eventLoop.now }
         // A secure layer may have had to read in order to write.
         if transport.hasBufferedInput { continueInTheNextTick() }
         switch step {
@@ -80,7 +80,7 @@ extension Connection {
             output.compact()
         case .yielded:
             output.compact()
-            shard.perform { self.markDirty() }
+            eventLoop.perform { self.markDirty() }
         case .failed(let code):
             shut(.failed(code))
         case .fileEnded:
@@ -89,18 +89,18 @@ extension Connection {
     }
 
     func releaseOutputBuffer() {
-        if whenOutputIsSent != nil, let action = whenOutputIsSent.take() { shard.perform(action) }
+        if whenOutputIsSent != nil, let action = whenOutputIsSent.take() { eventLoop.perform(action) }
         guard let buffer = output.buffer else { return }
         output.buffer = nil
-        shard.giveOutputBuffer(buffer)
+        eventLoop.giveOutputBuffer(buffer)
     }
 
     /// Reads on when little enough output waits.
     func checkLowWater() {
         guard stops.contains(.output),
-            output.pendingBytes <= (shard.memory.isExceeded ? 0 : options.outputLowWater)
+            output.pendingBytes <= (eventLoop.memory.isExceeded ? 0 : options.outputLowWater)
         else { return }
         start(.output)
-        if isOpen { shard.perform { if self.isOpen { self.handler?.outputDrained(self) } } }
+        if isOpen { eventLoop.perform { if self.isOpen { self.handler?.outputDrained(self) } } }
     }
 }

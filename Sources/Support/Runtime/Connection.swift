@@ -1,12 +1,12 @@
 import Bytes
 import Glibc
 
-/// Names a connection for as long as its shard runs.
+/// Names a connection for as long as its event loop runs.
 public struct ConnectionID: Hashable, Sendable {
     public let number: UInt64
 }
 
-/// A stream of frames to and from one peer. It belongs to its shard, as does its handler.
+/// A stream of frames to and from one peer. It belongs to its event loop, as does its handler.
 public final class Connection {
     enum State {
         /// Frames come and go. Can become `inputEnded`, `flushing`, `closed`.
@@ -15,15 +15,15 @@ public final class Connection {
         case inputEnded
         /// The last output goes out, then the connection closes. Can become `closed`.
         case flushing
-        /// Nothing moves any more; the shard lets go of it at the end of the tick.
+        /// Nothing moves any more; the event loop lets go of it at the end of the tick.
         case closed
     }
 
     public let id: ConnectionID
     public let peer: SocketAddress
     public let local: SocketAddress
-    /// The connection's shard.
-    public let shard: Shard
+    /// The connection's event loop.
+    public let eventLoop: EventLoop
     public let options: ConnectionOptions
     /// The largest frame that is taken from now on; smaller, for instance, until the peer has authenticated itself.
     public var maximumFrameSize: Int
@@ -36,11 +36,11 @@ public final class Connection {
     var state = State.open
     /// Why the connection is closed, or will be: known as soon as no more input is taken.
     public internal(set) var closeReason = CloseReason.closedHere
-    /// What the shard's poll waits for on the socket.
+    /// What the event loop's poll waits for on the socket.
     var interest: UInt32 = 0
-    /// The connection is in the shard's list of those to be settled at the end of the tick.
+    /// The connection is in the event loop's list of those to be settled at the end of the tick.
     var isDirty = false
-    /// The connection is in the shard's list of those whose input goes on in the next tick.
+    /// The connection is in the event loop's list of those whose input goes on in the next tick.
     var isResumed = false
 
     var input = InputState()
@@ -71,10 +71,10 @@ public final class Connection {
     var flushDeadline = MonotonicTime.distantFuture
 
     init(
-        shard: Shard, id: ConnectionID, descriptor: Int32, peer: SocketAddress, local: SocketAddress,
+        eventLoop: EventLoop, id: ConnectionID, descriptor: Int32, peer: SocketAddress, local: SocketAddress,
         options: ConnectionOptions
     ) {
-        self.shard = shard
+        self.eventLoop = eventLoop
         self.id = id
         self.descriptor = descriptor
         self.peer = peer
@@ -82,8 +82,8 @@ public final class Connection {
         self.options = options
         maximumFrameSize = options.maximumFrameSize
         transport = options.secureTransport.map { .secure($0(descriptor)) } ?? .withoutLayer
-        opened = shard.now
-        lastActivity = shard.now
+        opened = eventLoop.now
+        lastActivity = eventLoop.now
     }
 
     /// False as soon as the connection is being closed: output is dropped then.
@@ -108,22 +108,22 @@ public final class Connection {
         if state == .open { closeReason = .closedHere }
         state = .flushing
         dropInput()
-        flushDeadline = shard.now + options.closeFlushTimeout
+        flushDeadline = eventLoop.now + options.closeFlushTimeout
         armTimer()
     }
 
-    /// Marks the connection as closed; the shard lets go of it at the end of the tick.
+    /// Marks the connection as closed; the event loop lets go of it at the end of the tick.
     func shut(_ reason: CloseReason) {
         guard state != .closed else { return }
         state = .closed
         closeReason = reason
-        shard.closing.append(self)
+        eventLoop.closing.append(self)
     }
 
     @inline(__always)
     func markDirty() {
         guard !isDirty else { return }
         isDirty = true
-        shard.dirty.append(self)
+        eventLoop.dirty.append(self)
     }
 }

@@ -4,7 +4,7 @@ import Glibc
 public final class ConnectionAttempt {
     typealias Completion = (Result<Connection, SystemError>) -> (any ConnectionHandler)?
 
-    private let shard: Shard
+    private let eventLoop: EventLoop
     private let address: SocketAddress
     private let options: ConnectionOptions
     private var completion: Completion?
@@ -12,9 +12,9 @@ public final class ConnectionAttempt {
     private var timer: DeadlineToken?
 
     fileprivate init(
-        shard: Shard, address: SocketAddress, options: ConnectionOptions, completion: @escaping Completion
+        eventLoop: EventLoop, address: SocketAddress, options: ConnectionOptions, completion: @escaping Completion
     ) {
-        self.shard = shard
+        self.eventLoop = eventLoop
         self.address = address
         self.options = options
         self.completion = completion
@@ -29,16 +29,16 @@ public final class ConnectionAttempt {
     fileprivate func start(timeout: Interval) {
         do throws(SystemError) {
             let descriptor = try Socket.connect(to: address)
-            let key = shard.slots.insert(.attempt(self))
+            let key = eventLoop.slots.insert(.attempt(self))
             socket = (descriptor, key)
-            try shard.poll.add(descriptor, events: EventPoll.output, key: key)
-            timer = shard.schedule(after: timeout) { [self] in
+            try eventLoop.poll.add(descriptor, events: EventPoll.output, key: key)
+            timer = eventLoop.schedule(after: timeout) { [self] in
                 timer = nil
                 fail(SystemError("connect to \(address)", code: ETIMEDOUT))
             }
         } catch {
             abandonSocket()
-            shard.perform { self.fail(error) }
+            eventLoop.perform { self.fail(error) }
         }
     }
 
@@ -46,13 +46,13 @@ public final class ConnectionAttempt {
         guard let socket, let completion else { return }
         let code = Socket.pendingError(socket.descriptor)
         guard code == 0 else { return fail(SystemError("connect to \(address)", code: code)) }
-        if let timer { shard.cancel(timer) }
+        if let timer { eventLoop.cancel(timer) }
         timer = nil
         self.socket = nil
         self.completion = nil
         do throws(SystemError) {
-            let connection = try shard.open(socket.descriptor, peer: address, options: options, key: socket.key)
-            shard.admit(connection) { completion(.success($0)) }
+            let connection = try eventLoop.open(socket.descriptor, peer: address, options: options, key: socket.key)
+            eventLoop.admit(connection) { completion(.success($0)) }
         } catch {
             preconditionFailure("a socket that is in the poll was refused: \(error)")
         }
@@ -65,16 +65,16 @@ public final class ConnectionAttempt {
     }
 
     private func abandonSocket() {
-        if let timer { shard.cancel(timer) }
+        if let timer { eventLoop.cancel(timer) }
         timer = nil
         guard let (descriptor, key) = socket else { return }
         socket = nil
-        shard.slots.remove(key)
+        eventLoop.slots.remove(key)
         Socket.close(descriptor)
     }
 }
 
-extension Shard {
+extension EventLoop {
     /// Connects to an address. `completion` gets the connection, or why there is none, in the input phase of a later tick;
     /// for a connection it answers with the handler, or with nil to close it. The option `firstFrameTimeout` is not used:
     /// who connects waits for nothing before it has asked.
@@ -86,7 +86,7 @@ extension Shard {
     ) -> ConnectionAttempt {
         var options = options
         options.firstFrameTimeout = nil
-        let attempt = ConnectionAttempt(shard: self, address: address, options: options, completion: completion)
+        let attempt = ConnectionAttempt(eventLoop: self, address: address, options: options, completion: completion)
         attempt.start(timeout: timeout)
         return attempt
     }

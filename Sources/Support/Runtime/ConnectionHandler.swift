@@ -8,13 +8,13 @@ public enum FrameDisposition: Sendable {
     case hold
 }
 
-/// The protocol's side of a connection. Called on the connection's shard, never from within a call that it makes itself.
+/// The protocol's side of a connection. Called on the connection's event loop, never from within a call that it makes itself.
 public protocol ConnectionHandler: AnyObject {
     /// One whole frame, without its length, in the order of arrival.
     func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition
 
     /// No frame will follow: the peer has finished sending, a frame has an impossible length or does not get whole, or the
-    /// shard drains (`Connection.closeReason`). A handler that still owes answers sends them and then calls
+    /// event loop drains (`Connection.closeReason`). A handler that still owes answers sends them and then calls
     /// `close(afterFlush: true)`, which is all that the default does.
     func inputEnded(_ connection: Connection)
 
@@ -53,9 +53,9 @@ public enum CloseReason: Hashable, Sendable {
     case flushTimedOut
     /// A file ended before the range that was to be sent from it.
     case fileEnded
-    /// The shard drained.
+    /// The event loop drained.
     case drained
-    /// The shard has ended.
+    /// The event loop has ended.
     case shardEnded
 }
 

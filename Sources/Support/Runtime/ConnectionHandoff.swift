@@ -1,6 +1,6 @@
 import Synchronization
 
-/// A connection that was accepted and belongs to no shard yet. If nobody adopts it, it is closed with the last reference.
+/// A connection that was accepted and belongs to no event loop yet. If nobody adopts it, it is closed with the last reference.
 public final class ConnectionHandoff: Sendable {
     public let peer: SocketAddress
     private let descriptor: Mutex<Int32?>
@@ -22,8 +22,8 @@ public final class ConnectionHandoff: Sendable {
     }
 }
 
-extension Shard {
-    /// Takes over a connection that another shard accepted; `accept` answers with its handler, or with nil to close it.
+extension EventLoop {
+    /// Takes over a connection that another event loop accepted; `accept` answers with its handler, or with nil to close it.
     /// One that was adopted before is left alone.
     public func adopt(
         _ handoff: ConnectionHandoff, options: ConnectionOptions = ConnectionOptions(),

@@ -11,13 +11,13 @@ public final class DescriptorWatch {
         public static let trouble = Events(rawValue: 4)
     }
 
-    private let shard: Shard
+    private let eventLoop: EventLoop
     private let descriptor: Int32
     private let action: (Events) -> Void
     private var key: SlotKey?
 
-    fileprivate init(shard: Shard, descriptor: Int32, action: @escaping (Events) -> Void) {
-        self.shard = shard
+    fileprivate init(eventLoop: EventLoop, descriptor: Int32, action: @escaping (Events) -> Void) {
+        self.eventLoop = eventLoop
         self.descriptor = descriptor
         self.action = action
     }
@@ -25,23 +25,23 @@ public final class DescriptorWatch {
     /// Waits for other events from now on.
     public func change(to events: Events) {
         guard let key else { return }
-        shard.poll.change(descriptor, events: events.bits, key: key)
+        eventLoop.poll.change(descriptor, events: events.bits, key: key)
     }
 
     /// Ends the watch. To be called before the descriptor is closed, as its number may be used again.
     public func cancel() {
         guard let key else { return }
         self.key = nil
-        shard.poll.remove(descriptor)
-        shard.slots.remove(key)
+        eventLoop.poll.remove(descriptor)
+        eventLoop.slots.remove(key)
     }
 
     fileprivate func start(_ events: Events) throws(SystemError) {
-        let key = shard.slots.insert(.descriptor(self))
+        let key = eventLoop.slots.insert(.descriptor(self))
         do throws(SystemError) {
-            try shard.poll.add(descriptor, events: events.bits, key: key)
+            try eventLoop.poll.add(descriptor, events: events.bits, key: key)
         } catch {
-            shard.slots.remove(key)
+            eventLoop.slots.remove(key)
             throw error
         }
         self.key = key
@@ -62,12 +62,12 @@ extension DescriptorWatch.Events {
     }
 }
 
-extension Shard {
+extension EventLoop {
     /// Runs `action` in the input phase of each tick in which one of the events has happened on the descriptor.
     public func watch(
         _ descriptor: Int32, for events: DescriptorWatch.Events, _ action: @escaping (DescriptorWatch.Events) -> Void
     ) throws(SystemError) -> DescriptorWatch {
-        let watch = DescriptorWatch(shard: self, descriptor: descriptor, action: action)
+        let watch = DescriptorWatch(eventLoop: self, descriptor: descriptor, action: action)
         try watch.start(events)
         return watch
     }

@@ -74,7 +74,7 @@ struct EventPoll {
     }
 }
 
-/// Who gets an event: a place in the shard's table, and which of its tenants was meant.
+/// Who gets an event: a place in the event loop's table, and which of its tenants was meant.
 struct SlotKey: Hashable {
     var index: UInt32
     var generation: UInt32

@@ -46,7 +46,7 @@ public struct ResolutionError: Error, Sendable, CustomStringConvertible {
 extension HostPort {
     /// All addresses of the host, each once, in the resolver's order. An empty host has the unspecified addresses.
     ///
-    /// Blocks as long as the name service takes: on a shard use a `BlockingPool`.
+    /// Blocks as long as the name service takes: on an event loop use a `BlockingPool`.
     public func resolve() throws(ResolutionError) -> [SocketAddress] {
         if let numeric = SocketAddress(host, port: port) { return [numeric] }
         var hints = addrinfo()

@@ -8,7 +8,7 @@ struct InputBuffer {
     let isMapped: Bool
 }
 
-/// Input buffers of one shard.
+/// Input buffers of one event loop.
 ///
 /// Big ones have pages of their own: only what was received is resident of them, they grow without a copy, and when they
 /// are let go the kernel has their memory back at once, however the heaps look. They are kept for reuse, as faulting them
@@ -122,7 +122,7 @@ struct InputBufferPool {
     private static func wholePages(_ count: Int) -> Int { (count + pageSize - 1) / pageSize * pageSize }
 }
 
-/// The memory into which a shard reads what has no buffer of its own. It is handed out from start to end within a tick,
+/// The memory into which an event loop reads what has no buffer of its own. It is handed out from start to end within a tick,
 /// so that all frames of the tick stay where they are, and anew in the next one.
 struct Scratch {
     /// Less than this is not worth a read.

@@ -14,7 +14,7 @@ public final class JointOutcome: Sendable {
     ///   - count: how many answers there will be, at least one.
     ///   - then: gets whether all of them are true.
     public init(of count: Int, then: @escaping @Sendable (Bool) -> Void) {
-        precondition(count > 0, "without an answer nothing goes on")
+        precondition(count > 0, "without a response nothing goes on")
         state = Mutex(State(missing: count))
         self.then = then
     }

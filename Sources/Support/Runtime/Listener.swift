@@ -1,6 +1,6 @@
 import Glibc
 
-/// A socket that takes connections, for this shard or for others.
+/// A socket that takes connections, for this event loop or for others.
 public final class Listener {
     enum Use {
         case connections(ConnectionOptions, (Connection) -> (any ConnectionHandler)?)
@@ -15,7 +15,7 @@ public final class Listener {
     public let localAddress: SocketAddress
     public var localPort: UInt16 { localAddress.port }
 
-    private let shard: Shard
+    private let eventLoop: EventLoop
     private let descriptor: Int32
     private let use: Use
     private let key: SlotKey
@@ -24,8 +24,8 @@ public final class Listener {
     /// Whether the pause was reported, and no connection was taken since.
     private var isExhausted = false
 
-    fileprivate init(shard: Shard, descriptor: Int32, address: SocketAddress, key: SlotKey, use: Use) {
-        self.shard = shard
+    fileprivate init(eventLoop: EventLoop, descriptor: Int32, address: SocketAddress, key: SlotKey, use: Use) {
+        self.eventLoop = eventLoop
         self.descriptor = descriptor
         self.use = use
         self.key = key
@@ -36,11 +36,11 @@ public final class Listener {
     public func close() {
         guard isOpen else { return }
         isOpen = false
-        if let pauseTimer { shard.cancel(pauseTimer) }
+        if let pauseTimer { eventLoop.cancel(pauseTimer) }
         pauseTimer = nil
-        shard.poll.remove(descriptor)
-        shard.slots.remove(key)
-        shard.listeners.removeAll { $0 === self }
+        eventLoop.poll.remove(descriptor)
+        eventLoop.slots.remove(key)
+        eventLoop.listeners.removeAll { $0 === self }
         Socket.closeListening(descriptor)
     }
 
@@ -56,7 +56,7 @@ public final class Listener {
             case EINTR, ECONNABORTED, EPROTO, EPERM, ENETDOWN, ENOPROTOOPT, EHOSTDOWN, ENONET, EHOSTUNREACH,
                 ENETUNREACH:
                 // That one peer's connection has failed already.
-                shard.onEvent?(.acceptFailed(localAddress, .last("accept on \(localAddress)")))
+                eventLoop.onEvent?(.acceptFailed(localAddress, .last("accept on \(localAddress)")))
             default: pauseAccepting(.last("accept on \(localAddress)"))
             }
         }
@@ -65,9 +65,9 @@ public final class Listener {
     private func take(_ accepted: Int32, _ peer: SocketAddress?) {
         if isExhausted {
             isExhausted = false
-            shard.onEvent?(.acceptingResumed(localAddress))
+            eventLoop.onEvent?(.acceptingResumed(localAddress))
         }
-        shard.statistics.connectionsAccepted += 1
+        eventLoop.statistics.connectionsAccepted += 1
         guard let peer else {
             Socket.close(accepted)
             return
@@ -76,10 +76,10 @@ public final class Listener {
         case .handoffs(let hand): hand(ConnectionHandoff(descriptor: accepted, peer: peer))
         case .connections(let options, let accept):
             do throws(SystemError) {
-                shard.admit(try shard.open(accepted, peer: peer, options: options), accept)
+                eventLoop.admit(try eventLoop.open(accepted, peer: peer, options: options), accept)
             } catch {
                 Socket.close(accepted)
-                shard.onEvent?(.acceptFailed(localAddress, error))
+                eventLoop.onEvent?(.acceptFailed(localAddress, error))
             }
         }
     }
@@ -87,32 +87,32 @@ public final class Listener {
     /// Without a free descriptor the next connection stays in the kernel's queue, and the socket readable: waiting for it
     /// would spin.
     private func pauseAccepting(_ error: SystemError) {
-        shard.poll.change(descriptor, events: 0, key: key)
-        pauseTimer = shard.schedule(after: Listener.pause) { [unowned self] in resumeAccepting() }
+        eventLoop.poll.change(descriptor, events: 0, key: key)
+        pauseTimer = eventLoop.schedule(after: Listener.pause) { [unowned self] in resumeAccepting() }
         guard !isExhausted else { return }
         isExhausted = true
-        shard.statistics.acceptPauses += 1
-        shard.onEvent?(.acceptingPaused(localAddress, error))
+        eventLoop.statistics.acceptPauses += 1
+        eventLoop.onEvent?(.acceptingPaused(localAddress, error))
     }
 
     private func resumeAccepting() {
         guard isOpen, let timer = pauseTimer else { return }
-        shard.cancel(timer)
+        eventLoop.cancel(timer)
         pauseTimer = nil
-        shard.poll.change(descriptor, events: EventPoll.input, key: key)
+        eventLoop.poll.change(descriptor, events: EventPoll.input, key: key)
     }
 
     /// Begins to take connections.
     fileprivate func startAccepting() {
         guard isOpen, pauseTimer == nil else { return }
-        shard.poll.change(descriptor, events: EventPoll.input, key: key)
+        eventLoop.poll.change(descriptor, events: EventPoll.input, key: key)
     }
 
-    /// A connection of this shard has been closed.
+    /// A connection of this event loop has been closed.
     func descriptorWasFreed() { resumeAccepting() }
 }
 
-extension Shard {
+extension EventLoop {
     /// Listens on the address and makes a connection of whoever comes: `accept` answers with its handler, or with nil to
     /// close it.
     /// - Parameter isAccepting: false to let them wait until `startAccepting`.
@@ -125,7 +125,7 @@ extension Shard {
         try listen(on: address, backlog, isAccepting, .connections(options, accept))
     }
 
-    /// Listens on the address and hands whoever comes to `hand`, which may post it to another shard.
+    /// Listens on the address and hands whoever comes to `hand`, which may post it to another event loop.
     @discardableResult
     public func listen(
         on address: SocketAddress, backlog: Int32 = 1_024, isAccepting: Bool = true,
@@ -139,7 +139,7 @@ extension Shard {
     ) throws(SystemError) -> Listener {
         let descriptor = try Socket.listen(on: address, backlog: backlog)
         let key = slots.insert(.nothing)
-        let listener = Listener(shard: self, descriptor: descriptor, address: address, key: key, use: use)
+        let listener = Listener(eventLoop: self, descriptor: descriptor, address: address, key: key, use: use)
         do throws(SystemError) {
             try poll.add(descriptor, events: isAccepting ? EventPoll.input : 0, key: key)
         } catch {

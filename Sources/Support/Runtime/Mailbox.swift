@@ -1,10 +1,10 @@
 import Synchronization
 
-/// The sending side of a shard's mailbox; any thread may post. The messages of one poster arrive in order.
+/// The sending side of an event loop's mailbox; any thread may post. The messages of one poster arrive in order.
 public struct Mailbox<Message: Sendable>: Sendable {
     let queue: MailboxQueue<Message>
 
-    /// Posts a message. False if the shard has ended or the mailbox is full; the message is dropped then.
+    /// Posts a message. False if the event loop has ended or the mailbox is full; the message is dropped then.
     @discardableResult
     public func post(_ message: Message) -> Bool { queue.post(message) }
 }
@@ -16,11 +16,11 @@ final class MailboxQueue<Message: Sendable>: Sendable {
     }
 
     private let state = Mutex(State())
-    private let waker: ShardWaker
+    private let waker: EventLoopWaker
     let bit: UInt64
     private let capacity: Int
 
-    init(waker: ShardWaker, bit: UInt64, capacity: Int) {
+    init(waker: EventLoopWaker, bit: UInt64, capacity: Int) {
         self.waker = waker
         self.bit = bit
         self.capacity = capacity
@@ -36,7 +36,7 @@ final class MailboxQueue<Message: Sendable>: Sendable {
         return place > 0
     }
 
-    /// Has the shard look for messages.
+    /// Has the event loop look for messages.
     func wake() { waker.signal(bit) }
 
     /// Swaps the waiting messages with the empty array `batch`.
@@ -55,35 +55,35 @@ final class MailboxQueue<Message: Sendable>: Sendable {
     }
 }
 
-/// The receiving side of the mailbox with which a shard was started, until something takes its messages.
+/// The receiving side of the mailbox with which an event loop was started, until something takes its messages.
 public struct Inbox<Message: Sendable> {
-    let shard: Shard
+    let eventLoop: EventLoop
     let queue: MailboxQueue<Message>
 
     /// The sending side.
     public var mailbox: Mailbox<Message> { Mailbox(queue: queue) }
 
-    /// Has `receive` get each message from now on, and before them those that wait. To be called once, on the shard.
+    /// Has `receive` get each message from now on, and before them those that wait. To be called once, on the event loop.
     public func open(_ receive: @escaping (Message) -> Void) {
-        shard.attach(queue, receive)
+        eventLoop.attach(queue, receive)
         queue.wake()
     }
 }
 
-/// The receiving side, seen by the shard's loop.
+/// The receiving side, seen by the event loop's loop.
 struct MailboxReceiver {
     let bit: UInt64
     let drain: () -> Void
     let close: () -> Void
 }
 
-extension Shard {
-    /// A mailbox of this shard: `receive` runs on the shard for each message, in the input phase of a tick. It holds at
-    /// most `capacity` messages that the shard has not taken yet.
+extension EventLoop {
+    /// A mailbox of this event loop: `receive` runs on the event loop for each message, in the input phase of a tick. It holds at
+    /// most `capacity` messages that the event loop has not taken yet.
     public func makeMailbox<Message: Sendable>(
         of _: Message.Type = Message.self, capacity: Int = 1 << 20, _ receive: @escaping (Message) -> Void
     ) -> Mailbox<Message> {
-        let bit: UInt64 = 1 << UInt64(min(mailboxes.count, ShardWaker.lastMailboxBit))
+        let bit: UInt64 = 1 << UInt64(min(mailboxes.count, EventLoopWaker.lastMailboxBit))
         let queue = MailboxQueue<Message>(waker: waker, bit: bit, capacity: capacity)
         attach(queue, receive)
         return Mailbox(queue: queue)
@@ -93,7 +93,7 @@ extension Shard {
         var (batch, next): ([Message], Int) = ([], 0)
         /// Returns false if messages of the batch are left for the next tick.
         func deliver() -> Bool {
-            let sliceEnd = batch.count - next > 1 ? MonotonicTime.current() + Shard.timeSlice : .distantFuture
+            let sliceEnd = batch.count - next > 1 ? MonotonicTime.current() + EventLoop.timeSlice : .distantFuture
             while next < batch.count {
                 next += 1
                 receive(batch[next - 1])

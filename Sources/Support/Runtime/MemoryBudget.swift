@@ -1,7 +1,7 @@
 import Synchronization
 
-/// Bytes that connections may own together, over all shards: frames that are not whole, frames held back, output that
-/// peers have not taken. When it is used up, shards stop reading until it is not.
+/// Bytes that connections may own together, over all event loops: frames that are not whole, frames held back, output that
+/// peers have not taken. When it is used up, event loops stop reading until it is not.
 public final class MemoryBudget: Sendable {
     public let limit: Int
     private let bytes = Atomic<Int>(0)

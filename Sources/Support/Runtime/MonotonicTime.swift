@@ -56,7 +56,7 @@ public struct MonotonicTime: Hashable, Sendable {
     /// Later than anything that is waited for.
     public static let distantFuture = MonotonicTime(nanoseconds: .max)
 
-    /// Asks the kernel's clock. On a shard use `Shard.now`, which is read once a tick.
+    /// Asks the kernel's clock. On an event loop use `EventLoop.now`, which is read once a tick.
     public static func current() -> MonotonicTime { MonotonicTime(nanoseconds: martlet_monotonic_ns()) }
 
     static func wallClockMilliseconds() -> Int64 { martlet_wall_ns() / 1_000_000 }

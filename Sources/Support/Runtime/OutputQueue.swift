@@ -1,8 +1,8 @@
 import Bytes
-import MartletCollections
 import Glibc
+import MartletCollections
 
-/// A write buffer that connections borrow from their shard while they have something to say.
+/// A write buffer that connections borrow from their event loop while they have something to say.
 @usableFromInline
 final class OutputBuffer {
     @usableFromInline var writer = ByteWriter(capacity: 4_096)
@@ -103,7 +103,7 @@ struct OutputQueue {
     /// Puts out as much as the socket takes. `pieces` is room for `maximumPieces` vectors.
     mutating func flush(
         _ transport: Transport, _ descriptor: Int32, _ pieces: UnsafeMutablePointer<iovec>,
-        _ statistics: inout ShardStatistics
+        _ statistics: inout EventLoopStatistics
     ) -> Step {
         var allowance = OutputQueue.allowance
         while true {

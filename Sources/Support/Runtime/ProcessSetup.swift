@@ -1,7 +1,7 @@
 import CMartletSystem
 import Glibc
 
-/// What a process sets up before it starts its shards.
+/// What a process sets up before it starts its event loops.
 public enum ProcessSetup {
     /// A write to a connection that the peer has closed is an error, not the end of the process.
     public static func ignoreBrokenPipes() { signal(SIGPIPE, SIG_IGN) }
@@ -35,7 +35,7 @@ public enum ProcessSetup {
     /// Makes the allocator keep freed memory.
     public static func tuneAllocator() { martlet_tune_allocator() }
 
-    /// Blocks signals on this thread and those that it starts, so that they wait for `Shard.onSignal`. Before any other
+    /// Blocks signals on this thread and those that it starts, so that they wait for `EventLoop.onSignal`. Before any other
     /// thread is started.
     public static func block(_ signals: [Int32]) {
         var set = signalSet(signals)

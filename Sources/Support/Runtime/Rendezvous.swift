@@ -1,7 +1,7 @@
 import Synchronization
 
-/// One value, handed from one thread to another that blocks for it: the answer of a thread with a loop to one without. Not
-/// for use on a shard. In a simulation the others go on while one waits.
+/// One value, handed from one thread to another that blocks for it: the response of a thread with a loop to one without. Not
+/// for use on an event loop. In a simulation the others go on while one waits.
 public final class Rendezvous<Value: Sendable>: Sendable {
     private let value = Mutex<Value?>(nil)
     private let arrived: CountingSemaphore

@@ -9,11 +9,11 @@ public final class ShardMesh<Root: AnyObject> {
     public typealias Post = @Sendable (@escaping @Sendable (Root) -> Void) -> Void
 
     public let index: ShardIndex
-    private let loop: Shard
+    private let loop: EventLoop
     private unowned var root: Root?
     private var shards: [Post] = []
 
-    public init(index: ShardIndex, loop: Shard) {
+    public init(index: ShardIndex, loop: EventLoop) {
         self.index = index
         self.loop = loop
     }
@@ -46,7 +46,7 @@ public final class ShardMesh<Root: AnyObject> {
 public struct Peers<Part> {
     /// The shard that these are the peers of.
     public let index: ShardIndex
-    fileprivate let loop: Shard
+    fileprivate let loop: EventLoop
     fileprivate let count: () -> Int
     fileprivate let own: () -> Part
     /// What any thread may use to reach the part of one shard.
@@ -82,11 +82,11 @@ public struct Peers<Part> {
         tell(shard) { question($0, answered) }
     }
 
-    /// Asks every shard, this one included, and goes on here with the answers, by shard.
+    /// Asks every shard, this one included, and goes on here with the responses, by shard.
     public func askAll<Answer: Sendable>(
         _ question: @escaping @Sendable (Part) -> Answer, then: @escaping ([Answer]) -> Void
     ) {
-        let gathered = GatheredAnswers<Answer>(count: count(), then: then)
+        let gathered = ResultCollector<Answer>(count: count(), then: then)
         for shard in 0..<count() {
             ask(ShardIndex(shard), { part, reply in reply(question(part)) }, then: { gathered.put($0, at: shard) })
         }
@@ -94,7 +94,7 @@ public struct Peers<Part> {
 }
 
 /// Answers that come one by one, in the order in which they were asked for.
-public final class GatheredAnswers<Answer> {
+public final class ResultCollector<Answer> {
     private var answers: [Answer?]
     private var outstanding: Int
     private let then: ([Answer]) -> Void

@@ -1,14 +1,14 @@
 import CMartletSystem
 import Glibc
 
-/// Signals as events of a shard.
+/// Signals as events of an event loop.
 final class SignalWatch {
-    private let shard: Shard
+    private let eventLoop: EventLoop
     private let descriptor: Int32
     private let action: (Int32) -> Void
 
-    fileprivate init(shard: Shard, descriptor: Int32, action: @escaping (Int32) -> Void) {
-        self.shard = shard
+    fileprivate init(eventLoop: EventLoop, descriptor: Int32, action: @escaping (Int32) -> Void) {
+        self.eventLoop = eventLoop
         self.descriptor = descriptor
         self.action = action
     }
@@ -24,8 +24,8 @@ final class SignalWatch {
     func close() { Glibc.close(descriptor) }
 }
 
-extension Shard {
-    /// Runs `action` in the input phase for each of these signals that the process gets, as long as the shard runs. The
+extension EventLoop {
+    /// Runs `action` in the input phase for each of these signals that the process gets, as long as the event loop runs. The
     /// signals are blocked on this thread; every other thread must block them too (`ProcessSetup.block`), or may be ended
     /// by them.
     public func onSignal(_ signals: [Int32], _ action: @escaping (_ signal: Int32) -> Void) throws(SystemError) {
@@ -33,7 +33,7 @@ extension Shard {
         var set = ProcessSetup.signalSet(signals)
         let descriptor = martlet_signal_descriptor(&set)
         guard descriptor >= 0 else { throw .last("signalfd") }
-        let watch = SignalWatch(shard: self, descriptor: descriptor, action: action)
+        let watch = SignalWatch(eventLoop: self, descriptor: descriptor, action: action)
         let key = slots.insert(.signals(watch))
         do throws(SystemError) {
             try poll.add(descriptor, events: EventPoll.input, key: key)

@@ -1,4 +1,4 @@
-/// What a shard waits for on a descriptor.
+/// What an event loop waits for on a descriptor.
 enum EventTarget {
     case nothing
     case waker
@@ -9,7 +9,7 @@ enum EventTarget {
     case descriptor(DescriptorWatch)
 }
 
-/// The tenants of the shard's event slots. An event for a tenant that has left is recognised by its generation.
+/// The tenants of the event loop's event slots. An event for a tenant that has left is recognised by its generation.
 struct SlotTable {
     private struct Slot {
         var generation: UInt32 = 1

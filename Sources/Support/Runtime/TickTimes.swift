@@ -1,4 +1,4 @@
-/// A histogram of the CPU time that the ticks of a shard took. Unlike their duration, it does not grow while the thread
+/// A histogram of the CPU time that the ticks of an event loop took. Unlike their duration, it does not grow while the thread
 /// waits for a processor.
 ///
 /// Reading a thread's CPU time is a system call, so that happens at most once a millisecond. A tick may therefore be

@@ -17,7 +17,7 @@ public enum TransportResult: Equatable, Sendable {
 
 /// A layer between a connection and its socket that changes the bytes, as TLS does. It owns what it needs of the peer's
 /// and its own state, works on a non-blocking descriptor that the connection owns, and shakes hands within its first
-/// reads and writes. Only the connection's shard calls it.
+/// reads and writes. Only the connection's event loop calls it.
 public protocol SecureTransport: AnyObject {
     func read(into buffer: UnsafeMutableRawBufferPointer) -> TransportResult
     /// May take a part of the bytes. After `wantsInput` or `wantsOutput` it is called again with the same bytes.

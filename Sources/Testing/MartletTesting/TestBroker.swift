@@ -1,7 +1,7 @@
 import Broker
-import MartletConfiguration
 import Files
 import Glibc
+import MartletConfiguration
 
 /// A broker inside the process of a test, with its own port and its own directory. It serves clients as soon as `init`
 /// returns.

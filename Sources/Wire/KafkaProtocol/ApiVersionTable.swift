@@ -46,7 +46,7 @@ public enum ApiVersionTable {
         return positions
     }()
 
-    /// `flexibleFrom` by key, because every request and every answer needs it.
+    /// `flexibleFrom` by key, because every request and every response needs it.
     static let flexibleFrom: [Int16] = {
         var versions = [Int16](repeating: .max, count: keyCount)
         for row in rows { versions[Int(row.key.rawValue)] = row.flexibleFrom }

@@ -19,20 +19,20 @@ public protocol KafkaMessage: Sendable {
     func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError)
 }
 
-/// A message with a key of its own, to which there is one kind of answer.
+/// A message with a key of its own, to which there is one kind of response.
 public protocol KafkaRequest: KafkaMessage {
     associatedtype Response: KafkaResponse
     static var apiKey: ApiKey { get }
 }
 
-/// An answer, which says how the request went, or each part of it.
+/// A response, which says how the request went, or each part of it.
 public protocol KafkaResponse: KafkaMessage {
-    /// Calls `body` with every error code that the answer has in this version, those of success among them: its own and
+    /// Calls `body` with every error code that the response has in this version, those of success among them: its own and
     /// that of each row.
     func forEachError(in version: Int16, _ body: (ErrorCode) -> Void)
 }
 
-/// An answer that says for how long its client is to pause.
+/// A response that says for how long its client is to pause.
 public protocol ThrottledResponse: KafkaResponse {
     /// Milliseconds; 0 for not at all. Versions without the field drop it.
     var throttleTimeMs: Int32 { get set }

@@ -54,7 +54,7 @@ public struct BatchFilter: ~Copyable {
     /// How many records are asked about together, at most.
     public static let groupSize = 64
 
-    /// Like the other `filter`, but asks about a group of records at a time: `choose` appends one answer for each
+    /// Like the other `filter`, but asks about a group of records at a time: `choose` appends one response for each
     /// record to the empty array.
     public mutating func filter(
         _ batch: RecordBatchView, horizon: Horizon, choose: (_ group: [RecordView], _ answers: inout [Bool]) -> Void

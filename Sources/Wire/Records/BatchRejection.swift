@@ -20,17 +20,17 @@ public struct BatchRejection: Error, Equatable, Sendable {
         }
     }
 
-    /// The most record errors that an answer lists; further ones are only counted.
+    /// The most record errors that a response lists; further ones are only counted.
     public static let maximumRecordErrors = 100
 
     public var reason: Reason
     /// For the broker's log.
     public var message: String
-    /// Whether the answer to the client contains the message, as Kafka's does (from Produce version 8).
+    /// Whether the response to the client contains the message, as Kafka's does (from Produce version 8).
     public var isMessageForClient = false
     public var recordErrors: [RecordError] = []
     /// Whether the `records` field is not exactly one batch. Kafka finds that out before it looks at the log, so that
-    /// its answer has no log start offset then.
+    /// its response has no log start offset then.
     public var isOfField = false
 
     public var errorCode: Int16 { reason.rawValue }

@@ -9,7 +9,7 @@ public enum ControlRecordType: Int16, Sendable {
     case snapshotFooter = 4
     case kraftVersion = 5
     case kraftVoters = 6
-    /// Martlet's own; see `CopyEndMarker`.
+    /// Martlet's own; see `MirrorEndMarker`.
     case copyEnd = 10_000
 
     static let version: Int16 = 0
@@ -81,7 +81,7 @@ public struct EndTransactionMarker: Equatable, Sendable {
 
 /// The record behind the last one that a mirror has copied from another cluster. The producers in front of it are those of that
 /// cluster, so a log forgets them here. Clients pass over it, as over every control record that they do not know.
-public enum CopyEndMarker {
+public enum MirrorEndMarker {
     /// The control batch with this marker; `timestamp` is in milliseconds since 1970.
     public static func batch(timestamp: Int64) -> Buffer {
         ControlRecordType.copyEnd.batch(value: [0, 0], timestamp: timestamp, BatchBuilder.Options())
@@ -89,8 +89,8 @@ public enum CopyEndMarker {
 }
 
 extension RecordBatchHeader {
-    /// Whether the batch is a `CopyEndMarker`: in a topic, no other control batch is without a producer.
-    @inlinable public var isCopyEnd: Bool { attributes.isControl && !hasProducerId }
+    /// Whether the batch is a `MirrorEndMarker`: in a topic, no other control batch is without a producer.
+    @inlinable public var isMirrorEnd: Bool { attributes.isControl && !hasProducerId }
 }
 
 extension ControlRecordType {

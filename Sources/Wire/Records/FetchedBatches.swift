@@ -10,7 +10,7 @@ public struct FetchedBatches {
     private let leaderEpoch: LeaderEpoch
 
     /// - Parameters:
-    ///   - bytes: the records field of the answer. The batches borrow it.
+    ///   - bytes: the records field of the response. The batches borrow it.
     ///   - leaderEpoch: the epoch that the fetch named.
     public init(_ bytes: UnsafeMutableRawBufferPointer, leaderEpoch: LeaderEpoch) {
         rest = bytes

@@ -81,12 +81,12 @@ public enum LegacyMessages {
 
     /// In format 0 Kafka computed the checksum of an lz4 frame's header over the wrong bytes (KIP-57).
     private static func withMendedHeader(_ frame: UnsafeRawBufferPointer) -> [UInt8] {
-        var mended = Array(frame)
-        guard mended.count > 14 else { return mended }
-        let hasContentSize = mended[4] & 0b1000 != 0
+        var repaired = Array(frame)
+        guard repaired.count > 14 else { return repaired }
+        let hasContentSize = repaired[4] & 0b1000 != 0
         let place = hasContentSize ? 14 : 6
-        mended[place] = UInt8(truncatingIfNeeded: xxHash32(short: mended[4..<place]) >> 8)
-        return mended
+        repaired[place] = UInt8(truncatingIfNeeded: xxHash32(short: repaired[4..<place]) >> 8)
+        return repaired
     }
 
     /// xxHash32 with the seed 0, of fewer than 16 bytes.

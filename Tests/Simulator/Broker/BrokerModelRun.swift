@@ -1,6 +1,6 @@
 import Bytes
-import MartletConfiguration
 import Files
+import MartletConfiguration
 import Metadata
 import Runtime
 

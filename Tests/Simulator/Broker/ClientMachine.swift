@@ -1,6 +1,6 @@
 import Bytes
 
-/// What a client of the simulation does: it decides what to ask, and compares the answers with the model. A value without a
+/// What a client of the simulation does: it decides what to ask, and compares the responses with the model. A value without a
 /// clock, a socket or randomness but that of its seed.
 protocol ClientMachine: Sendable {
     /// What a request was for.
@@ -16,12 +16,12 @@ protocol ClientMachine: Sendable {
     /// There is a new connection, on which nothing was sent yet.
     mutating func connected(_ model: inout ClusterModel)
 
-    /// What is sent next; nil where the client waits for an answer, or pauses for some milliseconds.
+    /// What is sent next; nil where the client waits for a response, or pauses for some milliseconds.
     ///
-    /// - Parameter unanswered: requests on the connection that have no answer yet.
+    /// - Parameter unanswered: requests on the connection that have no response yet.
     mutating func next(unanswered: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>?
 
-    /// - Parameter body: the answer behind its header.
+    /// - Parameter body: the response behind its header.
     mutating func received(
         _ body: UnsafeRawBufferPointer, to request: ClientRequest<Purpose>, _ model: inout ClusterModel) throws
 

@@ -3,7 +3,7 @@ import Runtime
 
 /// A client in a process of its own: it connects to a broker, again and again, and gives its machine what happens.
 final class ClientProcess<Machine: ClientMachine> {
-    private let loop: Shard
+    private let loop: EventLoop
     private let brokers: [SocketAddress]
     /// The one that it is connected to.
     private var broker = ""
@@ -13,9 +13,9 @@ final class ClientProcess<Machine: ClientMachine> {
     private var pipeline = RequestPipeline<Machine.Purpose>()
     private var connection: Connection?
     private var isPausing = false
-    /// When the client began to wait for the next answer.
+    /// When the client began to wait for the next response.
     private var waitsSince = MonotonicTime(nanoseconds: 0)
-    /// How long the client waits for an answer before it connects again.
+    /// How long the client waits for a response before it connects again.
     private static var patience: Interval { .seconds(12) }
 
     /// Starts the process. It lives until the simulation kills it.
@@ -30,7 +30,7 @@ final class ClientProcess<Machine: ClientMachine> {
     }
 
     private init(
-        _ machine: Machine, _ loop: Shard, _ brokers: [SocketAddress], _ world: SharedModel,
+        _ machine: Machine, _ loop: EventLoop, _ brokers: [SocketAddress], _ world: SharedModel,
         _ generator: SeededGenerator
     ) {
         self.machine = machine
@@ -92,12 +92,12 @@ final class ClientProcess<Machine: ClientMachine> {
 extension Simulation {
     /// Starts a process with one loop.
     func startClient(
-        named name: String, at address: SocketAddress, _ body: @escaping @Sendable (Shard) -> Void
+        named name: String, at address: SocketAddress, _ body: @escaping @Sendable (EventLoop) -> Void
     ) throws -> SimulatedProcess {
-        var options = ShardOptions()
+        var options = EventLoopOptions()
         options.scratchBytes = 1 << 16
         let process = makeProcess(name, address: address)
-        try run(in: process) { _ = try Shard.start(name: name, options: options) { body($0) } }
+        try run(in: process) { _ = try EventLoop.start(name: name, options: options) { body($0) } }
         return process
     }
 }

@@ -55,7 +55,7 @@ struct ClusterModel {
     var hasClockJumped = false
     /// Up to where each consumer has read on its connection.
     var readEnds: [Int: [Place: Int64]] = [:]
-    /// The broker whose answer is looked at.
+    /// The broker whose response is looked at.
     var answering = ""
     /// Whether the broker has said that its metadata is in etcd.
     var hasGrown = false
@@ -272,7 +272,7 @@ final class SharedModel: Sendable {
                 try body(&model)
             } catch {
                 if model.failure == nil {
-                    model.failure = error as? ModelFailure ?? ModelFailure("an answer cannot be read: \(error)")
+                    model.failure = error as? ModelFailure ?? ModelFailure("a response cannot be read: \(error)")
                 }
             }
         }

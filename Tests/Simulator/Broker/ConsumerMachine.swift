@@ -92,7 +92,7 @@ struct ConsumerMachine: ClientMachine {
             var cursor = ByteCursor(body)
             let response = try ListOffsetsResponse(from: &cursor, version: request.version)
             guard let answer = response.topics.first?.partitions.first else {
-                throw ModelFailure("\(model.describe(place)): no answer to ListOffsets")
+                throw ModelFailure("\(model.describe(place)): no response to ListOffsets")
             }
             guard try isServed(ErrorCode(rawValue: answer.errorCode), place, model) else { return }
             if !isEarliest { return try model.reached(answer.offset, in: place, known: known) }
@@ -104,12 +104,12 @@ struct ConsumerMachine: ClientMachine {
             for topic in response.topics {
                 let name = String(decoding: topic.name, as: UTF8.self)
                 guard let index = model.topics.firstIndex(where: { $0.name == name }) else {
-                    throw ModelFailure("an answer for topic \(name), which was not asked for")
+                    throw ModelFailure("a response for topic \(name), which was not asked for")
                 }
                 for partition in topic.partitions {
                     let place = ClusterModel.Place(topic: index, partition: Int(partition.header.index))
                     guard let asked = asked[place] else {
-                        throw ModelFailure("an answer for \(name)-\(partition.header.index), which was not asked for")
+                        throw ModelFailure("a response for \(name)-\(partition.header.index), which was not asked for")
                     }
                     try read(partition, place, asked, &model)
                 }

@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// A member of a classic group, which commits higher and higher offsets and looks at what is committed. Others may join the group
 /// and have it join again.

@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// Turns the broker into the first one of a cluster, then into one that is alone, and so on. Takes etcd away now and then.
 struct GrowthMachine: ClientMachine {
@@ -32,7 +32,7 @@ struct GrowthMachine: ClientMachine {
             etcd.setAway(true)
         }
         guard unanswered == 0, generator.chance(0.3) else { return nil }
-        // Where the metadata is after a request without an answer is not known.
+        // Where the metadata is after a request without a response is not known.
         let shrinks = generator.chance(model.hasGrown ? 0.9 : 0.2)
         var change = IncrementalAlterConfigsRequest.AlterableConfig()
         change.name = "martlet.metadata.store"

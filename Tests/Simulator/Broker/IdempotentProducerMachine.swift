@@ -26,7 +26,7 @@ struct IdempotentProducerMachine: ClientMachine {
     private var nextSequence: Int32 = 0
     /// Oldest first. What is in flight stands before what is not.
     private var queue: [Queued] = []
-    /// Something was refused: nothing is sent until all that is in flight has an answer.
+    /// Something was refused: nothing is sent until all that is in flight has a response.
     private var isRecovering = false
     /// The broker knows the identity in this partition, and takes its sequences in order only.
     private var isKnown = false

@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Records
 
 /// Creates a topic, writes to it, reads it, deletes it, and creates another topic with the same name. No other client uses the topic.
@@ -16,9 +16,9 @@ struct RecreatedTopicMachine: ClientMachine {
     private enum State {
         /// Can become `absent`.
         case unknown
-        /// Can become `present`, or `unknown` when the answer to the creation is lost.
+        /// Can become `present`, or `unknown` when the response to the creation is lost.
         case absent
-        /// Can become `absent`, or `unknown` when the answer to the deletion is lost.
+        /// Can become `absent`, or `unknown` when the response to the deletion is lost.
         case present
     }
 
@@ -125,7 +125,7 @@ struct RecreatedTopicMachine: ClientMachine {
             let response = try ProduceResponseView(body, version: request.version)
             guard let answer = response.topics.first(where: { _ in true })?.partitions.first(where: { _ in true })
             else {
-                throw ModelFailure("recreated topic: no answer to a produce")
+                throw ModelFailure("recreated topic: no response to a produce")
             }
             written[number].isAnswered = true
             if answer.errorCode == .none { written[number].offset = answer.baseOffset }
@@ -134,7 +134,7 @@ struct RecreatedTopicMachine: ClientMachine {
             let response = try FetchResponseView(body, version: request.version)
             guard let answer = response.topics.first(where: { _ in true })?.partitions.first(where: { _ in true })
             else {
-                throw ModelFailure("recreated topic: no answer to a fetch")
+                throw ModelFailure("recreated topic: no response to a fetch")
             }
             try read(answer, partition)
         }

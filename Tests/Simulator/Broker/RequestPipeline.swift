@@ -1,7 +1,7 @@
 import Bytes
 import KafkaProtocol
 
-/// A request of a client, and what the client wants with the answer.
+/// A request of a client, and what the client wants with the response.
 struct ClientRequest<Purpose: Sendable>: Sendable {
     let key: ApiKey
     let version: Int16
@@ -24,7 +24,7 @@ struct ClientRequest<Purpose: Sendable>: Sendable {
     }
 }
 
-/// The requests of one connection that have no answer yet. Answers come in the order of the requests, each with the number of
+/// The requests of one connection that have no response yet. Answers come in the order of the requests, each with the number of
 /// its request, and one for each.
 struct RequestPipeline<Purpose: Sendable> {
     private var unanswered: [(correlationID: Int32, request: ClientRequest<Purpose>)] = []
@@ -46,23 +46,23 @@ struct RequestPipeline<Purpose: Sendable> {
         return writer.bytes
     }
 
-    /// The request that a frame answers, and the body of the answer.
+    /// The request that a frame answers, and the body of the response.
     mutating func received(
         _ frame: UnsafeRawBufferPointer
     ) throws -> (request: ClientRequest<Purpose>, body: UnsafeRawBufferPointer) {
-        guard !unanswered.isEmpty else { throw ModelFailure("order: an answer without a request") }
+        guard !unanswered.isEmpty else { throw ModelFailure("order: a response without a request") }
         let (correlationID, request) = unanswered.removeFirst()
         var cursor = ByteCursor(frame)
         let version = request.key.responseHeaderVersion(request.version)
         let header = try ResponseHeader(from: &cursor, headerVersion: version)
         guard header.correlationId == correlationID else {
             throw ModelFailure(
-                "order: answer \(header.correlationId) came in place of answer \(correlationID) to \(request.key)")
+                "order: answer \(header.correlationId) came in place of response \(correlationID) to \(request.key)")
         }
         return (request, cursor.rest)
     }
 
-    /// The connection has ended: takes out what gets no answer any more.
+    /// The connection has ended: takes out what gets no response any more.
     mutating func end() -> [Purpose] {
         defer { unanswered = [] }
         return unanswered.map(\.request.purpose)

@@ -1,6 +1,6 @@
 import Broker
-import MartletConfiguration
 import Files
+import MartletConfiguration
 import Replication
 import Runtime
 import SchemaRegistry

@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// Creates topics, one after the other.
 struct TopicCreator: ClientMachine {
@@ -53,7 +53,7 @@ struct TopicCreator: ClientMachine {
             .requestTimedOut? where model.isReplicated:
             isInDoubt = true
             return
-        default: throw ModelFailure("topic \(request.purpose) is not created: \(error, default: "no answer")")
+        default: throw ModelFailure("topic \(request.purpose) is not created: \(error, default: "no response")")
         }
         isInDoubt = false
         model.created(request.purpose, partitions: partitions)

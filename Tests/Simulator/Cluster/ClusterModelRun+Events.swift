@@ -168,6 +168,6 @@ extension ClusterModelRun {
         etcd.setAway(false)
         simulation.withNetworkFaults { $0.restoreLinks() }
         for member in members { try member.repair() }
-        note("all is mended")
+        note("all is repaired")
     }
 }

@@ -1,6 +1,6 @@
 import Bytes
-import MartletConfiguration
 import Files
+import MartletConfiguration
 import MartletLogging
 import Metadata
 import Runtime

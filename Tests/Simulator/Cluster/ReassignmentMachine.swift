@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// Moves partitions to other brokers now and then, two or three of them.
 struct ReassignmentMachine: ClientMachine {

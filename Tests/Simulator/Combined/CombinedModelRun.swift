@@ -1,7 +1,7 @@
 import Bytes
 import KafkaClientCore
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Mirroring
 import Runtime
 
@@ -333,7 +333,7 @@ extension CombinedModelRun {
         guard let status = statuses?.first(where: { $0.index == partition.partition }) else {
             throw NotYet("\(target.name) has no copy of \(partition)")
         }
-        if status.copyState == .halted {
+        if status.mirroringState == .halted {
             driver.note("the copy of \(partition) has halted: \(status.problem ?? "")")
             try target.client.send(MirrorCommand(.recopy, source.name, topics: [partition.topic]))
             throw NotYet("the copy of \(partition) halts: \(status.problem ?? "")")
@@ -341,7 +341,8 @@ extension CombinedModelRun {
         let bounds = try target.client.bounds(of: partition)
         guard bounds.upperBound >= original.upperBound else {
             throw NotYet(
-                "the copy of \(partition) has \(bounds) of \(original): \(status.problem ?? "\(status.copyState)")")
+                "the copy of \(partition) has \(bounds) of \(original): \(status.problem ?? "\(status.mirroringState)")"
+            )
         }
         try readReplicas(of: partition, bounds, in: target) { history, read, place in
             let start = max(read.logStartOffset, bounds.lowerBound, original.lowerBound)

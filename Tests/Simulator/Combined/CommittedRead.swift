@@ -1,6 +1,6 @@
-import KafkaConnections
 import Bytes
 import KafkaClientCore
+import KafkaConnections
 import KafkaProtocol
 import Records
 import Runtime

@@ -1,8 +1,8 @@
 import Bytes
-import MartletConfiguration
 import KafkaClientCore
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import Metadata
 import Runtime
 

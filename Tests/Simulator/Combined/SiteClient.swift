@@ -1,8 +1,8 @@
-import KafkaConnections
 import Bytes
 import KafkaClientCore
-import KafkaProtocol
+import KafkaConnections
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 import Synchronization
 
@@ -14,8 +14,8 @@ final class SiteClient {
         let client: Client
         private var direct: [Int32: BrokerConnection] = [:]
 
-        init(_ shard: Shard, _ resolvers: BlockingPool, bootstrap: [Int], seed: UInt64) {
-            loop = ShardLoop(shard: shard, resolvers: resolvers, security: .plaintext)
+        init(_ shard: EventLoop, _ resolvers: BlockingPool, bootstrap: [Int], seed: UInt64) {
+            loop = SocketClientLoop(eventLoop: shard, resolvers: resolvers, security: .plaintext)
             var configuration = ClientConfiguration(
                 bootstrapServers: bootstrap.map { Links.address(of: Int32($0)) }, clientId: "workload")
             (configuration.requestTimeout, configuration.callTimeout) = (.seconds(3), .seconds(5))
@@ -49,7 +49,7 @@ final class SiteClient {
         self.process = process
         mailbox = try driver.simulation.run(in: process) {
             let resolvers = try BlockingPool(name: "resolver", threads: 1)
-            return try Shard.start(name: "client", receiving: Job.self) { shard, inbox in
+            return try EventLoop.start(name: "client", receiving: Job.self) { shard, inbox in
                 let links = Links(shard, resolvers, bootstrap: bootstrap, seed: seed)
                 inbox.open { $0(links) }
             }

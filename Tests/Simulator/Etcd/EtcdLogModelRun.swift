@@ -2,7 +2,7 @@ import Bytes
 import EtcdStore
 import Metadata
 
-/// Several brokers with the same metadata log in an etcd that loses requests and answers, falls silent, fills up and is
+/// Several brokers with the same metadata log in an etcd that loses requests and responses, falls silent, fills up and is
 /// restored. All brokers see the same entries in the same order, what was said to be stored is there, and nothing is
 /// stored twice.
 package struct EtcdLogModelRun: ModelRun {
@@ -85,7 +85,7 @@ package struct EtcdLogModelRun: ModelRun {
         if let failure = truth.failure { throw failure }
     }
 
-    /// Ends all disturbances. Then each proposal gets an answer, and each broker the whole log. The watches work again as
+    /// Ends all disturbances. Then each proposal gets a response, and each broker the whole log. The watches work again as
     /// soon as an entry has shown which of them are silent.
     private mutating func heal() throws {
         (cluster.awayUntil, cluster.etcd.isFull) = (0, false)

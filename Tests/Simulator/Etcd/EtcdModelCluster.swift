@@ -6,7 +6,7 @@ final class EtcdModelCluster {
     let clock = ModelClock()
     var etcd = EtcdModel()
     var generator: SeededGenerator
-    /// Nobody gets an answer before this time.
+    /// Nobody gets a response before this time.
     var awayUntil: Int64 = 0
     private var watches: [EtcdModelWatch] = []
 
@@ -34,12 +34,12 @@ final class EtcdModelCluster {
     func close(_ watch: EtcdModelWatch) { watches.removeAll { $0 === watch } }
 }
 
-/// A broker's way to etcd. It loses requests and answers, and delays them while the broker is paused.
+/// A broker's way to etcd. It loses requests and responses, and delays them while the broker is paused.
 final class EtcdModelClient: EtcdClient, EtcdTimers {
     private static let requestTimeout: Int64 = 2_000
 
     fileprivate let cluster: EtcdModelCluster
-    /// A client without faults gets every answer at once, and every event before other clients do.
+    /// A client without faults gets every response at once, and every event before other clients do.
     fileprivate let hasFaults: Bool
     /// Whether nothing is lost or very late.
     var isReliable = false
@@ -76,10 +76,10 @@ final class EtcdModelClient: EtcdClient, EtcdTimers {
                 return fail("the request is late", then)
             }
             let result = cluster.run(transaction)
-            if kind == 2 { return fail("the answer was lost", then) }
+            if kind == 2 { return fail("the response was lost", then) }
             schedule(afterMilliseconds: delay()) { [self] in
                 // A broker that was paused finds that the time is over.
-                then(cluster.clock.now > end ? .failure(.noAnswer("the answer is late")) : result)
+                then(cluster.clock.now > end ? .failure(.noResponse("the response is late")) : result)
             }
         }
     }
@@ -120,7 +120,7 @@ final class EtcdModelClient: EtcdClient, EtcdTimers {
 
     private func fail(_ reason: String, _ then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
         let wait = cluster.generator.chance(0.5) ? 1 : EtcdModelClient.requestTimeout
-        schedule(afterMilliseconds: wait) { then(.failure(.noAnswer(reason))) }
+        schedule(afterMilliseconds: wait) { then(.failure(.noResponse(reason))) }
     }
 }
 

@@ -4,7 +4,7 @@ import Metadata
 import Runtime
 import Synchronization
 
-/// An etcd for the brokers of a simulation. Requests and answers take a little time, and are lost while it is away.
+/// An etcd for the brokers of a simulation. Requests and responses take a little time, and are lost while it is away.
 package final class SimulatedEtcd: Sendable {
     private struct State {
         var model = EtcdModel()
@@ -23,7 +23,7 @@ package final class SimulatedEtcd: Sendable {
 
     package var isAway: Bool { state.withLock { $0.isAway } }
 
-    /// While it is away, nobody gets an answer.
+    /// While it is away, nobody gets a response.
     package func setAway(_ isAway: Bool) { state.withLock { $0.isAway = isAway } }
 
     /// Whether the broker on one machine gets answers.
@@ -47,11 +47,11 @@ package final class SimulatedEtcd: Sendable {
     }
 
     /// The client of a broker, for its control plane.
-    package func makeClient(on loop: Shard, of machine: SocketAddress) -> any EtcdClient {
+    package func makeClient(on loop: EventLoop, of machine: SocketAddress) -> any EtcdClient {
         SimulatedEtcdClient(self, loop, machine.hostText)
     }
 
-    /// A client that gets every answer at once, and runs nothing later.
+    /// A client that gets every response at once, and runs nothing later.
     package func makeImmediateClient() -> any EtcdClient & EtcdTimers { ImmediateEtcdClient(self) }
 
     /// The metadata of a cluster.
@@ -80,13 +80,13 @@ private final class SimulatedEtcdClient: EtcdClient {
     private static let timeout = Interval.seconds(2)
 
     private let etcd: SimulatedEtcd
-    private let loop: Shard
+    private let loop: EventLoop
     private let machine: String
     private var random = ProcessRandomNumberGenerator()
     private var watches: [SimulatedEtcdWatch] = []
     private var isReportDue = false
 
-    init(_ etcd: SimulatedEtcd, _ loop: Shard, _ machine: String) {
+    init(_ etcd: SimulatedEtcd, _ loop: EventLoop, _ machine: String) {
         self.etcd = etcd
         self.loop = loop
         self.machine = machine
@@ -109,13 +109,13 @@ private final class SimulatedEtcdClient: EtcdClient {
         arriveLater { [self] in
             let now = loop.now.nanoseconds / 1_000_000
             guard etcd.isReached(from: machine), let answer = etcd.run({ body(&$0, now) }) else { return fail(then) }
-            // What etcd has done is not known where only the answer is lost.
+            // What etcd has done is not known where only the response is lost.
             later { [self] in if etcd.isReached(from: machine) { then(answer) } else { fail(then) } }
         }
     }
 
     private func fail<Answer>(_ then: @escaping (Result<Answer, EtcdError>) -> Void) {
-        loop.schedule(after: SimulatedEtcdClient.timeout) { then(.failure(.noAnswer("etcd is away"))) }
+        loop.schedule(after: SimulatedEtcdClient.timeout) { then(.failure(.noResponse("etcd is away"))) }
     }
 
     func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
@@ -223,7 +223,7 @@ private final class ImmediateEtcdClient: EtcdClient, EtcdTimers {
 
     func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
         // Nothing is written, so that no lease ends before its time.
-        then(etcd.run { $0.run(transaction, now: 0) } ?? .failure(.noAnswer("etcd is away")))
+        then(etcd.run { $0.run(transaction, now: 0) } ?? .failure(.noResponse("etcd is away")))
     }
 
     func watch(

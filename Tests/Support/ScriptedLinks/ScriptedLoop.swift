@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import Runtime
 
 /// A broker of a test: it gets frames and answers them by the link that they came from.
@@ -129,7 +129,7 @@ package final class ScriptedLink: ClientLink {
         }
     }
 
-    /// The broker's answer, a frame without its length.
+    /// The broker's response, a frame without its length.
     package func answer(_ frame: [UInt8]) {
         loop.post { [self] in
             guard isOpen else { return }

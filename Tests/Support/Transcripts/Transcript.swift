@@ -44,7 +44,7 @@ public struct Transcript: Sendable {
 }
 
 extension Transcript.Answer {
-    /// nil where the output is no answer.
+    /// nil where the output is no response.
     fileprivate init?(_ chapter: String, _ output: TranscriptOutput) {
         guard let states = output.states else { return nil }
         let words = output.text.split(separator: " ")

@@ -1,7 +1,7 @@
 public import Coordination
 public import KafkaProtocol
 
-/// How a machine takes part in transcripts: what a line asks of it, and how its answers and records read.
+/// How a machine takes part in transcripts: what a line asks of it, and how its responses and records read.
 public protocol TranscriptAdapter {
     associatedtype Machine: CoordinatorMachine
 
@@ -24,7 +24,7 @@ extension TranscriptAdapter {
 
 public struct TranscriptReply {
     public var error: ErrorCode
-    /// The rest of the answer.
+    /// The rest of the response.
     public var details: String
 
     public init(_ error: ErrorCode = .none, _ details: String = "") {

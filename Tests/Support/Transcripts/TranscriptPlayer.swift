@@ -147,7 +147,7 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
     private mutating func answer() throws {
         for (token, outcome) in coordinator.takeAnswers() {
             guard let request = waiting.removeValue(forKey: token) else {
-                throw TranscriptError("\(outcome) is an answer that nobody waits for")
+                throw TranscriptError("\(outcome) is a response that nobody waits for")
             }
             switch outcome {
             case .success(let reply): outputs.add(adapter.describe(reply, to: request.asker), to: request)
@@ -171,7 +171,7 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
     private mutating func restart() throws {
         (isHolding, held) = (false, [])
         for (_, request) in waiting.sorted(by: { $0.key.number < $1.key.number }) {
-            outputs.add("no answer to \(request.asker) \(request.verb)")
+            outputs.add("no response to \(request.asker) \(request.verb)")
         }
         waiting = [:]
         let ids = ids

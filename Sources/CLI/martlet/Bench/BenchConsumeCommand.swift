@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
 import KafkaProtocol
 import Runtime
@@ -27,9 +27,9 @@ struct BenchConsumeCommand: ParsableCommand {
         name: .long(short: "z"), valueName: "CODEC",
         help: "The compression of the records written before the measurement.")
     var codec: CodecArgument = .none
-    @Option(valueName: "BYTES", help: "The maximum size of an answer.")
+    @Option(valueName: "BYTES", help: "The maximum size of a response.")
     var fetchBytes: Int32 = 50 << 20
-    @Option(valueName: "BYTES", help: "The maximum size of a partition's records in an answer.")
+    @Option(valueName: "BYTES", help: "The maximum size of a partition's records in a response.")
     var partitionBytes: Int32 = 1 << 20
     @Flag(name: .long(short: "j"), help: "Write a JSON object.")
     var json = false
@@ -153,7 +153,7 @@ private final class ConsumeBench: ConsumerDelegate {
 
     func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition) {
         guard !hasEnded else { return }
-        let now = session.shard.now
+        let now = session.eventLoop.now
         if firstRead == nil { firstRead = lastRead }
         let bytes = (record.key?.count ?? 0) + (record.value?.count ?? 0)
         report.records += 1

@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
 import KafkaProtocol
 import Runtime
@@ -159,7 +159,7 @@ private final class LatencyBench: ConsumerDelegate {
     private func written() {
         isComplete = true
         if awaited <= 0 || isInterrupted { return end() }
-        session.shard.schedule(after: LatencyBench.patience) { self.end() }
+        session.eventLoop.schedule(after: LatencyBench.patience) { self.end() }
     }
 
     private func interrupted() {

@@ -80,7 +80,7 @@ final class LoadGenerator {
     private func scheduleStep() {
         guard !isStepScheduled, !hasEnded else { return }
         isStepScheduled = true
-        session.shard.perform { [weak self] in
+        session.eventLoop.perform { [weak self] in
             self?.isStepScheduled = false
             self?.step()
         }
@@ -127,7 +127,7 @@ final class LoadGenerator {
         let left = moment - now
         guard left > LoadGenerator.patience else { return scheduleStep() }
         isStepScheduled = true
-        session.shard.schedule(at: now + .nanoseconds(left.nanoseconds - 2_000_000)) { [weak self] in
+        session.eventLoop.schedule(at: now + .nanoseconds(left.nanoseconds - 2_000_000)) { [weak self] in
             self?.isStepScheduled = false
             self?.step()
         }

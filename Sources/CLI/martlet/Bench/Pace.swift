@@ -1,7 +1,7 @@
 import Runtime
 
 /// The times at which records are to be sent: the first at `start`, the others at equal intervals after it. They do not
-/// depend on the answers to earlier records.
+/// depend on the responses to earlier records.
 struct Pace: Sendable {
     let start: MonotonicTime
     /// Records per second.

@@ -1,6 +1,6 @@
 import ArgumentParsing
-import MartletConfiguration
 import Glibc
+import MartletConfiguration
 import RegularExpressions
 
 extension BrokerOptions {

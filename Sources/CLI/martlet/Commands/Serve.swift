@@ -1,7 +1,7 @@
-import Broker
 import ArgumentParsing
-import MartletConfiguration
+import Broker
 import Glibc
+import MartletConfiguration
 import MartletLogging
 import Runtime
 
@@ -36,7 +36,7 @@ private func run(_ options: BrokerOptions, _ manager: ServiceManager) throws {
     notify(manager.isOpening)
     let interruption = StartInterruption()
     let end = try Rendezvous<Bool>()
-    let signals = try Shard.start(name: "signals") { awaitSignal(on: $0, interruption, end) }
+    let signals = try EventLoop.start(name: "signals") { awaitSignal(on: $0, interruption, end) }
     defer {
         signals.stop()
         signals.join()
@@ -135,11 +135,11 @@ private func isLoopback(_ endpoint: BoundListener) -> Bool {
 private let endingSignals = [SIGTERM, SIGINT, SIGHUP]
 
 /// Waits for the first signal that asks the broker to stop. The signal also ends a start that waits for etcd.
-private func awaitSignal(on shard: Shard, _ interruption: StartInterruption, _ arrived: Rendezvous<Bool>) {
+private func awaitSignal(on eventLoop: EventLoop, _ interruption: StartInterruption, _ arrived: Rendezvous<Bool>) {
     let end = { (_: Int32) in
         interruption.interrupt()
         arrived.put(true)
-        shard.stop()
+        eventLoop.stop()
     }
-    do throws(SystemError) { try shard.onSignal(endingSignals, end) } catch { end(0) }
+    do throws(SystemError) { try eventLoop.onSignal(endingSignals, end) } catch { end(0) }
 }

@@ -1,8 +1,8 @@
-import KafkaConnections
 import ArgumentParsing
 import Cryptography
 import Glibc
 import KafkaClientCore
+import KafkaConnections
 import KafkaProtocol
 import SASL
 import TextFormats

@@ -108,7 +108,7 @@ struct ConsumeCommand: ParsableCommand {
                 return run.start()
             }
             var membership = GroupConsumerConfiguration(group: group, topics: [topic])
-            membership.start = from.position(nowMs: session.shard.wallClockMs)
+            membership.start = from.position(nowMs: session.eventLoop.wallClockMs)
             membership.fetching = configuration
             let run = GroupConsumeRun(
                 session: session, configuration: membership, untilEnd: untilEnd, limit: count, output: output)

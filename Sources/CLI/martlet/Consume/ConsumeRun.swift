@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
 import KafkaProtocol
 import Runtime
@@ -72,7 +72,7 @@ final class ConsumeRun: ConsumerDelegate {
 
     /// Looks up the offset at which each partition starts and, with `untilEnd`, its present end.
     private func lookUp(_ partitions: [TopicPartition]) {
-        let now = session.shard.wallClockMs
+        let now = session.eventLoop.wallClockMs
         offsets(of: partitions, from.position(nowMs: now)) { starts in
             guard case .last(let count) = self.from else {
                 return self.lookUpEnds(starts)

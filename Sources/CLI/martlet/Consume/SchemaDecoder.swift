@@ -1,8 +1,8 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
-import SchemaRegistry
 import SchemaCore
+import SchemaRegistry
 import TextFormats
 
 /// The parts of a record that were decoded by their schemas.

@@ -1,8 +1,8 @@
-import Bytes
 import ArgumentParsing
-import MartletConfiguration
+import Bytes
 import KafkaClientCore
 import KafkaProtocol
+import MartletConfiguration
 import Runtime
 
 /// Collects the facts about a cluster for a diagnosis, with one request after another. Facts whose request fails stay
@@ -76,7 +76,7 @@ final class ClusterExamination {
     }
 
     private func askTime() {
-        let (sentAt, sentTime) = (MonotonicTime.current(), session.shard.wallClockMs)
+        let (sentAt, sentTime) = (MonotonicTime.current(), session.eventLoop.wallClockMs)
         session.client.controllerTime { result in
             if case .success(let answer?) = result {
                 let half = (MonotonicTime.current() - sentAt).milliseconds / 2

@@ -1,7 +1,7 @@
 import Bytes
-import MartletConfiguration
 import KafkaClientCore
 import KafkaProtocol
+import MartletConfiguration
 import Metadata
 import Mirroring
 

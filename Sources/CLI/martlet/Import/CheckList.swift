@@ -1,7 +1,7 @@
 import Bytes
 import KafkaClientCore
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Mirroring
 
 /// What an import will bring, how long it takes, and what has to be done by hand. It follows from the facts alone.

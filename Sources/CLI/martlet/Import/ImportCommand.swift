@@ -64,7 +64,7 @@ struct ImportCommand: ParsableCommand {
             return set(changes[...], session) { show(status, session) }
         }
         guard isClear || force else {
-            return session.refuse("the import has not begun", advice: "Mend the errors above, or add --force.")
+            return session.refuse("the import has not begun", advice: "Fix the errors above, or add --force.")
         }
         session.create(facts.mirror) { status in set(list.transfer.changes[...], session) { show(status, session) } }
     }

@@ -1,9 +1,9 @@
-import KafkaConnections
 import Bytes
-import MartletConfiguration
 import KafkaClientCore
-import KafkaProtocol
+import KafkaConnections
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import Metadata
 import Mirroring
 import Records
@@ -53,7 +53,7 @@ final class ImportExamination {
 
     private func client(_ side: Side) -> Client { side == \.source ? source : session.client }
 
-    /// Returns a completion that keeps the answer, or why there is none, and goes on.
+    /// Returns a completion that keeps the response, or why there is none, and goes on.
     private func note<Value>(
         _ question: ImportFacts.Question, of side: Side = \.source, _ next: @escaping () -> Void,
         _ keep: @escaping (Value) -> Void

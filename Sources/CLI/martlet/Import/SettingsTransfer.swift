@@ -1,5 +1,5 @@
-import MartletConfiguration
 import KafkaClientCore
+import MartletConfiguration
 
 /// What becomes of the settings that the source's operator has made for brokers and groups.
 struct SettingsTransfer {

@@ -1,7 +1,7 @@
 import ArgumentParsing
 import KafkaClientCore
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Mirroring
 import Runtime
 
@@ -24,7 +24,7 @@ extension ClusterSession {
         }
     }
 
-    /// Sends a command, and goes on with the mirrors that the answer describes.
+    /// Sends a command, and goes on with the mirrors that the response describes.
     func send(_ command: MirrorCommand, then: @escaping ([MirrorStatus]) -> Void) {
         client.send(
             command, doing: command.name.isEmpty ? "asking for mirrors" : "mirror \(command.name)",
@@ -35,7 +35,7 @@ extension ClusterSession {
     func watch(mirror name: String, _ isDone: @escaping (MirrorStatus) -> Bool) {
         send(MirrorCommand(.describe, name)) { [self] mirrors in
             if let status = mirrors.first, isDone(status) { return }
-            shard.schedule(after: ClusterSession.mirrorInterval) { [self] in watch(mirror: name, isDone) }
+            eventLoop.schedule(after: ClusterSession.mirrorInterval) { [self] in watch(mirror: name, isDone) }
         }
     }
 

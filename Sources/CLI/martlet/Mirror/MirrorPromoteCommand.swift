@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
 import KafkaMessages
 import Mirroring
@@ -88,7 +88,7 @@ private final class Promotion {
 
     /// Ends the command if waiting cannot help.
     private func refuse(_ status: MirrorStatus) -> Bool {
-        let states = Set(status.rows.map(\.partition.copyState))
+        let states = Set(status.rows.map(\.partition.mirroringState))
         guard status.mirrorState == .paused || states.contains(.halted) else { return false }
         progress.clear()
         if states.contains(.halted) {
@@ -111,12 +111,12 @@ private final class Promotion {
             let status = chosen(all)
             guard
                 status.rows.contains(where: {
-                    $0.partition.copyState != .promoted && !$0.partition.transactions.isEmpty
+                    $0.partition.mirroringState != .promoted && !$0.partition.transactions.isEmpty
                 })
             else {
                 return promote(after: status, warnings: status.losses)
             }
-            let partitions = all.rows.filter { $0.partition.copyState != .promoted }.map {
+            let partitions = all.rows.filter { $0.partition.mirroringState != .promoted }.map {
                 TopicPartition(topic: $1.name, partition: $2.index)
             }
             session.client.openTransactions(
@@ -140,11 +140,11 @@ private final class Promotion {
 
     private func promote(after before: MirrorStatus, warnings: [String] = []) {
         session.send(MirrorCommand(.promote, name, topics: topics)) { [self] _ in
-            let began = session.shard.now
+            let began = session.eventLoop.now
             session.watch(mirror: name) { [self] all in
                 let status = chosen(all)
-                let open = status.rows.filter { $0.partition.copyState != .promoted }.map(\.name)
-                if !open.isEmpty, session.shard.now - began > .seconds(2) {
+                let open = status.rows.filter { $0.partition.mirroringState != .promoted }.map(\.name)
+                if !open.isEmpty, session.eventLoop.now - began > .seconds(2) {
                     notice.tell(
                         ["\(named(open)): a leader here and its in-sync replicas must store the end"],
                         clearing: progress)
@@ -174,8 +174,8 @@ extension MirrorStatus {
     /// - Parameter quietMs: for how long the source must have taken no record.
     func obstacles(quietMs: Int64) -> [String] {
         guard !isTroubled else { return troubles }
-        let open = rows.filter { $0.partition.copyState == .copying }
-        let checks: [(reason: String, applies: (PartitionCopyStatus) -> Bool)] = [
+        let open = rows.filter { $0.partition.mirroringState == .copying }
+        let checks: [(reason: String, applies: (MirroredPartitionStatus) -> Bool)] = [
             ("the source does not answer", { $0.answerAgeMs > 2_000 }),
             (
                 "records are still being copied, or the source's producers have only just stopped",
@@ -192,7 +192,7 @@ extension MirrorStatus {
 
     /// What may be missing beyond the offsets that the source was last seen to have.
     fileprivate var losses: [String] {
-        let open = rows.filter { $0.partition.copyState != .promoted }
+        let open = rows.filter { $0.partition.mirroringState != .promoted }
         let (unknown, silent) = (
             open.filter { $0.partition.answerAgeMs < 0 }, open.filter { $0.partition.answerAgeMs > 2_000 }
         )

@@ -1,7 +1,7 @@
 import ArgumentParsing
 import KafkaClientCore
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Mirroring
 import Runtime
 
@@ -108,7 +108,7 @@ private final class AttendedMirror {
             case .failure(let error): notice.tell(["\(error)"], clearing: progress)
             case .success(let mirrors): if let status = mirrors.first { take(status) }
             }
-            session.shard.schedule(after: .milliseconds(500), attend)
+            session.eventLoop.schedule(after: .milliseconds(500), attend)
         }
     }
 
@@ -120,15 +120,15 @@ private final class AttendedMirror {
             return session.finish(status.mirrorState == .promoted ? .success : .failure)
         }
         notice.tell(status.troubles, clearing: progress)
-        let (bytes, now) = (status.rows.map(\.partition.copiedBytes).reduce(0, &+), session.shard.now)
+        let (bytes, now) = (status.rows.map(\.partition.copiedBytes).reduce(0, &+), session.eventLoop.now)
         let rate = last.map { max(bytes - $0.bytes, 0) * 1_000 / max((now - $0.at).milliseconds, 1) } ?? 0
         last = (bytes, now)
         progress.show(
             "\(byteCountText(bytes)) copied, \(byteCountText(rate))/s, \(counted(status.lag, "offset")) and \(status.behindText) behind"
         )
         guard untilEnd else { return }
-        if status.rows.contains(where: { $0.partition.copyState == .halted }) { return end(.failure) }
-        let open = status.rows.filter { $0.partition.copyState != .promoted }
+        if status.rows.contains(where: { $0.partition.mirroringState == .halted }) { return end(.failure) }
+        let open = status.rows.filter { $0.partition.mirroringState != .promoted }
         for (name, _, partition) in open where partition.sourceEndOffset >= 0 && ends[name] == nil {
             ends[name] = partition.sourceEndOffset
         }

@@ -3,19 +3,21 @@ import KafkaMessages
 import Mirroring
 import TextFormats
 
-extension CopyStatus {
-    var isPromoted: Bool { partitions.allSatisfy { $0.copyState == .promoted } }
+extension MirroredTopicStatus {
+    var isPromoted: Bool { partitions.allSatisfy { $0.mirroringState == .promoted } }
 }
 
 extension MirrorStatus {
-    typealias Row = (name: String, topic: CopyStatus, partition: PartitionCopyStatus)
+    typealias Row = (name: String, topic: MirroredTopicStatus, partition: MirroredPartitionStatus)
 
     var mirrorState: MirrorSettings.State { self[.state].flatMap(MirrorSettings.State.init) ?? .running }
 
     /// All partitions, each with its name in this cluster.
     var rows: [Row] { topics.flatMap { topic in topic.partitions.map { ("\(topic.name)-\($0.index)", topic, $0) } } }
 
-    private var unpromoted: [PartitionCopyStatus] { topics.flatMap(\.partitions).filter { $0.copyState != .promoted } }
+    private var unpromoted: [MirroredPartitionStatus] {
+        topics.flatMap(\.partitions).filter { $0.mirroringState != .promoted }
+    }
 
     /// The offsets that all partitions together are behind, as far as that is known.
     var lag: Int64 { unpromoted.compactMap(\.lag).reduce(0, &+) }
@@ -24,18 +26,18 @@ extension MirrorStatus {
 
     /// Whether something keeps a part of the mirror from being copied.
     var isTroubled: Bool {
-        problem != nil || unpromoted.contains { [.halted, .waiting, .unknown].contains($0.copyState) }
+        problem != nil || unpromoted.contains { [.halted, .waiting, .unknown].contains($0.mirroringState) }
     }
 
     var stateText: String {
-        let halted = unpromoted.count { $0.copyState == .halted }
+        let halted = unpromoted.count { $0.mirroringState == .halted }
         if halted > 0 { return "\(mirrorState), \(counted(halted, "partition")) halted" }
         return mirrorState == .running && isTroubled ? "waiting" : mirrorState.rawValue
     }
 
     /// Why partitions are not being copied: a line for each reason.
     var troubles: [String] {
-        let troubled = rows.filter { $0.partition.problem != nil && $0.partition.copyState != .promoted }
+        let troubled = rows.filter { $0.partition.problem != nil && $0.partition.mirroringState != .promoted }
         return (problem.map { [$0] } ?? [])
             + Dictionary(grouping: troubled) { $0.partition.problem ?? "" }.map { "\(named($1.map(\.name))): \($0)" }
             .sorted()
@@ -51,9 +53,9 @@ extension MirrorStatus {
             let numbers = [partition.verifiedOffset, partition.sourceEndOffset, partition.lag ?? -1].map {
                 $0 < 0 ? "-" : "\($0)"
             }
-            let isTimed = partition.behindMs >= 0 && partition.copyState != .promoted
+            let isTimed = partition.behindMs >= 0 && partition.mirroringState != .promoted
             table.append(
-                [name, "\(partition.copyState)"] + numbers + [isTimed ? Waiting.text(partition.behindMs) : "-"])
+                [name, "\(partition.mirroringState)"] + numbers + [isTimed ? Waiting.text(partition.behindMs) : "-"])
         }
         let nothing = "  no topic of the source matches \(self[.topics] ?? "")".printable + "\n"
         let notes = troubles + gapLines + abortedLines + remarks + contextLines
@@ -82,7 +84,7 @@ extension MirrorStatus {
 
     /// The transactions that promotions have aborted, by producer.
     var abortedLines: [String] {
-        let aborted = rows.filter { $0.partition.copyState == .promoted }.flatMap { row in
+        let aborted = rows.filter { $0.partition.mirroringState == .promoted }.flatMap { row in
             row.partition.transactions.map {
                 (producer: $0.producerId, place: "\(row.name) from offset \($0.firstOffset)")
             }
@@ -93,7 +95,7 @@ extension MirrorStatus {
     }
 
     func haltAdvice(_ hint: (String) -> String) -> String {
-        let halted = topics.filter { $0.partitions.contains { $0.copyState == .halted } }.map(\.name).joined(
+        let halted = topics.filter { $0.partitions.contains { $0.mirroringState == .halted } }.map(\.name).joined(
             separator: " ")
         guard !halted.isEmpty else { return "" }
         return """
@@ -109,7 +111,7 @@ extension MirrorStatus {
             JSON(members: [
                 "topic": .string(topic.name), "sourceTopic": .string(topic.sourceName),
                 "partition": .integer(partition.index),
-                "state": .string("\(partition.copyState)"), "problem": .nullable(partition.problem),
+                "state": .string("\(partition.mirroringState)"), "problem": .nullable(partition.problem),
                 "startOffset": known(partition.startOffset), "committedOffset": known(partition.committedOffset),
                 "verifiedOffset": known(partition.verifiedOffset), "sourceEndOffset": known(partition.sourceEndOffset),
                 "lag": .nullable(partition.lag), "behindMs": known(partition.behindMs),

@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import Glibc
 import KafkaClientCore
 import KafkaProtocol
@@ -79,7 +79,9 @@ final class ProduceRun {
         guard !isReading, !hasInputEnded, !producer.isFull, !isCommitDue else { return }
         isReading = true
         do throws(BlockingPool.Refused) {
-            try session.shard.run(on: session.pool, job: { readPiece(ProduceRun.pieceSize) }) { self.inputArrived($0) }
+            try session.eventLoop.run(on: session.pool, job: { readPiece(ProduceRun.pieceSize) }) {
+                self.inputArrived($0)
+            }
         } catch {
             preconditionFailure("the pool must have a thread for the input: \(error)")
         }
@@ -159,7 +161,7 @@ final class ProduceRun {
     private func scheduleReport() {
         guard !isReportScheduled else { return }
         isReportScheduled = true
-        session.shard.schedule(after: .milliseconds(200)) {
+        session.eventLoop.schedule(after: .milliseconds(200)) {
             self.isReportScheduled = false
             self.reportLoss()
         }

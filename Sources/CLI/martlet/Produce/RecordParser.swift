@@ -1,7 +1,7 @@
 import KafkaClientCore
 import Records
-import SchemaRegistry
 import SchemaCore
+import SchemaRegistry
 import TextFormats
 
 /// Why a line of the input is not a valid record.

@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
 import Runtime
 
@@ -38,7 +38,7 @@ final class RetryNotice {
         failing[partition] = error
         guard case .calm = state else { return }
         state = .waiting
-        session.shard.schedule(after: RetryNotice.patience) { [weak self] in self?.say() }
+        session.eventLoop.schedule(after: RetryNotice.patience) { [weak self] in self?.say() }
     }
 
     /// Called when a record of the partition was written.

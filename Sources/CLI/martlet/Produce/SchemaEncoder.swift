@@ -1,6 +1,6 @@
 import ProtobufSchemas
-import SchemaRegistry
 import SchemaCore
+import SchemaRegistry
 import TextFormats
 
 /// Turns JSON that a person wrote into a key or a value, as a serializer with the same schema would write it.

@@ -1,5 +1,5 @@
-import KafkaConnections
 import HTTPClient
+import KafkaConnections
 import Runtime
 import SASL
 import TLS
@@ -33,10 +33,10 @@ struct RegistryAccess {
         if let userInfo { return "Basic " + Base64.encode(userInfo.utf8) }
         guard let inherited else { return nil }
         var outcome: CredentialSource.Outcome?
-        try Shard.run(name: "login") { shard in
-            CredentialSource(inherited.login, on: shard, pool: inherited.pool).get {
+        try EventLoop.run(name: "login") { eventLoop in
+            CredentialSource(inherited.login, on: eventLoop, pool: inherited.pool).get {
                 outcome = $0
-                shard.stop()
+                eventLoop.stop()
             }
         }
         return try outcome?.get().httpAuthorization

@@ -1,8 +1,8 @@
 import Bytes
 import HTTPClient
 import Runtime
-import SchemaRegistry
 import SchemaCore
+import SchemaRegistry
 import TextFormats
 
 /// Why a command could not do its work with schemas.
@@ -16,7 +16,7 @@ struct SchemaFailure: Error, CustomStringConvertible {
     /// A heading, then reasons. Each sentence of a reason gets a line.
     init(lines: [String], code: RegistryError.Code? = nil) {
         let text = lines.map(\.printable).joined(separator: "\n  ")
-        let sentences = text.replacing(". At ", with: ".\n    At ").replacing(". To mend ", with: ".\n    To mend ")
+        let sentences = text.replacing(". At ", with: ".\n    At ").replacing(". To fix ", with: ".\n    To fix ")
         self.init(sentences + (SchemaFailure.advice(on: text, code).map { "\n" + $0 } ?? ""), code: code)
     }
 
@@ -47,7 +47,7 @@ struct RegisteredSchema {
     init(_ json: JSON) throws {
         guard let subject = json["subject"]?.stringValue, let version = json["version"]?.integerValue,
             let id = json["id"]?.integerValue.flatMap(Int32.init(exactly:))
-        else { throw SchemaFailure("the registry's answer lacks a subject, a version or an id") }
+        else { throw SchemaFailure("the registry's response lacks a subject, a version or an id") }
         (self.subject, self.version, self.id, self.json) = (subject, version, id, json)
         content = try SchemaContent(json)
     }
@@ -55,7 +55,7 @@ struct RegisteredSchema {
     var title: String { "version \(version) of \(subject.printable) (id \(id))" }
 }
 
-/// Asks any registry with Confluent's REST API. Each call waits for its answer.
+/// Asks any registry with Confluent's REST API. Each call waits for its response.
 struct RegistryClient {
     let url: String
     let timeout: Interval
@@ -104,19 +104,19 @@ struct RegistryClient {
     /// The address without a password that it may contain.
     private var place: Substring { url.split(separator: "@").last ?? "" }
 
-    private func exchange(_ request: HTTPClientRequest) throws -> HTTPAnswer {
-        var outcome: Result<HTTPAnswer, HTTPClientError>?
-        try Shard.run(name: "registry") { shard in
+    private func exchange(_ request: HTTPClientRequest) throws -> HTTPClientResponse {
+        var outcome: Result<HTTPClientResponse, HTTPClientError>?
+        try EventLoop.run(name: "registry") { eventLoop in
             do throws(HTTPClientError) {
-                let client = try HTTPClient(on: shard)
-                shard.onEnd(client.close)
+                let client = try HTTPClient(on: eventLoop)
+                eventLoop.onEnd(client.close)
                 _ = client.send(request) {
                     outcome = $0
-                    shard.stop()
+                    eventLoop.stop()
                 }
             } catch {
                 outcome = .failure(error)
-                shard.stop()
+                eventLoop.stop()
             }
         }
         switch outcome {

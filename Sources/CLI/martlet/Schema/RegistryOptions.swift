@@ -1,6 +1,6 @@
-import KafkaConnections
 import ArgumentParsing
 import KafkaClientCore
+import KafkaConnections
 import KafkaProtocol
 import Runtime
 

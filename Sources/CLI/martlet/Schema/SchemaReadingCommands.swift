@@ -1,6 +1,6 @@
 import ArgumentParsing
-import SchemaRegistry
 import SchemaCore
+import SchemaRegistry
 import TextFormats
 
 struct SchemaListCommand: ParsableCommand {
@@ -57,7 +57,7 @@ struct SchemaShowCommand: ParsableCommand {
     var subject: VersionArgument?
     @Option(valueName: "N", help: "The id of the schema, instead of a subject.")
     var id: Int32?
-    @Flag(help: "Write the registry's whole answer: id, references, metadata, rules.")
+    @Flag(help: "Write the registry's whole response: id, references, metadata, rules.")
     var json = false
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions

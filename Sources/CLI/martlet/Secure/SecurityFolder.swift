@@ -1,7 +1,7 @@
-import MartletConfiguration
 import Cryptography
 import Files
 import Glibc
+import MartletConfiguration
 import Runtime
 import SASL
 import TLS

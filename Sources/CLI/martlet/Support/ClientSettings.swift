@@ -1,5 +1,5 @@
-import KafkaConnections
 import ArgumentParsing
+import KafkaConnections
 import MartletConfiguration
 import Mirroring
 import TLS

@@ -1,14 +1,14 @@
-import KafkaConnections
 import ArgumentParsing
 import Glibc
 import KafkaClientCore
+import KafkaConnections
 import KafkaProtocol
 import Runtime
 
 /// The connection of one command to a cluster: an event loop on the main thread, a client, and the exit status.
 final class ClusterSession {
-    let shard: Shard
-    let loop: ShardLoop
+    let eventLoop: EventLoop
+    let loop: SocketClientLoop
     let client: Client
     let terminal: Terminal
     /// Threads for blocking calls: name resolution and reading standard input.
@@ -23,17 +23,18 @@ final class ClusterSession {
     private let outage: OutageNotice
 
     private init(
-        _ options: ConnectionOptions, createsTopics: Bool, _ shard: Shard, _ pool: BlockingPool, _ terminal: Terminal
+        _ options: ConnectionOptions, createsTopics: Bool, _ eventLoop: EventLoop, _ pool: BlockingPool,
+        _ terminal: Terminal
     ) {
-        self.shard = shard
+        self.eventLoop = eventLoop
         self.pool = pool
         self.terminal = terminal
         self.options = options
-        loop = ShardLoop(shard: shard, resolvers: pool, security: options.settings.security)
+        loop = SocketClientLoop(eventLoop: eventLoop, resolvers: pool, security: options.settings.security)
         var configuration = options.clientConfiguration
         configuration.allowAutoTopicCreation = createsTopics
         client = Client(loop: loop, configuration: configuration, seed: .random(in: 0 ... .max))
-        outage = OutageNotice(options, shard: shard, terminal: terminal)
+        outage = OutageNotice(options, eventLoop: eventLoop, terminal: terminal)
         client.onConnectionChange = outage.connectionChanged
         client.onRefusal = { [weak self] in self?.refused($0) }
     }
@@ -51,11 +52,11 @@ final class ClusterSession {
         let pool = try BlockingPool(name: "input", threads: 2)
         var session: ClusterSession?
         var signalError: SystemError?
-        try Shard.run { shard in
-            let opened = ClusterSession(options, createsTopics: createsTopics, shard, pool, .current())
+        try EventLoop.run { eventLoop in
+            let opened = ClusterSession(options, createsTopics: createsTopics, eventLoop, pool, .current())
             session = opened
             do throws(SystemError) {
-                try shard.onSignal([SIGINT, SIGTERM]) { _ in opened.interrupted() }
+                try eventLoop.onSignal([SIGINT, SIGTERM]) { _ in opened.interrupted() }
             } catch {
                 signalError = error
             }
@@ -91,7 +92,7 @@ final class ClusterSession {
         exitCode = hasOutputFailed && code == .success ? .failure : code
         hasFinished = true
         client.close()
-        shard.stop()
+        eventLoop.stop()
     }
 
     /// Prints an error with advice, and ends the command. The end of the client, which fails all that was asked, is no error.
@@ -129,7 +130,7 @@ final class ClusterSession {
         report(error)
         (exitCode, hasFinished, isRefused) = (.failure, true, true)
         client.close()
-        shard.stop()
+        eventLoop.stop()
     }
 
     private func interrupted() {

@@ -8,7 +8,7 @@ struct ConfirmationOptions: ParsableArguments {
     /// To be called before the session begins, so that Ctrl-C still ends the command.
     ///
     /// - Parameter subject: what is deleted, as in "Delete the group billing?".
-    /// - Throws: `ExitCode.failure` unless the answer is yes.
+    /// - Throws: `ExitCode.failure` unless the response is yes.
     func confirmDeletion(of subject: String, at cluster: String) throws {
         let terminal = Terminal.current()
         guard !yes, terminal.isInputInteractive, terminal.isErrorInteractive else { return }

@@ -1,7 +1,7 @@
-import KafkaConnections
 import ArgumentParsing
 import Glibc
 import KafkaClientCore
+import KafkaConnections
 import Runtime
 
 /// The options for connecting to a cluster.
@@ -14,7 +14,7 @@ struct ConnectionOptions: ParsableArguments {
     var commandConfig: String?
     @Option(valueName: "NAME", help: "A cluster of 'martlet profile list', in place of the current one.")
     var profile: String?
-    @Option(valueName: "SECONDS", help: "How long to wait for a connection and for each answer.")
+    @Option(valueName: "SECONDS", help: "How long to wait for a connection and for each response.")
     var timeout = 15
 
     private(set) var settings = ClientSettings()

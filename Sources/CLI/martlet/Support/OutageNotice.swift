@@ -1,5 +1,5 @@
-import KafkaConnections
 import KafkaClientCore
+import KafkaConnections
 import Runtime
 
 /// Prints on standard error when a command waits for brokers: once if no broker could be reached yet, once each time a
@@ -25,13 +25,13 @@ final class OutageNotice {
     private(set) var unreachedAddress: BrokerAddress?
 
     /// - Parameter shard: its timer prints the first notice on a terminal, if there is no connection after a second.
-    init(_ options: ConnectionOptions, shard: Shard, terminal: Terminal) {
+    init(_ options: ConnectionOptions, eventLoop: EventLoop, terminal: Terminal) {
         self.terminal = terminal
         bootstrap = options.bootstrap.argumentText
         bootstrapAddresses = options.bootstrap.endpoints
         timeout = options.timeout
         guard terminal.isErrorInteractive else { return }
-        shard.schedule(after: .seconds(1)) { [weak self] in self?.sayWhatIsTried() }
+        eventLoop.schedule(after: .seconds(1)) { [weak self] in self?.sayWhatIsTried() }
     }
 
     func connectionChanged(_ change: ConnectionChange) {
@@ -55,6 +55,6 @@ final class OutageNotice {
 
     private func sayWhatIsTried() {
         guard case .starting = state else { return }
-        terminal.writeError("\(lastFailure ?? "\(bootstrap): no answer yet"); trying for \(timeout) s\n")
+        terminal.writeError("\(lastFailure ?? "\(bootstrap): no response yet"); trying for \(timeout) s\n")
     }
 }

@@ -19,14 +19,14 @@ final class ProgressLine {
         self.session = session
         self.verb = verb
         self.isEnabled = isEnabled && session.terminal.showsProgress
-        startedAt = session.shard.now
+        startedAt = session.eventLoop.now
         shownAt = startedAt
     }
 
     /// Updates the count. It is shown at most once per second, and not in the first second.
     func count(_ count: Int) {
-        guard isEnabled, session.shard.now - shownAt >= .seconds(1) else { return }
-        shownAt = session.shard.now
+        guard isEnabled, session.eventLoop.now - shownAt >= .seconds(1) else { return }
+        shownAt = session.eventLoop.now
         let seconds = Double((shownAt - startedAt).nanoseconds) / 1e9
         let rate = Int(Double(count) / max(seconds, 0.001))
         show("\(counted(count, "record")) \(verb), \(grouped(rate)) per second")

@@ -1,6 +1,6 @@
 import ArgumentParsing
-import MartletConfiguration
 import KafkaClientCore
+import MartletConfiguration
 
 extension SettingsOwner {
     /// The names of the settings that this owner can have. Empty if they depend on the broker.

@@ -13,11 +13,11 @@ final class Attempts<Response> {
     private let willRetry: (_ client: Client, _ failure: Outcome) -> Void
     private let completion: (Outcome) -> Void
     private var backoff: Backoff
-    /// For how long the next attempt waits for an answer.
+    /// For how long the next attempt waits for a response.
     private var patience: Interval
 
     /// - Parameters:
-    ///   - patience: for how long the first attempt waits for an answer. Each further one waits twice as long, up to the
+    ///   - patience: for how long the first attempt waits for a response. Each further one waits twice as long, up to the
     ///     configuration's `requestTimeout`.
     ///   - refusal: reads the error out of a response that arrived.
     ///   - attempt: asks once.

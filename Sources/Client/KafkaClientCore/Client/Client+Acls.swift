@@ -1,6 +1,6 @@
 import Authorization
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 public import Metadata
 
 extension Client {
@@ -23,7 +23,7 @@ extension Client {
         var answer = DescribeAclsResponse()
         change(request, to: destination, subject: "the ACLs", doing: "reading the ACLs") { response in
             answer = response
-            return ChangeAnswer(response.errorCode, response.errorMessage)
+            return ChangeResult(response.errorCode, response.errorMessage)
         } completion: {
             completion($0.map { answer })
         }
@@ -35,7 +35,7 @@ extension Client {
         request.creations = rules.map { .init($0) }
         change(request, subject: "the ACLs", doing: "adding ACLs") { response in
             let failed = response.results.first { $0.errorCode != 0 }
-            return ChangeAnswer(failed?.errorCode ?? 0, failed?.errorMessage)
+            return ChangeResult(failed?.errorCode ?? 0, failed?.errorMessage)
         } completion: {
             completion($0)
         }
@@ -49,7 +49,7 @@ extension Client {
         change(request, subject: "the ACLs", doing: "removing ACLs") { response in
             removed = zip(rules, response.filterResults).filter { !$1.matchingAcls.isEmpty }.map(\.0)
             let failed = response.filterResults.first { $0.errorCode != 0 }
-            return ChangeAnswer(failed?.errorCode ?? 0, failed?.errorMessage)
+            return ChangeResult(failed?.errorCode ?? 0, failed?.errorMessage)
         } completion: {
             completion($0.map { removed })
         }

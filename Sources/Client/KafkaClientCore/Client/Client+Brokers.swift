@@ -1,6 +1,6 @@
 import KafkaConnections
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 
 /// A broker that has registered with its cluster.
@@ -46,7 +46,7 @@ extension Client {
         request.brokerId = id
         change(
             request, subject: "broker \(id)", doing: "removing broker \(id)",
-            answer: { ChangeAnswer($0.errorCode, $0.errorMessage) }, completion: completion)
+            answer: { ChangeResult($0.errorCode, $0.errorMessage) }, completion: completion)
     }
 }
 

@@ -2,7 +2,7 @@ import Bytes
 import KafkaProtocol
 
 /// What a broker answers to a change of one thing.
-struct ChangeAnswer {
+struct ChangeResult {
     let errorCode: Int16
     let errorMessage: String?
 
@@ -21,7 +21,7 @@ extension Client {
     ///   - answer: reads the one row of the response; nil when it has none.
     func change<Request: KafkaRequest>(
         _ request: Request, to destination: Destination = .controller, subject: String, doing what: String,
-        answer: @escaping (Request.Response) -> ChangeAnswer?,
+        answer: @escaping (Request.Response) -> ChangeResult?,
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         send(
@@ -49,8 +49,8 @@ extension ErrorCode {
 }
 
 extension ClientError {
-    /// An answer that does not say what became of `subject`.
+    /// A response that does not say what became of `subject`.
     static func leftOut(_ subject: String) -> ClientError {
-        ClientError(.malformedResponse, "the answer leaves out \(subject)")
+        ClientError(.malformedResponse, "the response leaves out \(subject)")
     }
 }

@@ -1,7 +1,7 @@
-import KafkaConnections
 import Bytes
-import KafkaProtocol
+import KafkaConnections
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 
 extension Client {

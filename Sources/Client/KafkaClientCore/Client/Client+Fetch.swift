@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 import Runtime
 
@@ -89,7 +89,7 @@ extension Client {
 
     private static func read(_ received: ReceivedResponse, of topics: [WantedRecords]) -> Result<Fetched, ClientError> {
         guard let response = try? FetchResponseView(received.body, version: received.version) else {
-            return .failure(ClientError(.malformedResponse, "an answer to Fetch that cannot be read"))
+            return .failure(ClientError(.malformedResponse, "a response to Fetch that cannot be read"))
         }
         guard response.errorCode == .none else {
             return .failure(ClientError(response.errorCode.rawValue, doing: "fetching"))
@@ -106,7 +106,7 @@ extension Client {
         return .success(fetched)
     }
 
-    /// Learns where a partition is led, after an error in the answer to a fetch.
+    /// Learns where a partition is led, after an error in the response to a fetch.
     package func findLeader(of partition: TopicPartition, after answer: FetchResponsePartition) {
         if let leader = answer.currentLeader {
             learn(partition, leader: leader.leaderId, leaderEpoch: leader.leaderEpoch)

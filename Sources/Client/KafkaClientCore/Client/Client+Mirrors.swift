@@ -1,5 +1,5 @@
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Mirroring
 import Runtime
 
@@ -33,7 +33,7 @@ extension Client {
         }
     }
 
-    /// Sends a command for mirrors to a broker of Martlet, and gives the mirrors that its answer describes.
+    /// Sends a command for mirrors to a broker of Martlet, and gives the mirrors that its response describes.
     public func send(
         _ command: EnvelopeRequest.MirrorCommand, doing what: String,
         completion: @escaping (Result<[EnvelopeResponse.MirrorStatus], ClientError>) -> Void
@@ -43,7 +43,7 @@ extension Client {
         var mirrors: [EnvelopeResponse.MirrorStatus] = []
         change(request, subject: "the mirror", doing: what) { response in
             mirrors = response.mirrors
-            return ChangeAnswer(response.errorCode, response.errorMessage)
+            return ChangeResult(response.errorCode, response.errorMessage)
         } completion: {
             completion($0.map { mirrors })
         }

@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 
 extension Client {
@@ -19,7 +19,7 @@ extension Client {
         request.topics = [entry]
         change(
             request, subject: topic, doing: "adding partitions to topic \(topic)",
-            answer: { $0.results.first.map { ChangeAnswer($0.errorCode, $0.errorMessage) } }, completion: completion)
+            answer: { $0.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
 
     /// Asks which brokers the partitions without a leader wait for. Any one of them leads when it is back; an empty list

@@ -1,5 +1,5 @@
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 
 /// A part of what a quota holds for. A user and a client id may stand together; an address stands alone.
@@ -71,7 +71,7 @@ extension Client {
         request.entries = [entry]
         change(
             request, subject: "the quotas", doing: "changing quotas",
-            answer: { $0.entries.first.map { ChangeAnswer($0.errorCode, $0.errorMessage) } }, completion: completion)
+            answer: { $0.entries.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
 }
 

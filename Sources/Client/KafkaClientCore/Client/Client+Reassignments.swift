@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 
 /// A partition whose replicas move to other brokers.
@@ -127,7 +127,7 @@ extension Client {
     }
 }
 
-/// What an answer says of each partition.
+/// What a response says of each partition.
 private func outcomes(
     of partitions: some Sequence<TopicPartition>, _ rows: [(String, Int32, Int16, String?)], doing what: String
 ) -> [TopicPartition: Result<Void, ClientError>] {

@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 import Runtime
 
@@ -74,6 +74,6 @@ private func decode<Response: KafkaMessage>(_ received: ReceivedResponse) -> Res
     do {
         return .success(try Response(from: &cursor, version: received.version))
     } catch {
-        return .failure(ClientError(.malformedResponse, "an answer that cannot be read: \(error)"))
+        return .failure(ClientError(.malformedResponse, "a response that cannot be read: \(error)"))
     }
 }

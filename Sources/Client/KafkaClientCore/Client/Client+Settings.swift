@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 
 /// What has settings of its own.
@@ -125,7 +125,7 @@ extension Client {
         change(
             request, to: resource.destination == .any ? .controller : resource.destination, subject: "\(resource)",
             doing: what,
-            answer: { $0.responses.first.map { ChangeAnswer($0.errorCode, $0.errorMessage) } }, completion: completion)
+            answer: { $0.responses.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
 }
 

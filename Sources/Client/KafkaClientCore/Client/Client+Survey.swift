@@ -1,7 +1,7 @@
 import Authorization
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Mirroring
 
@@ -84,7 +84,7 @@ extension Client {
 
     /// All ACLs of the types that Kafka has, and the origins of those that a mirror of Martlet has copied.
     public func allAcls(
-        completion: @escaping (Result<(acls: [AclBinding], origins: [CopiedRule: Origins]), ClientError>) -> Void
+        completion: @escaping (Result<(acls: [AclBinding], origins: [MirroredRule: Origins]), ClientError>) -> Void
     ) {
         var request = DescribeAclsRequest(allOf: nil)
         request.asksForOrigins = true
@@ -92,7 +92,7 @@ extension Client {
             completion(
                 result.map { response in
                     let all = response.rulesWithOrigins
-                    var origins: [CopiedRule: Origins] = [:]
+                    var origins: [MirroredRule: Origins] = [:]
                     for (rule, text) in all where !text.isEmpty { origins[.acl(rule)] = Origins(text) }
                     return (all.map(\.rule), origins)
                 })
@@ -103,14 +103,14 @@ extension Client {
     public func allQuotas(
         completion:
             @escaping (
-                Result<(quotas: [ClientQuotaEntity: [String: Double]], origins: [CopiedRule: Origins]), ClientError>
+                Result<(quotas: [ClientQuotaEntity: [String: Double]], origins: [MirroredRule: Origins]), ClientError>
             ) -> Void
     ) {
         describeQuotas(of: [:], asksForOrigins: true) { result in
             completion(
                 result.map { all in
                     var quotas: [ClientQuotaEntity: [String: Double]] = [:]
-                    var origins: [CopiedRule: Origins] = [:]
+                    var origins: [MirroredRule: Origins] = [:]
                     for described in all where !described.entity.isEmpty {
                         let parts = described.entity.compactMap { kind, name in
                             ClientQuotaEntity.Kind(name: kind.rawValue).map {

@@ -1,5 +1,5 @@
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import SASL
 
 extension Client {
@@ -53,6 +53,6 @@ extension Client {
     ) {
         change(
             request, subject: "the user \(user)", doing: what,
-            answer: { $0.results.first.map { ChangeAnswer($0.errorCode, $0.errorMessage) } }, completion: completion)
+            answer: { $0.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
 }

@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 import Runtime
 
@@ -15,7 +15,7 @@ public enum Destination: Sendable, Hashable {
 public enum ConnectionChange: Sendable {
     /// Requests can be sent.
     case ready(BrokerAddress)
-    /// It could not be made, or broke while requests waited for their answers.
+    /// It could not be made, or broke while requests waited for their responses.
     case failed(BrokerAddress, reason: String)
 }
 
@@ -163,7 +163,7 @@ extension Client {
         var timer: ClientTimer?
         var isTimerForAge = false
         var lastRefresh: MonotonicTime?
-        /// Why the last refresh got no answer; nil once metadata has arrived.
+        /// Why the last refresh got no response; nil once metadata has arrived.
         var failure: ClientError?
         var backoff: Backoff
     }

@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 
 /// What is known of a cluster: its brokers, topics and who leads which partition.

@@ -22,7 +22,7 @@ struct PartitionPosition {
     /// The next offset to deliver; meaningful from `ready` on.
     var offset: Int64 = -1
     var isPaused = false
-    /// Tells this assignment from an earlier one, whose answers may still come.
+    /// Tells this assignment from an earlier one, whose responses may still come.
     let generation: Int
     var backoff: Backoff
 }

@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import Runtime
 
 /// Reads the committed records of some ranges of offsets, once. It reads only while somebody holds it.

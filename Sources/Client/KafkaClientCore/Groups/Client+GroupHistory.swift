@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 
 /// What a group's coordinator remembers of it. Times are milliseconds since 1970.

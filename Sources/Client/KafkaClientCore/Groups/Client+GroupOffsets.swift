@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 
 extension Client {
@@ -11,7 +11,7 @@ extension Client {
         fetchOffsets(of: group, nil, completion: completion)
     }
 
-    /// Asks how far a group has come in these partitions. Those without an offset are not in the answer.
+    /// Asks how far a group has come in these partitions. Those without an offset are not in the response.
     func committedOffsets(
         of group: String, in partitions: [TopicPartition],
         completion: @escaping (Result<[TopicPartition: GroupOffset], ClientError>) -> Void
@@ -63,7 +63,7 @@ extension Client {
 
     /// Sets offsets of a group that nobody is in.
     ///
-    /// - Parameter completion: is given an answer for each partition.
+    /// - Parameter completion: is given a response for each partition.
     public func setOffsets(
         of group: String, to offsets: [TopicPartition: GroupOffset],
         completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void
@@ -77,7 +77,7 @@ extension Client {
 
     /// Takes offsets of a group away.
     ///
-    /// - Parameter completion: is given an answer for each partition.
+    /// - Parameter completion: is given a response for each partition.
     public func deleteOffsets(
         of group: String, in partitions: [TopicPartition],
         completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void

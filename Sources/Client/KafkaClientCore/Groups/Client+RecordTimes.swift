@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 import Runtime
 
@@ -40,7 +40,7 @@ private final class RecordTimeReader: ConsumerDelegate {
         self.completion = completion
         open = Set(offsets.keys)
         var configuration = ConsumerConfiguration()
-        // Of most partitions a batch comes with the first answer; a larger one comes when its turn is first.
+        // Of most partitions a batch comes with the first response; a larger one comes when its turn is first.
         configuration.partitionMaximumBytes = 64 << 10
         configuration.maximumBytes = 8 << 20
         // What was read up to an offset that is gone by now: the first record that is left is the oldest unread.

@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// What members of a classic group tell each other, as bytes that brokers pass on unread.
 enum ConsumerProtocolBytes {

@@ -1,7 +1,7 @@
-import KafkaConnections
 import Bytes
-import KafkaProtocol
+import KafkaConnections
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 
 /// Takes what a member of a group is given to read.

@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// One member of a classic group, as it speaks with the coordinator: no I/O, no clock.
 ///
@@ -166,7 +166,7 @@ struct GroupMembership {
         return [.join]
     }
 
-    /// A request to join or to sync got no answer.
+    /// A request to join or to sync got no response.
     mutating func unreachable() -> [Step] {
         guard state == .joining || state == .dividing || state == .syncing else { return [] }
         state = .joining

@@ -1,13 +1,13 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 
 /// The requests of a transactional producer. Each follows the coordinator, and is repeated while it may still succeed.
 extension Client {
     typealias IdentityHandler = (Result<ProducerIdentity, ClientError>) -> Void
 
-    func transactionVersion(completion: @escaping (Result<TransactionMachine.Version, ClientError>) -> Void) {
+    func transactionVersion(completion: @escaping (Result<ProducerTransactionState.Version, ClientError>) -> Void) {
         var request = ApiVersionsRequest()
         request.clientSoftwareName = "martlet"
         request.clientSoftwareVersion = "1"
@@ -39,7 +39,7 @@ extension Client {
     }
 
     func addPartitions(
-        _ partitions: [TopicPartition], to transaction: TransactionMachine, timeout: Interval,
+        _ partitions: [TopicPartition], to transaction: ProducerTransactionState, timeout: Interval,
         completion: @escaping (ClientError?) -> Void
     ) {
         var request = AddPartitionsToTxnRequest()
@@ -64,7 +64,7 @@ extension Client {
     }
 
     func end(
-        _ transaction: TransactionMachine, _ outcome: TransactionMachine.Outcome, timeout: Interval?,
+        _ transaction: ProducerTransactionState, _ outcome: ProducerTransactionState.Outcome, timeout: Interval?,
         willRetry: @escaping (ClientError) -> Void, completion: @escaping IdentityHandler
     ) {
         var request = EndTxnRequest()

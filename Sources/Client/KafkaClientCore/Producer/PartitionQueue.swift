@@ -1,12 +1,12 @@
-import MartletCollections
 import KafkaProtocol
+import MartletCollections
 import Records
 import Runtime
 
 /// The batches of one partition, in order, and what becomes of them.
 ///
 /// A pure machine. Batches go out in order, up to `maximumInFlight` at a time. When one fails and may be retried, nothing
-/// more goes out until the answers of all that are in flight are there; then those that failed go out again, in their order
+/// more goes out until the responses of all that are in flight are there; then those that failed go out again, in their order
 /// one by one and with their sequences, so that a broker that has one of them recognises it.
 struct PartitionQueue {
     private let maximumInFlight: Int
@@ -38,7 +38,7 @@ struct PartitionQueue {
     /// Whether a new identity has to be obtained before anything can be sent.
     var needsIdentity: Bool { isIdempotent && identity == nil && !waiting.isEmpty }
 
-    /// When it is worth looking again; nil when an answer or a new batch has to come first.
+    /// When it is worth looking again; nil when a response or a new batch has to come first.
     var nextAttempt: MonotonicTime? { waiting.isEmpty || !retrying.isEmpty ? nil : retryAt }
 
     mutating func enqueue(_ batch: ProducerBatch) { waiting.append(batch) }
@@ -122,7 +122,7 @@ struct PartitionQueue {
     }
 
     /// Takes out the batches made until `time` that are not in flight. What is still to come keeps its sequences: whether
-    /// the broker has what was taken out, its answer to the next batch tells.
+    /// the broker has what was taken out, its response to the next batch tells.
     mutating func takeExpired(createdUntil time: MonotonicTime) -> [ProducerBatch] {
         var expired: [ProducerBatch] = []
         while !waiting.isEmpty, waiting[0].createdAt <= time {
@@ -169,7 +169,7 @@ struct PartitionQueue {
         inFlight.firstIndex { $0.id == id }.map { inFlight.remove(at: $0) }
     }
 
-    /// Puts failed batches in front again once every answer is there.
+    /// Puts failed batches in front again once every response is there.
     private mutating func resumeIfAnswered(retryAt: MonotonicTime?) {
         if let retryAt { self.retryAt = retryAt }
         guard inFlight.isEmpty, let first = retrying.first else { return }

@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 import Runtime
 
@@ -157,7 +157,7 @@ extension Producer {
                 settle(batches, try ProduceResponseView(response.body, version: response.version))
             } catch {
                 for batch in batches {
-                    failed(batch, ClientError(.malformedResponse, "an answer to Produce that cannot be read"))
+                    failed(batch, ClientError(.malformedResponse, "a response to Produce that cannot be read"))
                 }
             }
         }
@@ -179,7 +179,7 @@ extension Producer {
             }
         }
         for batch in batches where byPartition[batch.partition] != nil {
-            failed(batch, ClientError(.disconnected, "the answer leaves out \(batch.partition)"))
+            failed(batch, ClientError(.disconnected, "the response leaves out \(batch.partition)"))
         }
     }
 

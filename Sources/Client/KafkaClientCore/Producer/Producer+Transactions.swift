@@ -1,7 +1,7 @@
 import Bytes
 import Runtime
 
-/// Carries out the steps of `TransactionMachine`. A transaction begins with its first record.
+/// Carries out the steps of `ProducerTransactionState`. A transaction begins with its first record.
 extension Producer {
     private static let uninitialized = ClientError(.invalidState, "transactions are not initialized")
 
@@ -17,7 +17,7 @@ extension Producer {
             case .success(let version):
                 client.initProducerId(id, timeoutMs: transactionTimeoutMs) { [self] result in
                     identity = try? result.get()
-                    transaction = identity.map { TransactionMachine(id: id, version: version, identity: $0) }
+                    transaction = identity.map { ProducerTransactionState(id: id, version: version, identity: $0) }
                     completion(result.map { _ in })
                 }
             }
@@ -53,7 +53,7 @@ extension Producer {
     private var transactionTimeoutMs: Int32 { Int32(clamping: configuration.transactionTimeout.milliseconds) }
 
     private func endTransaction(
-        _ outcome: TransactionMachine.Outcome, _ completion: @escaping (Result<Void, ClientError>) -> Void
+        _ outcome: ProducerTransactionState.Outcome, _ completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         do throws(ClientError) {
             guard !isClosed else { throw ClientError(.closed, "the producer is closed") }
@@ -68,7 +68,7 @@ extension Producer {
         scheduleDrain()
     }
 
-    private func take(_ step: TransactionMachine.Step?) {
+    private func take(_ step: ProducerTransactionState.Step?) {
         guard let step, let current = transaction, !isClosed else { return }
         switch step {
         case .wait: break

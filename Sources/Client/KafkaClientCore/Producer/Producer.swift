@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 import Records
 import Runtime
@@ -35,7 +35,7 @@ public final class Producer {
     var identity: ProducerIdentity?
     var isIdentityRequested = false
     /// Nil until transactions are initialized.
-    var transaction: TransactionMachine?
+    var transaction: ProducerTransactionState?
     /// Who waits for a commit or an abort.
     var onTransactionEnd: ((Result<Void, ClientError>) -> Void)?
     var isClosed = false

@@ -17,7 +17,7 @@ struct ProducerBatch {
     /// Whether an earlier batch of the partition was unanswered when this one was sent last. A broker that refuses the
     /// earlier one then finds this one out of order, whatever was wrong with the first.
     var wasSentBehindAnother = false
-    /// Whether the broker may have written it: it was sent, and the answer did not come or did not tell.
+    /// Whether the broker may have written it: it was sent, and the response did not come or did not tell.
     var isInDoubt = false
 
     /// Names it among all batches of the producer, and orders those of a partition.

@@ -6,17 +6,17 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
     public enum Code: Equatable, Sendable {
         /// A broker refused, with this code.
         case broker(ErrorCode)
-        /// No connection could be made, or it broke before the answer came.
+        /// No connection could be made, or it broke before the response came.
         case disconnected
         /// A certificate, the login or the security protocol is wrong.
         case refused
-        /// The answer did not come in time.
+        /// The response did not come in time.
         case timedOut
         /// The partition has no leader that is known.
         case leaderUnavailable
         /// Broker and client share no version of the request, or the version cannot say what was asked.
         case unsupportedVersion
-        /// A broker sent bytes that are no answer.
+        /// A broker sent bytes that are no response.
         case malformedResponse
         /// The record or batch is larger than `maxRequestSize`.
         case recordTooLarge
@@ -31,7 +31,7 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
     public let code: Code
     /// One sentence without a full stop.
     public let message: String
-    /// Whether what was asked for may have been done all the same: the request was sent, and no answer told.
+    /// Whether what was asked for may have been done all the same: the request was sent, and no response told.
     public private(set) var isInDoubt: Bool
 
     public init(_ code: Code, _ message: String, isInDoubt: Bool = false) {
@@ -49,7 +49,7 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         isInDoubt = error == .requestTimedOut || error == .notEnoughReplicasAfterAppend
     }
 
-    /// A request that got no answer.
+    /// A request that got no response.
     init(_ error: RequestError) {
         code =
             switch error.code {

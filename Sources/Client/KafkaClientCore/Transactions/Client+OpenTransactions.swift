@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 extension Client {
     /// Asks the leaders of partitions which transactions are open in their logs. Partitions that do not exist have none.
@@ -65,7 +65,7 @@ extension Client {
                 }
             }
         }
-        // Few partitions at a time, since the answer has every producer of each.
+        // Few partitions at a time, since the response has every producer of each.
         let requests = byLeader.flatMap { node, led in led.chunks(ofCount: 100).map { (node: node, partitions: $0) } }
         collect(requests[...], ask: { self.describeProducers($0.partitions, at: $0.node, completion: $1) }) { result in
             completion(

@@ -18,7 +18,7 @@ extension Client {
         attempts.start()
     }
 
-    /// Asks for one item after another and joins the answers. The first error ends it.
+    /// Asks for one item after another and joins the responses. The first error ends it.
     func collect<Item, Row>(
         _ items: ArraySlice<Item>, after earlier: [[Row]] = [],
         ask: @escaping (Item, @escaping Completion<[Row]>) -> Void, completion: @escaping Completion<[Row]>

@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// Which transactional ids are asked for.
 public enum TransactionFilter: Sendable {

@@ -20,7 +20,7 @@ public struct MetadataCopy: Sendable, Equatable {
     let earlier: [AppliedEntry]
     let formerLogs: FormerLogs
 
-    /// Whether the log that led to this copy has an entry. The answer is yes if nothing contradicts it.
+    /// Whether the log that led to this copy has an entry. The response is yes if nothing contradicts it.
     ///
     /// - Parameter other: the metadata up to `entry`, or up to an entry before it.
     func includes(_ entry: AppliedEntry, _ other: ClusterImage?) -> Bool {

@@ -43,7 +43,7 @@ public final class OfflineRecovery {
     }
 
     private func awaitLeases(checksLeft: Int, _ then: @escaping (Result<EtcdContents, RecoveryProblem>) -> Void) {
-        let life = LifeKeys(prefix: keys.prefix)
+        let life = LivenessKeys(prefix: keys.prefix)
         let reads = EtcdTransaction([.read(life.alive, namesOnly: true), .read(EtcdKeys(keys.clusterID))])
         client.run(reads, attempts: OfflineRecovery.attempts) { [self] result in
             let response: EtcdResponse

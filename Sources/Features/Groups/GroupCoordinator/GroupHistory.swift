@@ -1,6 +1,6 @@
 public import Bytes
-import MartletCollections
 import KafkaProtocol
+import MartletCollections
 
 /// The recent events of a group, the newest last, and the members that it waits for. Events are kept in memory only,
 /// and only a limited number of them.
@@ -62,7 +62,7 @@ public struct AwaitedMember: Sendable, Equatable {
 }
 
 /// An event that has just happened to a group.
-public struct GroupNews: Sendable {
+public struct GroupNotice: Sendable {
     public var group: Name
     public var event: GroupEvent
     /// How many members the group has after the event.

@@ -1,8 +1,8 @@
 import Bytes
-import MartletCollections
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 
 /// Explains what happened to a group, and which members it waits for.
 extension GroupMachine {

@@ -1,8 +1,8 @@
 import Bytes
-import MartletCollections
 import Coordination
-import KafkaProtocol
 public import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 
 /// Requests that concern groups of any protocol.
 extension GroupMachine {

@@ -1,6 +1,6 @@
 public import Bytes
-import MartletCollections
 import Coordination
+import MartletCollections
 import Metadata
 
 /// How many groups a machine holds, and of what kind.

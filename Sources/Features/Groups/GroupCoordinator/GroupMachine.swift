@@ -6,7 +6,7 @@ public import Metadata
 
 /// The groups of one partition of `__consumer_offsets`, and their offsets.
 public struct GroupMachine: CoordinatorMachine {
-    public typealias Command = GroupCommand
+    public typealias Command = GroupOperation
     public typealias Reply = GroupReply
     public typealias Record = GroupRecord
     public typealias Timer = GroupTimer
@@ -22,7 +22,7 @@ public struct GroupMachine: CoordinatorMachine {
     var image: ClusterImage
     var rules: GroupRules
     let patterns: any TopicPatternCompiler
-    private let observer: ((GroupNews) -> Void)?
+    private let observer: ((GroupNotice) -> Void)?
 
     // Soft state of consumer groups:
 
@@ -38,7 +38,7 @@ public struct GroupMachine: CoordinatorMachine {
     /// - Parameter observer: called with each event of a group as soon as it is decided, before it is stored.
     public init(
         image: ClusterImage, rules: GroupRules, patterns: any TopicPatternCompiler,
-        observer: ((GroupNews) -> Void)? = nil
+        observer: ((GroupNotice) -> Void)? = nil
     ) {
         self.observer = observer
         self.image = image
@@ -49,10 +49,11 @@ public struct GroupMachine: CoordinatorMachine {
 
     // MARK: Deciding
 
-    public mutating func handle(_ command: GroupCommand, from token: ReplyToken, _ effects: inout Effects<GroupMachine>)
-    {
+    public mutating func handle(
+        _ command: GroupOperation, from token: ReplyToken, _ effects: inout Effects<GroupMachine>
+    ) {
         // The shard that received the request has checked it already, but perhaps by older rules.
-        switch command.refusal(by: rules).map(GroupCommand.refused) ?? command {
+        switch command.refusal(by: rules).map(GroupOperation.refused) ?? command {
         case .joinGroup(let request, let client): join(request, client, token, &effects)
         case .syncGroup(let request, let client): sync(request, client, token, &effects)
         case .heartbeat(let request, let client): heartbeat(request, client, token, &effects)
@@ -131,7 +132,7 @@ public struct GroupMachine: CoordinatorMachine {
     func tell(_ event: GroupEvent, of name: Name) {
         guard let observer else { return }
         let cause = event.kind == .rebalanceEnded ? histories.lastReason(for: .rebalanceStarted, of: name) : nil
-        observer(GroupNews(group: name, event: event, members: groups[name]?.memberCount ?? 0, cause: cause))
+        observer(GroupNotice(group: name, event: event, members: groups[name]?.memberCount ?? 0, cause: cause))
     }
 
     // MARK: Hard state

@@ -1,7 +1,7 @@
 public import Bytes
 public import Coordination
-import KafkaProtocol
 public import KafkaMessages
+import KafkaProtocol
 
 /// A record of `__consumer_offsets`. A nil value deletes the key.
 public enum GroupRecord: CoordinatorRecord {

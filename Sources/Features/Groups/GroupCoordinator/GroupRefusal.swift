@@ -1,8 +1,8 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
-/// The answer to a request that is invalid, whatever the state of its group.
+/// The response to a request that is invalid, whatever the state of its group.
 public struct GroupRefusal: Sendable {
     public let reply: GroupReply
     /// What the group's history keeps of the refusal; nil if it keeps nothing.
@@ -22,10 +22,10 @@ public struct GroupRefusal: Sendable {
     }
 }
 
-extension GroupCommand {
+extension GroupOperation {
     /// Returns the refusal of a request that is invalid by itself; nil if the group has to decide.
     ///
-    /// Kafka checks the request before it looks for the coordinator. So an invalid request gets the same answer if the
+    /// Kafka checks the request before it looks for the coordinator. So an invalid request gets the same response if the
     /// coordinator is ready, loads its log or is on another broker.
     public func refusal(by rules: GroupRules) -> GroupRefusal? {
         switch self {
@@ -33,26 +33,26 @@ extension GroupCommand {
         case .syncGroup(let request, let client):
             request.error(client.version).map { GroupRefusal(.syncGroup(.refusal($0))) }
         case .heartbeat(let request, _):
-            GroupCommand.nameError(request.groupId).map { error in
+            GroupOperation.nameError(request.groupId).map { error in
                 var response = HeartbeatResponse()
                 response.errorCode = error.rawValue
                 return GroupRefusal(.heartbeat(response))
             }
         case .leaveGroup(let request, _):
-            GroupCommand.nameError(request.groupId).map { error in
+            GroupOperation.nameError(request.groupId).map { error in
                 var response = LeaveGroupResponse()
                 response.errorCode = error.rawValue
                 return GroupRefusal(.leaveGroup(response))
             }
         case .deleteOffsets(let request):
-            GroupCommand.nameError(request.groupId).map { error in
+            GroupOperation.nameError(request.groupId).map { error in
                 var response = OffsetDeleteResponse()
                 response.errorCode = error.rawValue
                 return GroupRefusal(.deleteOffsets(response))
             }
         case .consumerGroupHeartbeat(let request, let client): request.refusal(client, rules)
         case .describeConsumerGroup(let group):
-            (rules.servesConsumerProtocol ? GroupCommand.nameError(group) : .unsupportedVersion).map { error in
+            (rules.servesConsumerProtocol ? GroupOperation.nameError(group) : .unsupportedVersion).map { error in
                 var row = ConsumerGroupDescribeResponse.DescribedGroup()
                 row.groupId = group
                 row.errorCode = error.rawValue

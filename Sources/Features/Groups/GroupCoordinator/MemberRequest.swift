@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// A request of a member. Its ids are compared as `Name`s.
 protocol MemberRequest {

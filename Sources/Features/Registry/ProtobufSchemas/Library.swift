@@ -8,7 +8,7 @@ struct Compiler {
     var memoryBytes: UInt32 = 512 << 20
     var answerBytes: UInt32 = 32 << 20
 
-    /// Gives `read` the answer that martlet_protobuf.h describes. Its memory is freed afterwards.
+    /// Gives `read` the response that martlet_protobuf.h describes. Its memory is freed afterwards.
     func compile<Value>(
         _ text: String, dependencies: [SchemaDependency], read: (UnsafeRawBufferPointer) throws(WireError) -> Value
     ) throws(SchemaError) -> Value {

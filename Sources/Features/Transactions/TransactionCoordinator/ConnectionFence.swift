@@ -1,6 +1,6 @@
 public import Bytes
-import MartletCollections
 public import Coordination
+import MartletCollections
 
 /// Knows requests that were delayed on a connection that their producer has given up.
 ///

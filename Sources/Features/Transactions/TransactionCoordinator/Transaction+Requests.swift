@@ -16,7 +16,7 @@ enum Verdict {
     static func accept(_ changed: Transaction) -> Verdict { .change(to: changed, .accepted(changed.nextProducer)) }
 }
 
-/// The requests for a transactional id that exists, with the answers of Kafka 4.3.
+/// The requests for a transactional id that exists, with the responses of Kafka 4.3.
 extension Transaction {
     /// The same transaction, aborted by the coordinator. The higher epoch fences a producer of either version.
     func fenced(at now: Int64) -> Transaction {
@@ -30,7 +30,7 @@ extension Transaction {
     ) -> Verdict {
         if state.isPrepared { return .wait }
         if let expected, expected != producer {
-            // The producer has missed the answer that raised its epoch, or the coordinator has aborted its transaction.
+            // The producer has missed the response that raised its epoch, or the coordinator has aborted its transaction.
             guard state != .ongoing, follows(expected), expected.epoch == previousEpoch else {
                 return .refuse(.producerFenced)
             }

@@ -13,7 +13,7 @@ public struct TransactionCommand: Sendable {
         case verify(PartitionSet, ProducerIDAndEpoch)
         case end(isCommit: Bool, ProducerIDAndEpoch, TransactionVersion)
         case describe
-        /// Follows `TransactionNews.markersDue` once all those markers are committed. It gets no reply.
+        /// Follows `TransactionEvent.markersDue` once all those markers are committed. It gets no reply.
         case markersWritten
     }
 
@@ -62,12 +62,12 @@ public enum TransactionReply: Sendable, Equatable {
         return others
     }
 
-    /// The producer that the answer names.
+    /// The producer that the response names.
     public var producer: ProducerIDAndEpoch { if case .accepted(let producer) = self { producer } else { .unknown } }
 }
 
 /// What the machine tells its owner. The owner must not call the machine before that call has returned.
-public enum TransactionNews: Sendable {
+public enum TransactionEvent: Sendable {
     /// The outcome of a transaction is stored. `markersWritten` must follow.
     case markersDue(Name, Transaction)
     /// The abort of a transaction that was ongoing for longer than its timeout is stored.

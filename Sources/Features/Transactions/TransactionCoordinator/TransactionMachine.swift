@@ -8,7 +8,7 @@ public struct TransactionMachine: CoordinatorMachine {
     public typealias Command = TransactionCommand
     public typealias Reply = TransactionReply
     public typealias Record = TransactionRecord
-    public typealias Note = TransactionNews
+    public typealias Note = TransactionEvent
 
     public enum Timer: Hashable, Sendable {
         /// An ongoing transaction has to end by this deadline.
@@ -33,14 +33,14 @@ public struct TransactionMachine: CoordinatorMachine {
     private let rules: TransactionRules
     private let exists: (TopicPartition) -> Bool
     private let isReplicated: () -> Bool
-    private let observer: (TransactionNews) -> Void
+    private let observer: (TransactionEvent) -> Void
 
     /// - Parameters:
     ///   - isReplicated: whether another broker can take the place of this coordinator.
     ///   - exists: whether the metadata has a partition.
     public init(
         rules: TransactionRules, isReplicated: @escaping () -> Bool = { false },
-        exists: @escaping (TopicPartition) -> Bool, observer: @escaping (TransactionNews) -> Void
+        exists: @escaping (TopicPartition) -> Bool, observer: @escaping (TransactionEvent) -> Void
     ) {
         self.rules = rules
         self.isReplicated = isReplicated
@@ -161,7 +161,7 @@ public struct TransactionMachine: CoordinatorMachine {
         apply(record, in: effects.version)
     }
 
-    public mutating func ended(_ news: TransactionNews, failure: CoordinatorFailure?, _ effects: inout Effects<Self>) {
+    public mutating func ended(_ news: TransactionEvent, failure: CoordinatorFailure?, _ effects: inout Effects<Self>) {
         if failure == nil { observer(news) }
     }
 

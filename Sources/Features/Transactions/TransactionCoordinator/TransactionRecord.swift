@@ -1,7 +1,7 @@
 public import Bytes
 public import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// A record of `__transaction_state`, in Kafka's format.
 public struct TransactionRecord: CoordinatorRecord {

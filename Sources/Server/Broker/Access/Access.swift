@@ -16,7 +16,7 @@ final class Access {
     }
 
     private(set) var login = Login.anonymous
-    private let desk: AccessDesk
+    private let desk: AccessManager
     private let peer: SocketAddress
     private let listener: String
     private lazy var host = peer.hostText
@@ -25,7 +25,7 @@ final class Access {
     /// The first rules that allowed parts of a request, for the audit of its changes.
     private var grounds: (request: UInt64, rulings: [Ruling]) = (0, [])
 
-    init(_ desk: AccessDesk, peer: SocketAddress, listener: String) {
+    init(_ desk: AccessManager, peer: SocketAddress, listener: String) {
         (self.desk, self.peer, self.listener) = (desk, peer, listener)
     }
 

@@ -1,5 +1,5 @@
-import MartletCollections
 import Files
+import MartletCollections
 import MartletLogging
 import Runtime
 
@@ -16,7 +16,7 @@ final class AuditQueue {
     private static let batchBytes = 256 << 10
 
     private let sink: any AuditSink
-    private let loop: Shard
+    private let loop: EventLoop
     private let log = Logger(label: "audit")
     private var waiting = Deque<[UInt8]>()
     private var waitingBytes = 0
@@ -25,7 +25,7 @@ final class AuditQueue {
     private var failures = 0
     private var closed: (() -> Void)?
 
-    init(_ sink: any AuditSink, _ loop: Shard) { (self.sink, self.loop) = (sink, loop) }
+    init(_ sink: any AuditSink, _ loop: EventLoop) { (self.sink, self.loop) = (sink, loop) }
 
     func add(_ lines: [[UInt8]]) {
         for line in lines {
@@ -83,7 +83,7 @@ final class AuditQueue {
 struct AuditFile: AuditSink {
     let path: String
     let fileSystem: any FileSystem
-    let loop: Shard
+    let loop: EventLoop
     let pool: BlockingPool
 
     func store(_ lines: [[UInt8]], then: @escaping (String?) -> Void) {

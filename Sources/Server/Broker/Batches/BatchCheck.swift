@@ -1,6 +1,6 @@
 import Bytes
-import MartletConfiguration
 import KafkaProtocol
+import MartletConfiguration
 import Partitions
 import Records
 import Runtime

@@ -1,6 +1,6 @@
 import Bytes
-import MartletConfiguration
 import KafkaProtocol
+import MartletConfiguration
 import Partitions
 import Records
 import Runtime
@@ -26,7 +26,7 @@ final class BatchChecker {
     /// How long a request waits for worker threads at most, whatever its timeout is.
     private static let patience = Interval.seconds(60)
 
-    private let loop: Shard
+    private let loop: EventLoop
     private let topics: TopicTable
     private let logs: BrokerConfiguration.Logs
     private let validator: ProduceValidator
@@ -48,7 +48,7 @@ final class BatchChecker {
         workers.cancelWaitingJobs()
     }
 
-    /// - Parameter timeout: how long the client waits for the answer.
+    /// - Parameter timeout: how long the client waits for the response.
     func check(_ pending: PendingProduce, timeout: Interval, _ context: RequestContext) -> Result {
         let (session, batches) = (context.session, pending.batches)
         let checked = session.order.takeCheckedBatches() ?? CheckedBatches(loop)

@@ -30,13 +30,13 @@ final class BatchWorkers {
     static let threadsPerShard = 2
     private static let longestPauseMs: Int64 = 30_000
 
-    private let loop: Shard
+    private let loop: EventLoop
     private let pool: BlockingPool
     private let quotas: ShardQuotas
     private var queue = FairQueue<User, Entry>()
     private var running = 0
 
-    init(loop: Shard, pool: BlockingPool, quotas: ShardQuotas) {
+    init(loop: EventLoop, pool: BlockingPool, quotas: ShardQuotas) {
         (self.loop, self.pool, self.quotas) = (loop, pool, quotas)
     }
 

@@ -17,9 +17,9 @@ final class CheckedBatches {
     var needs: SchemaSnapshot.Needs?
     private var outcomes: [Int: (topicID: UUID, outcome: BatchCheck.Outcome)] = [:]
     private var rebuiltBytes = 0
-    private let loop: Shard
+    private let loop: EventLoop
 
-    init(_ loop: Shard) { self.loop = loop }
+    init(_ loop: EventLoop) { self.loop = loop }
 
     deinit { if rebuiltBytes > 0 { loop.chargeMemory(-rebuiltBytes) } }
 

@@ -23,7 +23,7 @@ final class IsolationWatch {
     private static let interval = Interval.seconds(1)
     private static let lease = Int64(OwnLease.seconds) * 1_000
 
-    private let loop: Shard
+    private let loop: EventLoop
     private let shards: [ShardContacts]
     /// When etcd has answered last; nil for a broker that is not a member of a cluster now.
     private let answeredAt: () -> Int64?
@@ -34,7 +34,8 @@ final class IsolationWatch {
     private var isClosed = false
 
     init(
-        _ loop: Shard, _ shards: [ShardContacts], answeredAt: @escaping () -> Int64?, isLeftBehind: @escaping () -> Bool
+        _ loop: EventLoop, _ shards: [ShardContacts], answeredAt: @escaping () -> Int64?,
+        isLeftBehind: @escaping () -> Bool
     ) {
         self.loop = loop
         self.shards = shards

@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import MartletLogging
 import Metadata
 import Runtime
@@ -26,7 +26,7 @@ final class PeerLink {
     private static let connectTimeout = Interval.seconds(2)
     /// The time between two requests. Without them nobody would notice that a firewall has begun to refuse.
     private static let requestInterval = Interval.seconds(1)
-    /// A broker that has closed this many connections in a row without an answer takes none: further attempts come after a pause.
+    /// A broker that has closed this many connections in a row without a response takes none: further attempts come after a pause.
     private static let hastyAttempts = 3
 
     let peer: Peer
@@ -34,7 +34,7 @@ final class PeerLink {
     private(set) var view: PeerView?
     /// How many connections were lost since that answer.
     private var losses = 0
-    private let loop: Shard
+    private let loop: EventLoop
     private let resolvers: BlockingPool
     private let securer: LinkSecurer
     private let clientID: String
@@ -57,7 +57,7 @@ final class PeerLink {
     ///   - judged: gets what the connection shows about the broker.
     ///   - doubted: runs when `isInDoubt` has changed.
     init(
-        to peer: Peer, from nodeID: NodeID, on loop: Shard, resolvers: BlockingPool, _ securer: LinkSecurer,
+        to peer: Peer, from nodeID: NodeID, on loop: EventLoop, resolvers: BlockingPool, _ securer: LinkSecurer,
         judged: @escaping (PeerHealth.Judgement) -> Void, doubted: @escaping () -> Void
     ) {
         self.peer = peer

@@ -1,9 +1,9 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
-/// What another broker knows of the cluster, from its answer to DescribeQuorum.
+/// What another broker knows of the cluster, from its response to DescribeQuorum.
 struct PeerView {
     private static let version: Int16 = 0
 
@@ -31,7 +31,7 @@ struct PeerView {
         writer.overwrite(Int32(writer.count - start - 4), at: start)
     }
 
-    /// Returns nil if the answer cannot be read, or is an error.
+    /// Returns nil if the response cannot be read, or is an error.
     init?(answer: UnsafeRawBufferPointer) {
         var cursor = ByteCursor(answer)
         let headerVersion = ApiKey.describeQuorum.responseHeaderVersion(PeerView.version)

@@ -1,7 +1,7 @@
 import Bytes
-import MartletConfiguration
 import EtcdGateway
 import LogStorage
+import MartletConfiguration
 import Partitions
 import Runtime
 

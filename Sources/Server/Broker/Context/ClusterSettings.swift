@@ -1,13 +1,13 @@
-import MartletConfiguration
 import EtcdGateway
 internal import EtcdStore
 import Files
 import HTTPClient
 import LogStorage
+import MartletConfiguration
 import Runtime
 
 /// Makes the client through which the control plane talks to etcd. It runs on the control plane's thread.
-typealias EtcdClientMaker = @Sendable (_ loop: Shard) throws -> any EtcdClient
+typealias EtcdClientMaker = @Sendable (_ loop: EventLoop) throws -> any EtcdClient
 
 /// Where a broker of a cluster finds the metadata.
 struct ClusterSettings: Sendable {

@@ -1,5 +1,5 @@
-public import MartletConfiguration
 import HTTPServer
+public import MartletConfiguration
 
 /// Divides the process's limit of open files between logs, HTTP and the connections of clients, so that no connections can
 /// use up the share of the logs.

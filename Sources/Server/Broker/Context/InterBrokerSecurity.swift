@@ -30,9 +30,9 @@ struct InterBrokerSecurity: Sendable {
     }
 }
 
-extension ShardLoop {
+extension SocketClientLoop {
     /// For connections to the other brokers.
-    convenience init(_ shard: Shard, _ context: BrokerContext) {
+    convenience init(_ shard: EventLoop, _ context: BrokerContext) {
         self.init(shard: shard, resolvers: context.resolvers, security: context.interBroker.links)
     }
 }

@@ -1,6 +1,6 @@
 import Runtime
-import SchemaRegistry
 import SchemaCore
+import SchemaRegistry
 
 /// The threads on which schemas are parsed and compared, so that no shard and no disk waits for that.
 struct RegistryWorkers: Sendable {
@@ -15,19 +15,21 @@ struct RegistryWorkers: Sendable {
     }
 
     func decide(
-        _ operation: RegistryOperation, over image: RegistryImage, on loop: Shard,
+        _ operation: RegistryOperation, over image: RegistryImage, on loop: EventLoop,
         then: @escaping (RegistryDecision) -> Void
     ) {
         loop.run(patientlyOn: requests, job: { [parser] in operation.decide(over: image, parser) }, then: then)
     }
 
     /// For other work on whole images.
-    func run<Value: Sendable>(on loop: Shard, _ job: @escaping @Sendable () -> Value, then: @escaping (Value) -> Void) {
+    func run<Value: Sendable>(
+        on loop: EventLoop, _ job: @escaping @Sendable () -> Value, then: @escaping (Value) -> Void
+    ) {
         loop.run(patientlyOn: requests, job: job, then: then)
     }
 
     func parse(
-        _ version: SchemaVersion, of image: RegistryImage, on loop: Shard,
+        _ version: SchemaVersion, of image: RegistryImage, on loop: EventLoop,
         then: @escaping (Result<any ParsedSchema, SchemaError>) -> Void
     ) {
         loop.run(

@@ -15,7 +15,7 @@ final class Renewable<Value: Sendable>: Sendable {
 
     var current: Value { value.withLock { $0 } }
 
-    func renew(_ settings: TLSSettings, from loop: Shard, on pool: BlockingPool) {
+    func renew(_ settings: TLSSettings, from loop: EventLoop, on pool: BlockingPool) {
         loop.run(patientlyOn: pool, job: { [make] in Result { try make(settings) } }) { [self] result in
             switch result {
             case .success(let new): value.withLock { $0 = new }

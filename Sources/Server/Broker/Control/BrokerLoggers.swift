@@ -1,7 +1,7 @@
-import MartletConfiguration
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import MartletLogging
 
 /// The levels of this process's loggers, with Kafka's names for them. `root` is the level of loggers that have none of

@@ -1,6 +1,6 @@
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Runtime
 
@@ -15,7 +15,7 @@ protocol DecisionMaker: AnyObject {
             @escaping (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) -> ControllerResult<Response>,
         reply: @escaping @Sendable (Response, ProposedChange) -> Void)
 
-    /// The same for a decision whose reply is no answer of Kafka's protocol. The reply is nil if the change was not stored.
+    /// The same for a decision whose reply is no response of Kafka's protocol. The reply is nil if the change was not stored.
     func decide<Reply>(
         _ decision: @escaping (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
         reply: @escaping @Sendable (Reply?, ProposedChange) -> Void)
@@ -26,13 +26,13 @@ struct ProposedChange: Sendable {
     /// The metadata before the change.
     let base: ClusterImage
     let records: [MetadataRecord]
-    /// If false, the records may have been stored all the same, as when etcd's answer was lost.
+    /// If false, the records may have been stored all the same, as when etcd's response was lost.
     let isConfirmed: Bool
 
     var auditTexts: [String] { records.compactMap { $0.auditText(over: base) } }
 }
 
-/// An answer to a request that changes metadata.
+/// A response to a request that changes metadata.
 protocol ChangeResponse: ThrottledResponse {
     /// Replaces each success by an error, because the change could not be stored.
     ///

@@ -13,11 +13,11 @@ final class ClusterMember {
     private static let patience = Interval.seconds(3)
 
     private let context: BrokerContext
-    private let loop: Shard
+    private let loop: EventLoop
     private let store: ClusterStore
     private let membership: Membership
-    private let neighbours: Neighbours
-    private let care: ClusterCare
+    private let neighbours: FailureDetector
+    private let care: ClusterMaintenance
     /// When etcd has answered last, in milliseconds of the monotonic clock; nil before and after the broker's membership.
     var etcdAnsweredAt: Int64? { care.etcdAnsweredAt }
     /// Whether the others go on without this broker, by metadata that it has not read.
@@ -27,20 +27,21 @@ final class ClusterMember {
     ///   - kept: what the log directories still have of the last run.
     ///   - doubted: gets the brokers whose processes may have ended a moment ago, whenever these are others.
     init(
-        _ context: BrokerContext, _ loop: Shard, _ store: ClusterStore, _ decider: Decider, kept: KeptReplicas,
+        _ context: BrokerContext, _ loop: EventLoop, _ store: ClusterStore, _ decider: ControllerEventManager,
+        kept: KeptReplicas,
         doubted: @escaping (Set<NodeID>) -> Void
     ) {
         self.context = context
         self.loop = loop
         self.store = store
-        let (etcd, keys) = (store.etcd, LifeKeys(prefix: store.prefix))
+        let (etcd, keys) = (store.etcd, LivenessKeys(prefix: store.prefix))
         let lease = OwnLease(
-            etcd, ShardTimers(loop), key: keys.alive(context.nodeID),
+            etcd, EventLoopTimers(loop), key: keys.alive(context.nodeID),
             value: Array(context.incarnationID.description.utf8))
         membership = Membership(context, loop, etcd, keys, lease, decider, kept: kept)
-        let care = ClusterCare(context, loop, etcd, keys, decider) { [unowned store] in store.follower.image }
+        let care = ClusterMaintenance(context, loop, etcd, keys, decider) { [unowned store] in store.follower.image }
         self.care = care
-        neighbours = Neighbours(
+        neighbours = FailureDetector(
             context, loop, etcd, keys, lease,
             died: { [unowned care] peer in
                 care.fence([peer.id: peer.epoch], because: "two brokers find that its process has ended")

@@ -19,7 +19,7 @@ struct ClusterOpening {
     private let hasFollowedBefore: Bool
 
     init(
-        _ context: BrokerContext, _ settings: ClusterSettings, _ loop: Shard, _ jobs: PoolJobs
+        _ context: BrokerContext, _ settings: ClusterSettings, _ loop: EventLoop, _ jobs: PoolJobs
     ) throws(StartupError) {
         (self.context, self.settings) = (context, settings)
         do {

@@ -26,7 +26,7 @@ final class ClusterStore {
     ///   - remembered: the newest entry that an earlier run has followed.
     init(
         _ context: BrokerContext, _ etcd: any EtcdClient, _ settings: ClusterSettings, _ follower: MetadataFollower,
-        remembered: AppliedEntry?, _ loop: Shard, _ jobs: PoolJobs
+        remembered: AppliedEntry?, _ loop: EventLoop, _ jobs: PoolJobs
     ) {
         self.follower = follower
         self.etcd = etcd
@@ -39,7 +39,7 @@ final class ClusterStore {
         logSettings.compactsHistory = settings.compactsHistory
         logSettings.remembered = remembered
         let metadataLog = EtcdMetadataLog(
-            etcd, timers: ShardTimers(loop), random: ProcessRandomNumberGenerator(), settings: logSettings,
+            etcd, timers: EventLoopTimers(loop), random: ProcessRandomNumberGenerator(), settings: logSettings,
             notify: notices.take)
         self.metadataLog = metadataLog
         copies = MetadataCopyWriter(context, loop, jobs) {

@@ -1,7 +1,7 @@
-import MartletConfiguration
 import Controller
 import EmbeddedStore
 import KafkaProtocol
+import MartletConfiguration
 import MartletLogging
 import Metadata
 import Runtime
@@ -11,25 +11,25 @@ import Runtime
 final class ControlPlane {
     /// The metadata as it is now.
     var image: ClusterImage { proposals.follower.image }
-    private let loop: Shard
+    private let loop: EventLoop
     private let context: BrokerContext
     private let proposals: ProposalQueue
     private let home: MetadataOpening.Home
     /// nil for a broker that is alone.
     private var cluster: ClusterMember?
     /// Moves the metadata to etcd, and back.
-    private var (growth, shrinkage): (Growth?, Shrinkage?)
+    private var (growth, shrinkage): (MigrationToEtcd?, MigrationFromEtcd?)
     private var contacts: [ShardContacts] = []
     private var isolation: IsolationWatch?
-    private let publications = Publications()
-    private let decider: Decider
+    private let publications = MetadataPublisher()
+    private let decider: ControllerEventManager
     private let metrics: MetricsGatherer
-    private var news = MetadataNews(Logger(label: "controller"))
+    private var news = MetadataChangeLogger(Logger(label: "controller"))
     private var replicaEvents = ReplicaEvents()
 
     /// Opens the metadata, and stores the first records of a new cluster.
     static func start(
-        on loop: Shard, _ context: BrokerContext, then: @escaping (Result<ControlPlane, StartupError>) -> Void
+        on loop: EventLoop, _ context: BrokerContext, then: @escaping (Result<ControlPlane, StartupError>) -> Void
     ) {
         MetadataOpening.run(context, on: loop) { opened in
             switch opened {
@@ -39,11 +39,11 @@ final class ControlPlane {
         }
     }
 
-    private init(_ loop: Shard, _ context: BrokerContext, _ metadata: MetadataOpening.Opened) {
+    private init(_ loop: EventLoop, _ context: BrokerContext, _ metadata: MetadataOpening.Opened) {
         self.loop = loop
         self.context = context
         proposals = metadata.proposals
-        let decider = Decider(context, proposals, publications, loop: loop)
+        let decider = ControllerEventManager(context, proposals, publications, loop: loop)
         self.decider = decider
         home = metadata.home
         metrics = MetricsGatherer(loop: loop, context: context)
@@ -65,11 +65,11 @@ final class ControlPlane {
     }
 
     private func prepareToGrow(from journal: EmbeddedLog) {
-        growth = Growth(context, loop, home, journal, proposals.follower) { [unowned self] in join($0) }
+        growth = MigrationToEtcd(context, loop, home, journal, proposals.follower) { [unowned self] in join($0) }
     }
 
     private func prepareToShrink(from store: ClusterStore) {
-        shrinkage = Shrinkage(context, loop, home, store, proposals) { [unowned self] journal in
+        shrinkage = MigrationFromEtcd(context, loop, home, store, proposals) { [unowned self] journal in
             cluster?.dissolve()
             cluster = nil
             shrinkage = nil

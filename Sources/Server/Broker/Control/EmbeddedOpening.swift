@@ -12,7 +12,7 @@ struct EmbeddedOpening {
     typealias Completion = (Result<(EmbeddedLog, MetadataFollower), StartupError>) -> Void
 
     private let context: BrokerContext
-    private let loop: Shard
+    private let loop: EventLoop
     private let jobs: PoolJobs
     /// The log directory that has the metadata.
     private let home: BrokerDirectory
@@ -20,7 +20,7 @@ struct EmbeddedOpening {
     private var path: String { EmbeddedOpening.path(in: home) }
     static func path(in directory: BrokerDirectory) -> String { "\(directory.path)/metadata" }
 
-    init(_ context: BrokerContext, _ loop: Shard, _ jobs: PoolJobs) throws(StartupError) {
+    init(_ context: BrokerContext, _ loop: EventLoop, _ jobs: PoolJobs) throws(StartupError) {
         (self.context, self.loop, self.jobs) = (context, loop, jobs)
         let homes: [BrokerDirectory]
         do {

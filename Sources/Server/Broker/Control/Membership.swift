@@ -1,8 +1,8 @@
 import Bytes
-import MartletConfiguration
 import Controller
 internal import EtcdStore
 import KafkaProtocol
+import MartletConfiguration
 import MartletLogging
 import Metadata
 import Partitions
@@ -28,10 +28,10 @@ final class Membership {
     private static let pause = Interval.milliseconds(500)
 
     private let context: BrokerContext
-    private let loop: Shard
+    private let loop: EventLoop
     private let etcd: any EtcdClient
-    private let keys: LifeKeys
-    private let decider: Decider
+    private let keys: LivenessKeys
+    private let decider: ControllerEventManager
     private let lease: OwnLease
     private let kept: KeptReplicas
     private let log = Logger(label: "cluster")
@@ -49,8 +49,8 @@ final class Membership {
 
     /// - Parameter kept: what the log directories still have of the last run.
     init(
-        _ context: BrokerContext, _ loop: Shard, _ etcd: any EtcdClient, _ keys: LifeKeys, _ lease: OwnLease,
-        _ decider: Decider, kept: KeptReplicas
+        _ context: BrokerContext, _ loop: EventLoop, _ etcd: any EtcdClient, _ keys: LivenessKeys, _ lease: OwnLease,
+        _ decider: ControllerEventManager, kept: KeptReplicas
     ) {
         self.context = context
         self.loop = loop

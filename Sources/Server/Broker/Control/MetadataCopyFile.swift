@@ -1,9 +1,9 @@
 import Bytes
-import MartletCollections
-import MartletConfiguration
 internal import EtcdStore
 import Files
 import LogStorage
+import MartletCollections
+import MartletConfiguration
 import Metadata
 import Mirroring
 

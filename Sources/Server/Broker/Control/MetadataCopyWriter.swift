@@ -44,7 +44,7 @@ final class MetadataCopyWriter {
     /// Large metadata is written less often, so that it takes at most 4 MB in a second from each disk.
     private static let bytesPerMs = 4_000
 
-    private let loop: Shard
+    private let loop: EventLoop
     private let jobs: PoolJobs
     private let newest: () -> (entry: AppliedEntry, copy: MetadataCopy?)
     private let log = Logger(label: "controller")
@@ -53,7 +53,7 @@ final class MetadataCopyWriter {
 
     /// - Parameter newest: the newest entry, and the metadata up to it if the broker could apply all entries.
     init(
-        _ context: BrokerContext, _ loop: Shard, _ jobs: PoolJobs,
+        _ context: BrokerContext, _ loop: EventLoop, _ jobs: PoolJobs,
         newest: @escaping () -> (entry: AppliedEntry, copy: MetadataCopy?)
     ) {
         (self.loop, self.jobs, self.newest) = (loop, jobs, newest)

@@ -1,10 +1,10 @@
 import Bytes
-import MartletConfiguration
 import Controller
 import EmbeddedStore
 import EtcdGateway
 import Files
 import LogStorage
+import MartletConfiguration
 import MartletLogging
 import Metadata
 import Partitions
@@ -40,11 +40,11 @@ struct MetadataOpening {
     typealias Completion = (Result<Opened, StartupError>) -> Void
 
     private let context: BrokerContext
-    private let loop: Shard
+    private let loop: EventLoop
     private let jobs: PoolJobs
     private let then: Completion
 
-    static func run(_ context: BrokerContext, on loop: Shard, then: @escaping Completion) {
+    static func run(_ context: BrokerContext, on loop: EventLoop, then: @escaping Completion) {
         let pool: BlockingPool
         do {
             // The metadata has a thread of its own, so that its changes need not wait for the many disk jobs of a start,
@@ -57,7 +57,7 @@ struct MetadataOpening {
     }
 
     private func start() {
-        LogReturn(context: context, loop: loop, jobs: jobs).finish { error in
+        InterruptedMigrationFromEtcd(context: context, loop: loop, jobs: jobs).finish { error in
             if let error { then(.failure(error)) } else { open() }
         }
     }
@@ -97,7 +97,8 @@ struct MetadataOpening {
     private func take(_ journal: EmbeddedLog, _ follower: MetadataFollower) {
         do throws(StartupError) {
             if let successor = journal.successor {
-                return try LogMove(context, loop, jobs, successor).finish(follower.image, journal) { settled in
+                return try InterruptedMigrationToEtcd(context, loop, jobs, successor).finish(follower.image, journal) {
+                    settled in
                     do throws(StartupError) { try openCluster(try settled.get()) } catch { then(.failure(error)) }
                 }
             }

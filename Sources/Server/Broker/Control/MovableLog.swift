@@ -6,14 +6,14 @@ final class MovableLog: MetadataLog {
     /// How long a proposal waits while the log moves.
     private static let patience = Interval.seconds(10)
 
-    private let loop: Shard
+    private let loop: EventLoop
     private var log: any MetadataLog
     private var isMoving = false
     /// The proposal that waits, with its number. There is only one at a time.
     private var held: (number: Int, then: (ProposalOutcome) -> Void)?
     private var count = 0
 
-    init(_ log: any MetadataLog, _ loop: Shard) {
+    init(_ log: any MetadataLog, _ loop: EventLoop) {
         self.log = log
         self.loop = loop
     }

@@ -6,14 +6,14 @@ import Runtime
 final class MoveReplies {
     typealias Reply = (ControllerError?) -> Void
 
-    /// How long a client waits for an answer.
+    /// How long a client waits for a response.
     private static let patience = Interval.seconds(20)
 
-    private let loop: Shard
+    private let loop: EventLoop
     private var waiting: [Int: Reply] = [:]
     private var count = 0
 
-    init(_ loop: Shard) { self.loop = loop }
+    init(_ loop: EventLoop) { self.loop = loop }
 
     func add(_ reply: @escaping Reply) {
         count += 1

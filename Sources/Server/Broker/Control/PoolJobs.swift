@@ -3,7 +3,7 @@ import Runtime
 
 /// Runs the metadata log's jobs on a blocking pool, and their completions on the control plane's thread.
 struct PoolJobs: StoreJobs {
-    let loop: Shard
+    let loop: EventLoop
     let pool: BlockingPool
 
     func run<Result: Sendable>(_ job: @escaping @Sendable () -> Result, then completion: @escaping (Result) -> Void) {

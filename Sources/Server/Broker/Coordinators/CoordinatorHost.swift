@@ -1,9 +1,9 @@
 import Bytes
-import MartletConfiguration
 import Coordination
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import MartletLogging
 import Metadata
 import Partitions
@@ -13,13 +13,13 @@ import Runtime
 
 /// The group coordinators of one shard. Passes commands to the coordinators of all shards.
 final class CoordinatorHost {
-    private let loop: Shard
+    private let loop: EventLoop
     private let view: ClusterView
     private let peers: Peers<CoordinatorHost>
-    let writer: DecisionWriter
+    let writer: PartitionWriter
     let groups: CoordinatorRegistry<GroupMachine>
     private(set) var series: GroupSeries
-    private let news = GroupNewsLog()
+    private let news = GroupNoticeLogger()
     private lazy var loads = CoordinatorLoadLog(on: loop) { [news] partitions, groups, duration in
         news.log.logger.info(
             "loaded coordinators",
@@ -29,12 +29,12 @@ final class CoordinatorHost {
     /// it receives.
     private var groupRules: GroupRules
 
-    init(loop: Shard, view: ClusterView, host: PartitionHost, peers: Peers<CoordinatorHost>) {
+    init(loop: EventLoop, view: ClusterView, host: PartitionHost, peers: Peers<CoordinatorHost>) {
         self.loop = loop
         self.view = view
         self.peers = peers
         groupRules = view.groupRules
-        writer = DecisionWriter(loop: loop, pool: view.context.pool, shard: peers.index)
+        writer = PartitionWriter(loop: loop, pool: view.context.pool, shard: peers.index)
         groups = CoordinatorRegistry(.groups, host, writer)
         series = GroupSeries(view.context.configuration.observability, shardCount: view.context.shardCount)
         groups.loadEnded = { [unowned self] in tellLoaded() }
@@ -83,7 +83,7 @@ final class CoordinatorHost {
     /// Has a group's coordinator handle a command, whatever shard it is on. `then` runs once, on this shard. An invalid
     /// request is refused without asking the coordinator.
     func ask(
-        _ group: String, _ command: GroupCommand, then: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
+        _ group: String, _ command: GroupOperation, then: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
     ) {
         guard let refusal = command.refusal(by: groupRules) else { return route(group, command, then: then) }
         then(.success(refusal.reply))
@@ -91,7 +91,7 @@ final class CoordinatorHost {
     }
 
     private func route(
-        _ group: String, _ command: GroupCommand, then: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
+        _ group: String, _ command: GroupOperation, then: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
     ) {
         peers.ask(groups.shard(of: group), { $0.groups.ask(group, command, then: $1) }, then: then)
     }

@@ -5,12 +5,12 @@ final class CoordinatorLoadLog {
     /// For how long further loads are added to the first one.
     private static let window = Interval.seconds(1)
 
-    private let loop: Shard
+    private let loop: EventLoop
     private let write: (_ partitions: Int, _ keys: Int, _ duration: Interval) -> Void
     private var loads: [CoordinatorLoad] = []
     private var lastEnd = MonotonicTime.distantFuture
 
-    init(on loop: Shard, write: @escaping (_ partitions: Int, _ keys: Int, _ duration: Interval) -> Void) {
+    init(on loop: EventLoop, write: @escaping (_ partitions: Int, _ keys: Int, _ duration: Interval) -> Void) {
         (self.loop, self.write) = (loop, write)
     }
 

@@ -11,12 +11,12 @@ final class CoordinatorRegistry<Machine: CoordinatorMachine> {
     private(set) var running: [Int32: LocalCoordinator<Machine>] = [:]
     private let topic: CoordinatorTopic
     private let host: PartitionHost
-    private let writer: DecisionWriter
+    private let writer: PartitionWriter
     private var load = CoordinatorLoad()
     /// Runs when a coordinator has loaded its state, or has ended before that.
     var loadEnded: () -> Void = {}
 
-    init(_ topic: CoordinatorTopic, _ host: PartitionHost, _ writer: DecisionWriter) {
+    init(_ topic: CoordinatorTopic, _ host: PartitionHost, _ writer: PartitionWriter) {
         self.topic = topic
         self.host = host
         self.writer = writer

@@ -23,7 +23,7 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
         case ended
     }
 
-    /// Those who wait for an answer, by the numbers of their tokens.
+    /// Those who wait for a response, by the numbers of their tokens.
     private struct Askers {
         var waiting: [UInt64: (Answer) -> Void] = [:]
         private var newest: UInt64 = 0
@@ -36,13 +36,13 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
     }
 
     let hosted: HostedPartition
-    private let writer: DecisionWriter
+    private let writer: PartitionWriter
     private let coordinator: Coordinator<Machine>
     private var phase = Phase.loading
     private let beginning: MonotonicTime
     private var askers = Askers()
     private var isAppendDue = false
-    /// Commands without an answer that arrived while the state was loading, such as changes of the metadata.
+    /// Commands without a response that arrived while the state was loading, such as changes of the metadata.
     private var untold: [Machine.Command] = []
     /// Failed writes are logged at most every ten seconds.
     private var failures = LogLimiter(interval: 10_000)
@@ -51,7 +51,8 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
     private var alarm: (deadline: Int64, token: DeadlineToken)?
 
     init(
-        _ machine: Machine, _ hosted: HostedPartition, _ writer: DecisionWriter, loadEnded: @escaping (Machine?) -> Void
+        _ machine: Machine, _ hosted: HostedPartition, _ writer: PartitionWriter,
+        loadEnded: @escaping (Machine?) -> Void
     ) {
         self.loadEnded = loadEnded
         self.hosted = hosted
@@ -81,7 +82,7 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
 
     // MARK: Questions
 
-    /// Has the state machine handle a command. `then` runs once, when the decisions that the answer depends on are
+    /// Has the state machine handle a command. `then` runs once, when the decisions that the response depends on are
     /// committed.
     func ask(_ command: Machine.Command, _ then: @escaping (Answer) -> Void) {
         switch phase {
@@ -93,7 +94,7 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
         }
     }
 
-    /// Has the state machine handle a command that needs no answer. While the state is loading, the command waits.
+    /// Has the state machine handle a command that needs no response. While the state is loading, the command waits.
     func tell(_ command: Machine.Command) {
         guard phase == .running else {
             if phase == .loading { untold.append(command) }
@@ -103,7 +104,7 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
         settle()
     }
 
-    /// Called after each decision: sends the answers that are ready, has new records appended in this tick, and sets
+    /// Called after each decision: sends the responses that are ready, has new records appended in this tick, and sets
     /// the timer for the next deadline.
     private func settle() {
         if coordinator.hasRecords, !isAppendDue {
@@ -143,7 +144,7 @@ final class LocalCoordinator<Machine: CoordinatorMachine> {
 
     // MARK: Writing
 
-    /// Stages the records of the decisions so far. Only where `DecisionWriter.beforeWrites` allows that.
+    /// Stages the records of the decisions so far. Only where `PartitionWriter.beforeWrites` allows that.
     func appendDecisions() {
         isAppendDue = false
         // The records of one decision are always one batch, even if it is larger than the topic accepts from clients.

@@ -1,13 +1,13 @@
 import Bytes
-import MartletCollections
 import KafkaProtocol
+import MartletCollections
 import Metadata
 import Partitions
 
 /// The partitions of a fetch session (KIP-227), or of a single request without a session.
 ///
-/// A partition is *dirty* if the next answer may have to include it: because the client changed its request for it,
-/// because its high watermark or log start offset moved, or because its last answer was an error, had records, or had
+/// A partition is *dirty* if the next response may have to include it: because the client changed its request for it,
+/// because its high watermark or log start offset moved, or because its last response was an error, had records, or had
 /// no room for them. An incremental fetch looks only at dirty partitions, so its cost depends on what has changed, not
 /// on how many partitions the session has.
 final class FetchContext {

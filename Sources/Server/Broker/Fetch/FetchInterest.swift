@@ -8,7 +8,7 @@ final class FetchInterest: PartitionSubscriber {
     var isDirty = false
     var subscriberPlace = 0
     private(set) var isWithdrawn = false
-    /// The high watermark in the last answer. -1 has the next answer include the partition in any case.
+    /// The high watermark in the last response. -1 has the next response include the partition in any case.
     var toldHighWatermark: Int64 = -1
     var toldLogStartOffset: Int64 = -1
     private weak var publisher: (any PartitionPublisher)?

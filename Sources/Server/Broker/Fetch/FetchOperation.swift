@@ -7,7 +7,7 @@ import Partitions
 import Replication
 import Runtime
 
-/// One fetch request from its arrival to its answer.
+/// One fetch request from its arrival to its response.
 ///
 /// States: *reading*, until all partitions are read, which may take other shards or the disk; *parked*, while there are
 /// fewer bytes than the client asked for and its waiting time has not passed; *answered*. A parked fetch reads again
@@ -16,7 +16,7 @@ import Runtime
 final class FetchOperation: ParkedFetch {
     enum State { case reading, parked, answered }
 
-    private let desk: FetchDesk
+    private let desk: FetchManager
     private let session: ClientSession
     private let request: FetchRequest
     private let context: FetchContext
@@ -33,7 +33,7 @@ final class FetchOperation: ParkedFetch {
     private var wantedBytes = 0
     private var isWoken = false
 
-    init(_ desk: FetchDesk, _ session: ClientSession, _ request: FetchRequest, _ context: FetchContext) {
+    init(_ desk: FetchManager, _ session: ClientSession, _ request: FetchRequest, _ context: FetchContext) {
         self.desk = desk
         self.session = session
         self.request = request
@@ -81,7 +81,7 @@ final class FetchOperation: ParkedFetch {
         case .nobody(let error): read.fetched = FetchedPartition(index: wanted.index, unread: error)
         case .here(let hosted):
             read.source = .here(hosted)
-            // The partition is read even if there is no room left for records: the answer needs its offsets and errors.
+            // The partition is read even if there is no room left for records: the response needs its offsets and errors.
             var reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: atLeastOneBatch)
             if let fetched = reader.redirected(to: rack) ?? reader.read() {
                 read.fetched = fetched
@@ -221,7 +221,7 @@ final class FetchOperation: ParkedFetch {
         }
         let told = request.isFull ? reads : reads.filter(\.hasNews)
         let endpoints = request.options.version >= 16 ? nameLeaders(told) : []
-        FetchAnswer(reply: request.reply, sessionID: request.sessionID, nodeEndpoints: endpoints, reads: told)
+        FetchResponseBuilder(reply: request.reply, sessionID: request.sessionID, nodeEndpoints: endpoints, reads: told)
             .write(to: session)
         count(told)
         if context.isSession { remember() }
@@ -246,9 +246,9 @@ final class FetchOperation: ParkedFetch {
         return key.isByID ? topics[key.topicID] : topics[key.name.text]
     }
 
-    /// Notes in the session what the client was told, and which partitions the next answer has to include.
+    /// Notes in the session what the client was told, and which partitions the next response has to include.
     private func remember() {
-        // Partitions whose records did not fit come first in the next answer.
+        // Partitions whose records did not fit come first in the next response.
         for read in reads where read.fetched.wasLeftOut { context.markDirty(read.interest) }
         for read in reads {
             let header = read.fetched.header
@@ -261,11 +261,12 @@ final class FetchOperation: ParkedFetch {
         }
     }
 
-    /// Answers a client that is over its quota: without partitions, all of which remain for the next answer. If the
+    /// Answers a client that is over its quota: without partitions, all of which remain for the next response. If the
     /// request was to open a session, none is opened, and the client asks for one again.
     private func answerThrottled(_ throttleMs: Int32) {
         let sessionID = request.isFull ? 0 : request.sessionID
-        FetchAnswer(reply: request.reply, sessionID: sessionID, throttleMs: throttleMs, reads: []).write(to: session)
+        FetchResponseBuilder(reply: request.reply, sessionID: sessionID, throttleMs: throttleMs, reads: []).write(
+            to: session)
         count([])
         for read in reads where !request.isFull { context.markDirty(read.interest) }
         if request.isFull { desk.sessions.remove(context.id) }

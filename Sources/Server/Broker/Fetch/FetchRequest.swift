@@ -8,9 +8,9 @@ struct FetchRequest {
     let reply: Reply
     let options: FetchOptions
     let limits: FetchLimits
-    /// The session ID in the answer.
+    /// The session ID in the response.
     let sessionID: Int32
-    /// Whether the answer has every partition, or only those that changed.
+    /// Whether the response has every partition, or only those that changed.
     let isFull: Bool
     /// The rack in which the consumer wants to read, if that is another one than this broker's.
     let rack: Name?
@@ -42,7 +42,7 @@ final class PartitionRead {
         fetched = FetchedPartition(index: interest.target.wanted.index, error: .none)
     }
 
-    /// Whether the answer has to be sent at once, because of an error, a diverging epoch or a better replica.
+    /// Whether the response has to be sent at once, because of an error, a diverging epoch or a better replica.
     var mustSpeakNow: Bool {
         let header = fetched.header
         return header.errorCode != .none || header.divergingEpoch != nil || header.preferredReadReplica >= 0

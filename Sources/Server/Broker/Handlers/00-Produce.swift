@@ -1,8 +1,8 @@
 import Authorization
 import Bytes
-import MartletCollections
 import Coordination
 import KafkaProtocol
+import MartletCollections
 import Metadata
 import Partitions
 import Records
@@ -30,7 +30,7 @@ enum ProduceHandler {
         } else if !(-1...1).contains(reader.acks) {
             pending.fail(.invalidRequiredAcks)
         } else {
-            if desks.mirrors.hasCopies { warnOfCopies(pending, context) }
+            if desks.mirrors.hasMirroredTopics { warnOfMirroredTopics(pending, context) }
             var checked: CheckedBatches?
             if pending.needsCheck {
                 switch desks.batches.check(pending, timeout: patience(reader.timeoutMs), context) {
@@ -45,7 +45,7 @@ enum ProduceHandler {
             }
         }
         if session.usage.meter != nil {
-            // Kafka exempts requests without an answer from the quota of time, but it validates no schemas.
+            // Kafka exempts requests without a response from the quota of time, but it validates no schemas.
             let throttle = session.usage.countProduce(
                 withTime: reader.acks != 0 || pending.needsValidation, session.quotas)
             pending.throttleMs = session.pause(throttle, after: .produce)
@@ -69,7 +69,7 @@ enum ProduceHandler {
     }
 
     @inline(never)
-    private static func warnOfCopies(_ pending: PendingProduce, _ context: RequestContext) {
+    private static func warnOfMirroredTopics(_ pending: PendingProduce, _ context: RequestContext) {
         for batch in pending.batches {
             guard let copy = context.image.mirrors.topics[batch.topic.id], !copy.isPromoted else { continue }
             return context.warn(of: .copiedTopic(batch.topic.name, mirror: copy.mirror))

@@ -1,7 +1,7 @@
 import Authorization
 import Bytes
-import MartletConfiguration
 import KafkaProtocol
+import MartletConfiguration
 import Metadata
 import Partitions
 import Runtime
@@ -172,7 +172,7 @@ enum FetchHandler {
         }
     }
 
-    /// - Parameter errors: all error codes in the answer, for the metrics.
+    /// - Parameter errors: all error codes in the response, for the metrics.
     private static func answer(
         _ context: RequestContext, _ errors: [ErrorCode],
         _ encode: (Int32, inout ByteWriter) throws(EncodeError) -> Void

@@ -75,7 +75,7 @@ enum ListOffsetsHandler {
     }
 
     private static func look(
-        _ topic: ListOffsetsRequest.ListOffsetsTopic, _ reader: Reader, _ gathering: Gathering<Row>
+        _ topic: ListOffsetsRequest.ListOffsetsTopic, _ reader: Reader, _ gathering: ResponseCollector<Row>
     ) {
         let repeated = repeatedPartitions(topic)
         var answered: Set<Int32> = []

@@ -8,7 +8,7 @@ import Partitions
 ///
 /// In version 0 an empty list asks for all topics; since version 1 null does. Version 4 added whether topics may be
 /// created; 8 the operations that the client may do (those on the cluster up to version 10 only); 9 flexible encoding;
-/// 10 topic IDs in the answer, and 12 in the request; 13 an error for the whole answer.
+/// 10 topic IDs in the response, and 12 in the request; 13 an error for the whole response.
 enum MetadataHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
@@ -141,7 +141,7 @@ enum MetadataHandler {
 }
 
 extension MetadataResponse.MetadataResponsePartition {
-    /// Clients of version 0 look each replica up among the brokers of the answer.
+    /// Clients of version 0 look each replica up among the brokers of the response.
     fileprivate mutating func leaveOutOfflineReplicas() {
         let offline = offlineReplicas
         replicaNodes.removeAll(where: offline.contains)

@@ -1,8 +1,8 @@
 import Authorization
 import Bytes
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Partitions
 
@@ -37,7 +37,7 @@ enum OffsetCommitHandler {
         }
     }
 
-    /// Splits a request: returns the partitions that exist and may be read, and an answer with errors for the others.
+    /// Splits a request: returns the partitions that exist and may be read, and a response with errors for the others.
     static func split(
         _ body: OffsetCommitRequest, _ context: RequestContext
     ) -> ([OffsetCommitRequest.OffsetCommitRequestTopic], OffsetCommitResponse) {

@@ -1,8 +1,8 @@
 import Authorization
 import Bytes
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Partitions
 
@@ -43,7 +43,7 @@ enum OffsetFetchHandler {
             })
     }
 
-    /// Merges the rows that name the same group, so that each group has one row in the answer.
+    /// Merges the rows that name the same group, so that each group has one row in the response.
     private static func eachOnce(_ groups: [Group]) -> [Group] {
         var places: [Name: Int] = [:]
         var result: [Group] = []
@@ -93,7 +93,7 @@ enum OffsetFetchHandler {
         return response
     }
 
-    /// The answer up to version 7, which is about one group. Up to version 1 it has errors only in partitions.
+    /// The response up to version 7, which is about one group. Up to version 1 it has errors only in partitions.
     private static func singleResponse(_ row: Row, of group: Group, _ version: Int16) -> OffsetFetchResponse {
         var response = OffsetFetchResponse()
         if row.errorCode != 0, version < 2 {

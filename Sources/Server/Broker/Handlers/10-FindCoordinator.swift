@@ -2,8 +2,8 @@ import Authorization
 import Bytes
 import Controller
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Partitions
 

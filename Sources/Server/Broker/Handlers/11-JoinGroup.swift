@@ -1,13 +1,13 @@
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
-/// JoinGroup, versions 0 to 9. Version 1 added the rebalance timeout; 2 the throttle time; 4 a first answer that only
+/// JoinGroup, versions 0 to 9. Version 1 added the rebalance timeout; 2 the throttle time; 4 a first response that only
 /// assigns the member ID (KIP-394); 5 static members; 6 flexible encoding; 7 the protocol's type; 8 reasons; 9 leaders
 /// that skip the assignment (KIP-814).
 ///
-/// The answer is sent when the new generation begins.
+/// The response is sent when the new generation begins.
 enum JoinGroupHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(

@@ -1,6 +1,6 @@
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// Heartbeat, versions 0 to 4. Version 1 added the throttle time; 3 static members; 4 flexible encoding.

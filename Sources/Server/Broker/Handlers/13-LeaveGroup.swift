@@ -1,6 +1,6 @@
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// LeaveGroup, versions 0 to 5. Version 1 added the throttle time; 3 several members at once; 4 flexible encoding; 5

@@ -1,12 +1,12 @@
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// SyncGroup, versions 0 to 5. Version 1 added the throttle time; 3 static members; 4 flexible encoding; 5 the
 /// protocol's type and name.
 ///
-/// The answer is sent when the assignment of the group's leader is stored.
+/// The response is sent when the assignment of the group's leader is stored.
 enum SyncGroupHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(

@@ -1,8 +1,8 @@
 import Authorization
 import Bytes
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// DescribeGroups, versions 0 to 6. Version 1 added the throttle time; 3 the allowed operations; 4 instance IDs; 5
@@ -13,7 +13,7 @@ import Metadata
 enum DescribeGroupsHandler {
     private typealias Row = DescribeGroupsResponse.DescribedGroup
 
-    /// A row of the answer, or a group's history, which is added to its row.
+    /// A row of the response, or a group's history, which is added to its row.
     private enum Part {
         case row(Row)
         case history(GroupExplanation?)
@@ -24,7 +24,7 @@ enum DescribeGroupsHandler {
             DescribeGroupsRequest.self, maximumElements: context.limits.topics)
         let client = context.client
         let groups = body.groups.withFewRepeats
-        var commands = groups.map { (group: $0, command: GroupCommand.describeGroup($0, client)) }
+        var commands = groups.map { (group: $0, command: GroupOperation.describeGroup($0, client)) }
         if body.includeHistory { commands += groups.map { ($0, .explainGroup($0)) } }
         context.answer(
             byGroups: commands, needs: .describe,

@@ -1,8 +1,8 @@
 import Authorization
 import Bytes
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// ListGroups, versions 0 to 5. Version 1 added the throttle time; 3 flexible encoding; 4 states, and a filter for

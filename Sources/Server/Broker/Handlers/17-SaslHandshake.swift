@@ -1,5 +1,5 @@
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// SaslHandshake, versions 0 and 1. After version 0 the messages of the mechanism are bare frames; after 1 they are in
 /// SaslAuthenticate requests.
@@ -15,8 +15,8 @@ enum SaslHandshakeHandler {
 
 extension RequestContext {
     /// The gate of the connection. On a listener without SASL there is none, which is logged.
-    func gate() -> SaslGate? {
-        let gate = session.server as? SaslGate
+    func gate() -> SaslAuthenticator? {
+        let gate = session.server as? SaslAuthenticator
         if gate == nil { warn(of: .sasl) }
         return gate
     }

@@ -2,7 +2,7 @@ import Controller
 import KafkaProtocol
 import Metadata
 
-/// ApiVersions, versions 0 to 4; the answer's header always has version 0. Version 3 added flexible encoding, the
+/// ApiVersions, versions 0 to 4; the response's header always has version 0. Version 3 added flexible encoding, the
 /// client's software and the features; 4 features whose lowest level is 0, which older clients cannot read.
 enum ApiVersionsHandler {
     static func handle(_ context: RequestContext) throws {
@@ -22,7 +22,7 @@ enum ApiVersionsHandler {
         context.answer(response)
     }
 
-    /// Answers a request of a version that is not served. The answer has version 0, which every client can read, and
+    /// Answers a request of a version that is not served. The response has version 0, which every client can read, and
     /// names the versions that are served.
     static func refuse(_ head: RequestHead, _ session: ClientSession, _ dispatch: DispatchTable) {
         var response = ApiVersionsResponse()

@@ -1,12 +1,12 @@
 import Authorization
 import Bytes
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// CreateTopics, versions 2 to 7. Since version 4, -1 stands for the broker's default numbers of partitions and
-/// replicas. Version 5 added flexible encoding, and the topic's configuration in the answer; 6 quota errors; 7 topic
+/// replicas. Version 5 added flexible encoding, and the topic's configuration in the response; 6 quota errors; 7 topic
 /// IDs.
 enum CreateTopicsHandler {
     static func handle(_ context: RequestContext) throws {

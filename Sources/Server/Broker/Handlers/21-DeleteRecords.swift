@@ -1,6 +1,6 @@
 import Authorization
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Partitions
 import Runtime
@@ -34,7 +34,7 @@ enum DeleteRecordsHandler {
     }
 
     private static func delete(
-        _ topic: DeleteRecordsRequest.DeleteRecordsTopic, _ timeout: Interval, _ gathering: Gathering<Row>
+        _ topic: DeleteRecordsRequest.DeleteRecordsTopic, _ timeout: Interval, _ gathering: ResponseCollector<Row>
     ) {
         for partition in topic.partitions {
             let index = partition.partitionIndex

@@ -1,7 +1,7 @@
 import Authorization
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import LogStorage
 import Metadata
 import Partitions
@@ -33,7 +33,7 @@ enum OffsetForLeaderEpochHandler {
     }
 
     private static func find(
-        _ topic: OffsetForLeaderEpochRequest.OffsetForLeaderTopic, _ gathering: Gathering<Row>
+        _ topic: OffsetForLeaderEpochRequest.OffsetForLeaderTopic, _ gathering: ResponseCollector<Row>
     ) {
         for wanted in topic.partitions {
             let index = wanted.partition

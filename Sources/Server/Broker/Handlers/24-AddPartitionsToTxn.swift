@@ -2,8 +2,8 @@ import Authorization
 import Bytes
 import Controller
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Partitions
 import Runtime
@@ -53,7 +53,7 @@ enum AddPartitionsToTxnHandler {
             return context.answer(response)
         }
         let answer: (Response) -> Void = context.answerLater()
-        let gathered = GatheredAnswers<Response.AddPartitionsToTxnResult>(count: body.transactions.count) { results in
+        let gathered = ResultCollector<Response.AddPartitionsToTxnResult>(count: body.transactions.count) { results in
             var response = Response()
             response.resultsByTransaction = results
             answer(response)

@@ -2,15 +2,15 @@ import Authorization
 import Bytes
 import Controller
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import TransactionCoordinator
 
 /// EndTxn, versions 0 to 5. Version 2 added the error PRODUCER_FENCED; 3 flexible encoding; 4 the error
 /// TRANSACTION_ABORTABLE. Version 5 raises the epoch, and tells the producer of the next transaction (KIP-890).
 ///
-/// The answer leaves when the outcome is stored. The markers follow.
+/// The response leaves when the outcome is stored. The markers follow.
 enum EndTxnHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(EndTxnRequest.self)

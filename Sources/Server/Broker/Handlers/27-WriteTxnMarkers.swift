@@ -1,8 +1,8 @@
 import Authorization
 import Bytes
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Runtime
 import TransactionCoordinator
@@ -42,13 +42,13 @@ enum WriteTxnMarkersHandler {
     }
 }
 
-/// An answer that leaves when all markers are committed, or after two seconds with those that are: the request has the
+/// A response that leaves when all markers are committed, or after two seconds with those that are: the request has the
 /// markers of many transactions, which must not all wait for one partition.
 private final class PendingMarkers {
     var response: WriteTxnMarkersResponse
     /// The markers without an outcome, and one more until all of them are under way.
     var outstanding = 1 { didSet { if outstanding == 0 { finish() } } }
-    private let loop: Shard
+    private let loop: EventLoop
     private var answer: ((WriteTxnMarkersResponse) -> Void)?
     private var timer: DeadlineToken?
 

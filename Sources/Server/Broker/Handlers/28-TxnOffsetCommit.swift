@@ -2,8 +2,8 @@ import Authorization
 import Bytes
 import Controller
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import TransactionCoordinator
 

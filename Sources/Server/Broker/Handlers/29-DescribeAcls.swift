@@ -1,7 +1,7 @@
 import Authorization
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Runtime
 

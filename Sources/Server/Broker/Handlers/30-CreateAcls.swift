@@ -1,6 +1,6 @@
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// CreateAcls, versions 1 to 3. Version 2 added flexible encoding; 3 users as resources.

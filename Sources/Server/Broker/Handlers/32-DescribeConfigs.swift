@@ -1,9 +1,9 @@
 import Authorization
 import Bytes
-import MartletConfiguration
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import MartletLogging
 import Metadata
 
@@ -42,11 +42,11 @@ enum DescribeConfigsHandler {
         }
     }
 
-    /// Limits the size of an answer. A client can name many resources, and each of them many times.
+    /// Limits the size of a response. A client can name many resources, and each of them many times.
     private static var tooMany: ControllerError {
         ControllerError(
             .invalidRequest,
-            "an answer describes at most \(RequestLimits.describedSettings) settings: ask for fewer resources at a time"
+            "a response describes at most \(RequestLimits.describedSettings) settings: ask for fewer resources at a time"
         )
     }
 

@@ -1,7 +1,7 @@
 import Bytes
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// AlterConfigs, versions 0 to 2. Version 2 added flexible encoding. Settings that the request does not name go back to
 /// their defaults.

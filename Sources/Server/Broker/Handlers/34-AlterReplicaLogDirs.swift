@@ -1,15 +1,15 @@
 import Authorization
 import Bytes
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Partitions
 
-/// AlterReplicaLogDirs, versions 1 and 2. Version 2 added flexible encoding. The answer is sent when the moves have
+/// AlterReplicaLogDirs, versions 1 and 2. Version 2 added flexible encoding. The response is sent when the moves have
 /// begun; DescribeLogDirs shows their progress.
 ///
-/// Any replica can be moved. For one that this broker does not have yet, the directory is remembered and the answer is
+/// Any replica can be moved. For one that this broker does not have yet, the directory is remembered and the response is
 /// REPLICA_NOT_AVAILABLE, after which `kafka-reassign-partitions.sh` asks again (KIP-113).
 enum AlterReplicaLogDirsHandler {
     typealias Row = AlterReplicaLogDirsResponse.AlterReplicaLogDirPartitionResult
@@ -51,7 +51,7 @@ enum AlterReplicaLogDirsHandler {
         }
     }
 
-    private static func begin(_ move: Move, _ gathering: Gathering<Row>, _ context: RequestContext) {
+    private static func begin(_ move: Move, _ gathering: ResponseCollector<Row>, _ context: RequestContext) {
         let (host, index, path) = (context.desks.partitions, move.id.partition, move.path)
         guard let place = host.environment.directories.firstIndex(where: { $0.path == path }) else {
             return gathering.add(row(index, .logDirNotFound))

@@ -2,8 +2,8 @@ import Authorization
 import Bytes
 import Controller
 import Files
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Partitions
 import Runtime

@@ -1,5 +1,5 @@
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// SaslAuthenticate, versions 0 to 2. Version 1 added the lifetime of the session; 2 flexible encoding.
 enum SaslAuthenticateHandler {

@@ -1,8 +1,8 @@
 import Authorization
 import Bytes
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// CreatePartitions, versions 0 to 3. Version 2 added flexible encoding; 3 quota errors.

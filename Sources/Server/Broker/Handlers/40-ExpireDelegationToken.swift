@@ -1,6 +1,6 @@
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 
 /// ExpireDelegationToken, versions 1 and 2. Version 2 added flexible encoding.

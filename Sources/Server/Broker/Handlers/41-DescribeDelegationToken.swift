@@ -1,12 +1,12 @@
 import Authorization
 import Bytes
+import KafkaMessages
+import KafkaProtocol
 import MartletCollections
 import MartletConfiguration
-import KafkaProtocol
-import KafkaMessages
 import Metadata
 
-/// DescribeDelegationToken, versions 1 to 3. Version 2 added flexible encoding; 3 the requester. The answer has the HMACs, so
+/// DescribeDelegationToken, versions 1 to 3. Version 2 added flexible encoding; 3 the requester. The response has the HMACs, so
 /// who may describe a token can log in with it.
 enum DescribeDelegationTokenHandler {
     private typealias Response = DescribeDelegationTokenResponse

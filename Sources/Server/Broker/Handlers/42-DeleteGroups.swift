@@ -1,7 +1,7 @@
 import Bytes
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// DeleteGroups, versions 0 to 2. Version 1 added the throttle time; 2 flexible encoding.

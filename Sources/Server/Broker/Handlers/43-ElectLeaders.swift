@@ -1,10 +1,10 @@
 import Authorization
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
-/// ElectLeaders, versions 0 to 2. Version 1 added the type of election, and an error for the whole answer; 2 flexible
+/// ElectLeaders, versions 0 to 2. Version 1 added the type of election, and an error for the whole response; 2 flexible
 /// encoding.
 enum ElectLeadersHandler {
     static func handle(_ context: RequestContext) throws {

@@ -1,7 +1,7 @@
 import Bytes
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import MartletLogging
 import Metadata
 

@@ -1,7 +1,7 @@
 import Authorization
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// AlterPartitionReassignments, versions 0 and 1. Version 1 added whether the number of replicas may change.

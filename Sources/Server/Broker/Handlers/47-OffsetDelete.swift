@@ -1,7 +1,7 @@
 import Authorization
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// OffsetDelete, version 0.

@@ -1,8 +1,8 @@
 import Authorization
 import Bytes
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// DescribeClientQuotas, versions 0 and 1. Version 1 added flexible encoding.

@@ -1,7 +1,7 @@
 import Authorization
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// AlterClientQuotas, versions 0 and 1. Version 1 added flexible encoding.

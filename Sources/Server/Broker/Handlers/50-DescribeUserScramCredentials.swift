@@ -1,9 +1,9 @@
 import Authorization
 import Bytes
-import MartletCollections
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 import Metadata
 import SASL
 

@@ -1,8 +1,8 @@
 import Authorization
 import Bytes
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// AlterUserScramCredentials, version 0.

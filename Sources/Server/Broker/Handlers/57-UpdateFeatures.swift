@@ -1,11 +1,11 @@
 import Authorization
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// UpdateFeatures, versions 0 to 2. Version 1 added types of upgrade, and requests that only validate; 2 removed the
-/// rows for each feature from the answer.
+/// rows for each feature from the response.
 enum UpdateFeaturesHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(UpdateFeaturesRequest.self, maximumElements: RequestLimits.settings)

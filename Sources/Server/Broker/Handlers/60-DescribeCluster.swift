@@ -1,7 +1,7 @@
 import Authorization
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Mirroring
 

@@ -2,8 +2,8 @@ import Authorization
 import Bytes
 import Controller
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Runtime
 import TransactionCoordinator
@@ -17,7 +17,7 @@ enum DescribeTransactionsHandler {
         let body = try context.decode(DescribeTransactionsRequest.self, maximumElements: RequestLimits.transactionalIDs)
         let ids = body.transactionalIds.withFewRepeats
         let answer: (DescribeTransactionsResponse) -> Void = context.answerLater()
-        let gathered = GatheredAnswers<Row>(count: ids.count) { rows in
+        let gathered = ResultCollector<Row>(count: ids.count) { rows in
             var response = DescribeTransactionsResponse()
             response.transactionStates = rows
             answer(response)

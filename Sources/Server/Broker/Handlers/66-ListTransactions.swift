@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import RegularExpressions
 import Runtime

@@ -2,8 +2,8 @@ import Authorization
 import Controller
 import Coordination
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Re2Patterns
 import Runtime

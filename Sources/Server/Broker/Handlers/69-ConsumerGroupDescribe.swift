@@ -1,8 +1,8 @@
 import Authorization
 import Controller
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// ConsumerGroupDescribe, versions 0 and 1. Version 1 added the type of each member.

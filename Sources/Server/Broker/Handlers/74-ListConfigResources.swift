@@ -1,8 +1,8 @@
 import Authorization
 import Bytes
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// ListConfigResources, versions 0 and 1. Version 0 lists client metrics only; version 1 lists the requested types, or

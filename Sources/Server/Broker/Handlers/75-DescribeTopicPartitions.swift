@@ -1,8 +1,8 @@
 import Authorization
 import Bytes
-import MartletConfiguration
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import Metadata
 import Partitions
 
@@ -108,7 +108,7 @@ enum DescribeTopicPartitionsHandler {
         return topic
     }
 
-    /// The answer to a cursor that points to no requested topic.
+    /// The response to a cursor that points to no requested topic.
     private static func refused(_ names: [Name]) -> DescribeTopicPartitionsResponse {
         var response = DescribeTopicPartitionsResponse()
         response.topics = names.map { failed($0.text, .invalidRequest) }

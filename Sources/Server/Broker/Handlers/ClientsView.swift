@@ -22,7 +22,7 @@ struct ClientsView {
     }
 
     /// Every broker can make the changes that clients ask a controller for. In a cluster all brokers name the same one.
-    var controller: NodeID { image.isShared ? image.caretaker : nodeID }
+    var controller: NodeID { image.isShared ? image.controllerID : nodeID }
 
     /// `none` if the partition has no leader, or the clients cannot reach it.
     func leader(of state: PartitionState) -> NodeID { reachable.contains(state.leader) ? state.leader : .none }

@@ -1,7 +1,7 @@
 import Bytes
+import Cryptography
 import MartletCollections
 import MartletConfiguration
-import Cryptography
 import Metadata
 import SASL
 import TextFormats

@@ -1,7 +1,7 @@
-import MartletConfiguration
 import Files
 import HTTPClient
 import LogStorage
+import MartletConfiguration
 import MartletLogging
 import Partitions
 import Runtime
@@ -13,7 +13,7 @@ final class ProviderKeys {
     private static let maximumRedirects = 5
 
     private let source: SaslSettings.KeySource
-    private let loop: Shard
+    private let loop: EventLoop
     private let context: BrokerContext
     private let log = Logger(label: "broker")
     private var client: HTTPClient?
@@ -25,7 +25,7 @@ final class ProviderKeys {
     /// The pause after the last read, if that has failed.
     private var backoff: Interval?
 
-    init(_ source: SaslSettings.KeySource, _ loop: Shard, _ context: BrokerContext) {
+    init(_ source: SaslSettings.KeySource, _ loop: EventLoop, _ context: BrokerContext) {
         (self.source, self.loop, self.context, lastRead) = (source, loop, context, loop.now)
         read(by: loop.now)
     }

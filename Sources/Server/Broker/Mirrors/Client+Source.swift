@@ -1,6 +1,6 @@
-import KafkaConnections
 import Bytes
 import KafkaClientCore
+import KafkaConnections
 import Mirroring
 import Runtime
 
@@ -21,7 +21,7 @@ extension Client {
     ///
     /// - Parameter patience: for how long a call is repeated.
     convenience init(
-        source settings: MirrorSettings, of mirror: String, node: NodeID, patience: Interval, on loop: ShardLoop
+        source settings: MirrorSettings, of mirror: String, node: NodeID, patience: Interval, on loop: SocketClientLoop
     ) throws(InvalidMirror) {
         let (addresses, security) = try settings.links()
         var configuration = ClientConfiguration(bootstrapServers: addresses, clientId: "martlet-mirror-\(mirror)")

@@ -1,9 +1,9 @@
 import Controller
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Mirroring
 
-/// What the `MirrorKeeper` of a dry run calls, once, in place of storing something or going on.
+/// What the `MirrorReconciler` of a dry run calls, once, in place of storing something or going on.
 struct MirrorDryRun {
     /// The mirror would change its own settings, and begin again.
     let wouldAlter: (MirrorCommand) -> Void
@@ -16,12 +16,12 @@ final class MirrorDryRuns {
     private static let maximumRunning = 4
 
     private unowned let service: MirrorService
-    private var running: [Int: MirrorKeeper] = [:]
+    private var running: [Int: MirrorReconciler] = [:]
     private var count = 0
 
     init(_ service: MirrorService) { self.service = service }
 
-    /// The answer has the mirror's status, with a `problem` if the mirror would be refused or could not begin.
+    /// The response has the mirror's status, with a `problem` if the mirror would be refused or could not begin.
     func begin(_ command: MirrorCommand, then: @escaping (EnvelopeResponse) -> Void) {
         var creation = command
         creation.action = MirrorAction.create.rawValue
@@ -60,11 +60,11 @@ final class MirrorDryRuns {
             running.removeValue(forKey: number)?.end()
             then(MirrorDryRuns.response(status))
         }
-        running[number] = MirrorKeeper(command.name, settings, service, dryRun: dryRun)
+        running[number] = MirrorReconciler(command.name, settings, service, dryRun: dryRun)
     }
 
     func end() {
-        for keeper in running.values { keeper.end() }
+        for reconciler in running.values { reconciler.end() }
         running = [:]
     }
 }

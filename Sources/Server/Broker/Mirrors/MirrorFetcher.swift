@@ -1,10 +1,10 @@
-import KafkaConnections
 import Bytes
-import MartletConfiguration
 import Files
 import KafkaClientCore
+import KafkaConnections
 import KafkaProtocol
 import LogStorage
+import MartletConfiguration
 import Metadata
 import Mirroring
 import Partitions
@@ -12,15 +12,15 @@ import Records
 import Replication
 import Runtime
 
-/// Copies the partitions of one mirror that one shard leads. `PartitionCopy` decides; this asks the source, with one fetch at a
-/// time for each of its brokers, and hands the answers to the logs.
+/// Copies the partitions of one mirror that one shard leads. `PartitionMirror` decides; this asks the source, with one fetch at a
+/// time for each of its brokers, and hands the responses to the logs.
 final class MirrorFetcher {
     /// What the fetchers of a shard share.
     struct Environment {
-        let links: ShardLoop
-        let writer: DecisionWriter
-        let notebook: CopyNotebook
-        let readBack: ReadBack
+        let links: SocketClientLoop
+        let writer: PartitionWriter
+        let notebook: MirrorCheckpoints
+        let readBack: MirrorVerifier
         let scratch = CodecScratch()
     }
 
@@ -30,8 +30,8 @@ final class MirrorFetcher {
     private static let unstoredLimit = 16 << 20
 
     let settings: MirrorSettings
-    /// Those that were served last stand last, because a broker fills its answer in this order.
-    var partitions: [CopiedPartition] = [] { didSet { scheduleStep() } }
+    /// Those that were served last stand last, because a broker fills its response in this order.
+    var partitions: [MirroredPartition] = [] { didSet { scheduleStep() } }
     /// This shard's part of the mirror's limit.
     var bytesPerSecond: Int64?
 
@@ -53,10 +53,10 @@ final class MirrorFetcher {
         client.observeMetadata { [weak self] in self?.scheduleStep() }
     }
 
-    private var loop: Shard { environment.writer.loop }
-    private var notebook: CopyNotebook { environment.notebook }
+    private var loop: EventLoop { environment.writer.loop }
+    private var notebook: MirrorCheckpoints { environment.notebook }
 
-    private func position(of partition: CopiedPartition) -> PartitionCopy.Position {
+    private func position(of partition: MirroredPartition) -> PartitionMirror.Position {
         let log = partition.hosted.log
         if PlantedBug.slowMirrorDoesNotProbe.isOn, partition.copy.isFollowing {
             return .init(start: log.logStartOffset, end: log.logEndOffset)
@@ -86,8 +86,8 @@ final class MirrorFetcher {
     }
 
     private func step() {
-        var (unchecked, wake) = ([CopiedPartition](), pausedUntil > loop.now ? pausedUntil : .distantFuture)
-        var ready: [Int32: [(CopiedPartition, from: Int64)]] = [:]
+        var (unchecked, wake) = ([MirroredPartition](), pausedUntil > loop.now ? pausedUntil : .distantFuture)
+        var ready: [Int32: [(MirroredPartition, from: Int64)]] = [:]
         var hurried: Set<Int32> = []
         for partition in partitions where partition.isCopying && !partition.isAsking && !partition.isChanging {
             switch partition.retryAt > loop.now ? nil : need(of: partition) {
@@ -96,7 +96,7 @@ final class MirrorFetcher {
             case .lastBatch: readLastBatch(of: partition)
             case .records(let offset):
                 guard let leader = client.metadata.leader(of: partition.source)?.nodeId else { continue }
-                if partition.unverifiedBytes > ReadBack.backlog {
+                if partition.unverifiedBytes > MirrorVerifier.backlog {
                     hurried.insert(leader)
                 } else if !busyBrokers.contains(leader) {
                     ready[leader, default: []].append((partition, offset))
@@ -112,7 +112,7 @@ final class MirrorFetcher {
     }
 
     /// nil if the partition cannot go on now.
-    private func need(of partition: CopiedPartition) -> PartitionCopy.Need? {
+    private func need(of partition: MirroredPartition) -> PartitionMirror.Need? {
         let (source, known) = (partition.source, partition.topic.sourceID)
         if let id = client.metadata.topics[source.topic]?.id, !id.isZero, !known.isZero, id != known {
             notebook.halt(partition, "the source's topic was deleted and made anew")
@@ -130,7 +130,7 @@ final class MirrorFetcher {
         return partition.copy.need(at: position(of: partition))
     }
 
-    private func askBounds(of unchecked: [CopiedPartition]) {
+    private func askBounds(of unchecked: [MirroredPartition]) {
         func list(_ place: StartPosition, then: @escaping ([TopicPartition: Result<ListedOffset, ClientError>]) -> Void)
         {
             let wanted = Dictionary(unchecked.map { ($0.source, place) }) { first, _ in first }
@@ -150,7 +150,7 @@ final class MirrorFetcher {
         }
     }
 
-    private func take(_ bounds: Result<(start: Int64, end: Int64), ClientError>, of partition: CopiedPartition) {
+    private func take(_ bounds: Result<(start: Int64, end: Int64), ClientError>, of partition: MirroredPartition) {
         switch bounds {
         case .failure(let error):
             // The client would not believe lower leader epochs, as a source has them after it was restored from a backup.
@@ -166,7 +166,7 @@ final class MirrorFetcher {
         }
     }
 
-    private func readLastBatch(of partition: CopiedPartition) {
+    private func readLastBatch(of partition: MirroredPartition) {
         let (hosted, end) = (partition.hosted, partition.hosted.log.logEndOffset)
         let finish = { [self] (bytes: [UInt8]?) in
             guard !isShut else { return }
@@ -194,7 +194,7 @@ final class MirrorFetcher {
     }
 
     /// - Parameter isHurried: whether another partition of this broker is about to be fetched, and must not wait for long.
-    private func fetch(_ asked: [(CopiedPartition, from: Int64)], from broker: Int32, isHurried: Bool) {
+    private func fetch(_ asked: [(MirroredPartition, from: Int64)], from broker: Int32, isHurried: Bool) {
         var parameters = FetchParameters()
         parameters.maxWaitMs = isHurried || !asked.allSatisfy(\.0.copy.isFollowing) ? 5 : 500
         parameters.minBytes = 1
@@ -217,7 +217,7 @@ final class MirrorFetcher {
                 guard partition.isCopying, partition.hosted.log.logEndOffset == end else { continue }
                 switch result.map({ $0[partition.source] }) {
                 case .success(let answer?): take(answer, partition)
-                case .success(nil): notebook.failed(partition, "the source's answer leaves the partition out")
+                case .success(nil): notebook.failed(partition, "the source's response leaves the partition out")
                 case .failure(let error): notebook.failed(partition, "\(error)")
                 }
                 if partition.hosted.log.logEndOffset > end { served.insert(partition.source) }
@@ -237,7 +237,7 @@ final class MirrorFetcher {
 
     // MARK: Answers
 
-    private func take(_ answer: FetchResponseView.Partition, _ partition: CopiedPartition) {
+    private func take(_ answer: FetchResponseView.Partition, _ partition: MirroredPartition) {
         let header = answer.header
         guard header.errorCode == .none else {
             client.findLeader(of: partition.source, after: header)
@@ -270,7 +270,7 @@ final class MirrorFetcher {
     }
 
     private func carryOut(
-        _ verdict: PartitionCopy.Verdict, _ partition: CopiedPartition,
+        _ verdict: PartitionMirror.Verdict, _ partition: MirroredPartition,
         _ records: UnsafeMutableRawBufferPointer = .init(start: nil, count: 0)
     ) {
         let copier = partition.hosted.copier
@@ -300,7 +300,7 @@ final class MirrorFetcher {
         }
     }
 
-    private func tokens(for bytes: Int, newestTimestamp: Int64, of partition: CopiedPartition) -> [(
+    private func tokens(for bytes: Int, newestTimestamp: Int64, of partition: MirroredPartition) -> [(
         AcknowledgementToken, CommitLevel
     )] {
         unstoredBytes += bytes
@@ -315,7 +315,7 @@ final class MirrorFetcher {
             }
         }
         let committed = environment.writer.token { [readBack = environment.readBack] _ in
-            if partition.unverifiedBytes >= ReadBack.readBytes / 2 { readBack.verify(partition) }
+            if partition.unverifiedBytes >= MirrorVerifier.readBytes / 2 { readBack.verify(partition) }
         }
         return [(stored, .leader), (committed, .allInSync)]
     }

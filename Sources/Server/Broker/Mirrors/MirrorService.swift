@@ -1,14 +1,14 @@
-import KafkaConnections
 import Bytes
 import Controller
-import KafkaProtocol
+import KafkaConnections
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Mirroring
 import Partitions
 import Runtime
 
-extension MirrorDesk {
+extension MirrorManager {
     /// Has shard 0 answer a command that changes no metadata.
     func serve(_ command: MirrorCommand, then: @escaping (EnvelopeResponse) -> Void) {
         peers.ask(0, { $0.ownService.serve(command, then: $1) }, then: then)
@@ -24,16 +24,16 @@ extension MirrorDesk {
 }
 
 /// A broker's part in mirrors beyond single partitions: it gathers their status from all brokers, and commits copied offsets. On
-/// the cluster's caretaker it also has a `MirrorKeeper` for each mirror that runs.
+/// the controller it also has a `MirrorReconciler` for each mirror that runs.
 final class MirrorService {
-    unowned let desk: MirrorDesk
+    unowned let desk: MirrorManager
     private let offsets: OffsetCommitter
-    private(set) var keepers: [String: MirrorKeeper] = [:]
+    private(set) var reconcilers: [String: MirrorReconciler] = [:]
     private lazy var dryRuns = MirrorDryRuns(self)
     /// To other brokers, by their addresses.
     private var connections: [BrokerAddress: BrokerConnection] = [:]
 
-    init(_ desk: MirrorDesk) {
+    init(_ desk: MirrorManager) {
         self.desk = desk
         offsets = OffsetCommitter(desk.coordinators, desk.view)
     }
@@ -43,23 +43,23 @@ final class MirrorService {
     func update() {
         let image = view.image
         let isRegistered = image.brokers[view.nodeID]?.registration.incarnationId == view.context.incarnationID
-        let wanted = isRegistered && image.caretaker == view.nodeID ? image.mirrors.settings : [:]
-        for (name, keeper) in keepers where wanted[name] != keeper.settings.texts {
-            keeper.end()
-            keepers[name] = nil
+        let wanted = isRegistered && image.controllerID == view.nodeID ? image.mirrors.settings : [:]
+        for (name, reconciler) in reconcilers where wanted[name] != reconciler.settings.texts {
+            reconciler.end()
+            reconcilers[name] = nil
         }
-        for (name, texts) in wanted where keepers[name] == nil {
+        for (name, texts) in wanted where reconcilers[name] == nil {
             guard let settings = try? MirrorSettings(texts), settings.state == .running else { continue }
-            keepers[name] = MirrorKeeper(name, settings, self)
+            reconcilers[name] = MirrorReconciler(name, settings, self)
         }
         offsets.keep(only: image.mirrors.settings.keys)
     }
 
     func end() {
-        for keeper in keepers.values { keeper.end() }
+        for reconciler in reconcilers.values { reconciler.end() }
         dryRuns.end()
         for connection in connections.values { connection.shut() }
-        (keepers, connections) = ([:], [:])
+        (reconcilers, connections) = ([:], [:])
     }
 
     func serve(_ command: MirrorCommand, then: @escaping (EnvelopeResponse) -> Void) {
@@ -72,8 +72,10 @@ final class MirrorService {
         switch action {
         case .storeOffsets: return offsets.commit(command.offsets, of: name, then: then)
         case .synchronize, .attend:
-            guard view.image.caretaker == view.nodeID else { return then(EnvelopeResponse(.init(.notController, nil))) }
-            if action == .attend { keepers[name]?.attended() } else { keepers[name]?.hurry() }
+            guard view.image.controllerID == view.nodeID else {
+                return then(EnvelopeResponse(.init(.notController, nil)))
+            }
+            if action == .attend { reconcilers[name]?.attended() } else { reconcilers[name]?.hurry() }
         default: break
         }
         describe(name) { mirrors in
@@ -88,7 +90,7 @@ final class MirrorService {
     /// - Parameter name: empty for all mirrors.
     func describe(_ name: String, then: @escaping ([MirrorStatus]) -> Void) {
         let brokers = Set(view.image.brokers.values.filter { !$0.isFenced }.map(\.id) + [view.nodeID]).sorted()
-        let gathered = GatheredAnswers<[MirrorStatus]>(count: brokers.count) { [view] answers in
+        let gathered = ResultCollector<[MirrorStatus]>(count: brokers.count) { [view] answers in
             let reports = zip(brokers, answers).flatMap { broker, mirrors in
                 mirrors.map { (broker: broker, status: $0) }
             }
@@ -112,10 +114,10 @@ final class MirrorService {
             let byMirror = Dictionary(grouping: shards.joined(), by: \.mirror)
             var response = EnvelopeResponse()
             response.mirrors = view.image.mirrors.settings.keys.filter { name.isEmpty || $0 == name }.map { mirror in
-                var status = keepers[mirror]?.status ?? MirrorStatus()
+                var status = reconcilers[mirror]?.status ?? MirrorStatus()
                 status.name = mirror
                 status.topics = Dictionary(grouping: byMirror[mirror] ?? [], by: \.topic).map { topic, rows in
-                    var copy = CopyStatus()
+                    var copy = MirroredTopicStatus()
                     (copy.name, copy.partitions) = (topic, rows.map(\.status))
                     return copy
                 }
@@ -125,7 +127,7 @@ final class MirrorService {
         }
     }
 
-    /// Has a broker, which may be this one, answer a command. Without an answer the error is NETWORK_EXCEPTION.
+    /// Has a broker, which may be this one, answer a command. Without a response the error is NETWORK_EXCEPTION.
     func ask(
         _ broker: NodeID, _ command: MirrorCommand, within time: Interval, then: @escaping (EnvelopeResponse) -> Void
     ) {

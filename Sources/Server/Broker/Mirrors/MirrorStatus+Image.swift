@@ -8,7 +8,7 @@ import Runtime
 extension MirrorStatus {
     /// What the metadata says about a mirror, with what brokers have reported of it.
     init(_ name: String, in image: ClusterImage, reports: [(broker: NodeID, status: MirrorStatus)]) {
-        self = reports.first { $0.broker == image.caretaker }?.status ?? MirrorStatus()
+        self = reports.first { $0.broker == image.controllerID }?.status ?? MirrorStatus()
         self.name = name
         let texts = image.mirrors.settings[name] ?? [:]
         settings = texts.filter { !MirrorSettings.isSecret($0.key) }.sorted { $0.key < $1.key }.map { key, value in
@@ -16,7 +16,7 @@ extension MirrorStatus {
             (setting.name, setting.value) = (key, value)
             return setting
         }
-        var reported: [TopicPartition: PartitionCopyStatus] = [:]
+        var reported: [TopicPartition: MirroredPartitionStatus] = [:]
         for (broker, status) in reports {
             for topic in status.topics {
                 let states = image.topics[topic.name]?.partitions ?? []
@@ -27,10 +27,10 @@ extension MirrorStatus {
             }
         }
         topics = image.copies(of: name).map { topic, copy in
-            var status = CopyStatus()
+            var status = MirroredTopicStatus()
             (status.name, status.sourceName) = (topic.name, copy.sourceName)
             status.partitions = (0..<min(Int32(topic.partitions.count), copy.promotedPartitions ?? .max)).map { index in
-                PartitionCopyStatus(
+                MirroredPartitionStatus(
                     PartitionKey(topicID: topic.id, partition: index),
                     reported: reported[TopicPartition(topic: topic.name, partition: index)], copy, in: image)
             }
@@ -39,37 +39,37 @@ extension MirrorStatus {
     }
 }
 
-extension PartitionCopyStatus {
+extension MirroredPartitionStatus {
     /// What the leader has reported, with what the metadata says.
-    init(_ key: PartitionKey, reported: PartitionCopyStatus?, _ copy: CopiedTopic, in image: ClusterImage) {
+    init(_ key: PartitionKey, reported: MirroredPartitionStatus?, _ copy: MirroredTopic, in image: ClusterImage) {
         let notes = image.mirrors.notes(of: key.topicID, key.partition)
-        self = reported ?? PartitionCopyStatus()
+        self = reported ?? MirroredPartitionStatus()
         index = key.partition
         if reported == nil { problem = "its leader here is missing, or does not answer" }
         gaps = notes.gaps.map { offsets in
-            var gap = EnvelopeResponse.CopyGap()
+            var gap = EnvelopeResponse.MirrorGap()
             (gap.start, gap.end) = (offsets.lowerBound, offsets.upperBound)
             return gap
         }
         if let end = notes.end {
             // A leader reports a partition until its markers are committed.
-            (copyState, problem) = (reported == nil ? .promoted : .promoting, notes.halt)
+            (mirroringState, problem) = (reported == nil ? .promoted : .promoting, notes.halt)
             (committedOffset, verifiedOffset, sourceEndOffset) = (end.offset, end.offset, end.sourceEndOffset)
             transactions = end.openTransactions.map { .init($0) }
         } else if copy.isPromoted {
-            copyState = .promoting
+            mirroringState = .promoting
         } else if let halt = notes.halt {
-            (copyState, problem) = (.halted, halt)
+            (mirroringState, problem) = (.halted, halt)
         } else if image.mirrors.settings[copy.mirror]?[MirrorSettings.Key.state.rawValue]
             == MirrorSettings.State.paused.rawValue
         {
-            (copyState, problem) = (.paused, nil)
+            (mirroringState, problem) = (.paused, nil)
         }
     }
 }
 
 extension EnvelopeResponse.UnfinishedTransaction {
-    init(_ transaction: CopyEnd.Transaction) {
+    init(_ transaction: MirrorEnd.Transaction) {
         self.init()
         (producerId, producerEpoch, firstOffset) = (
             transaction.producerID, transaction.producerEpoch, transaction.firstOffset

@@ -1,10 +1,10 @@
 import Bytes
-import MartletConfiguration
 import Controller
 import Coordination
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import Metadata
 import Mirroring
 import Runtime
@@ -28,14 +28,14 @@ final class OffsetCommitter {
 
     func keep(only mirrors: some Collection<String>) { ledgers = ledgers.filter { mirrors.contains($0.key) } }
 
-    /// The answer has an error if trying again may help, and a remark for each group that is left as it is.
+    /// The response has an error if trying again may help, and a remark for each group that is left as it is.
     ///
     /// - Parameter offsets: those of all groups of the mirror that this broker coordinates.
     func commit(_ offsets: [Offset], of mirror: String, then: @escaping (EnvelopeResponse) -> Void) {
         let byGroup = Dictionary(grouping: offsets, by: \.group)
         let groups = byGroup.keys.sorted()
         ledgers[mirror] = ledgers[mirror]?.filter { byGroup[$0.key] != nil }
-        let gathered = GatheredAnswers<ErrorCode>(count: groups.count) { errors in
+        let gathered = ResultCollector<ErrorCode>(count: groups.count) { errors in
             let failed = zip(groups, errors).filter { $1 != .none }
             var response = EnvelopeResponse(
                 failed.first { $1.isRetriable }.map { ControllerError($1, "group \($0): \($1)") })

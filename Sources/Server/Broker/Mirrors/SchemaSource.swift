@@ -1,7 +1,7 @@
-import KafkaConnections
 import Bytes
 import HTTPClient
 import KafkaClientCore
+import KafkaConnections
 import KafkaProtocol
 import Mirroring
 import Partitions
@@ -32,12 +32,12 @@ final class SchemasTopicSource: SchemaSource {
     private static let maximumSchemas = 500_000
 
     private let client: Client
-    private let loop: Shard
+    private let loop: EventLoop
     private let workers: RegistryWorkers
     private var known: (topicID: UUID, replay: RegistryReplay)?
     private var revision: Int64 = 0
 
-    init(_ client: Client, on loop: Shard, _ workers: RegistryWorkers) {
+    init(_ client: Client, on loop: EventLoop, _ workers: RegistryWorkers) {
         (self.client, self.loop, self.workers) = (client, loop, workers)
     }
 
@@ -122,12 +122,14 @@ final class SchemasRESTSource: SchemaSource {
     private let authorities: String?
     private let login: CredentialSource?
     private let http: Result<HTTPClient, HTTPClientError>
-    private let loop: Shard
+    private let loop: EventLoop
     private let workers: RegistryWorkers
     private var survey = RegistrySurvey()
     private var listedAt: MonotonicTime
 
-    init(_ url: String, _ settings: MirrorSettings, on loop: Shard, _ workers: RegistryWorkers, _ pool: BlockingPool) {
+    init(
+        _ url: String, _ settings: MirrorSettings, on loop: EventLoop, _ workers: RegistryWorkers, _ pool: BlockingPool
+    ) {
         (self.url, self.loop, self.workers) = (url.hasSuffix("/") ? String(url.dropLast()) : url, loop, workers)
         authorities = settings[.schemasAuthorities]
         let own = settings[.schemasLogin].map { text in
@@ -164,7 +166,8 @@ final class SchemasRESTSource: SchemaSource {
             survey = reading
             return then(.read(reading.image, revision: reading.revision))
         }
-        let gathered = GatheredAnswers<Result<HTTPAnswer, HTTPClientError>>(count: paths.count) { [self] answers in
+        let gathered = ResultCollector<Result<HTTPClientResponse, HTTPClientError>>(count: paths.count) {
+            [self] answers in
             workers.run(on: loop) {
                 Result {
                     var next = reading

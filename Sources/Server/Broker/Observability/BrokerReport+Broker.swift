@@ -53,7 +53,7 @@ extension BrokerReport {
                 writer.sample(count, [Dimension("listener", listener), Dimension("networkProcessor", String(index))])
             }
         }
-        let counters: [(String, String, KeyPath<ShardStatistics, Int>)] = [
+        let counters: [(String, String, KeyPath<EventLoopStatistics, Int>)] = [
             ("connection_creation", "Connections accepted.", \.connectionsOpened),
             ("connection_close", "Connections closed.", \.connectionsClosed),
             ("incoming_byte", "Bytes received.", \.bytesReceived),

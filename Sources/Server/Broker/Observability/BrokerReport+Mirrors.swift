@@ -4,14 +4,14 @@ import Mirroring
 
 extension BrokerReport {
     func writeMirrors(to writer: inout ExpositionWriter) {
-        let mirrors = shards.reduce(into: [String: [PartitionCopyStatus]]()) {
+        let mirrors = shards.reduce(into: [String: [MirroredPartitionStatus]]()) {
             $0.merge($1.mirrors.partitions, uniquingKeysWith: +)
         }.sorted { $0.key < $1.key }
         writer.begin("martlet_mirror_partitions", .gauge, "Copied partitions that this broker leads, by state.")
         for (name, partitions) in mirrors {
-            for state in [CopyState.copying, .paused, .waiting, .halted, .promoting] {
+            for state in [MirroringState.copying, .paused, .waiting, .halted, .promoting] {
                 writer.sample(
-                    partitions.count { $0.copyState == state },
+                    partitions.count { $0.mirroringState == state },
                     [Dimension("mirror", name), Dimension("state", "\(state)")])
             }
         }
@@ -23,7 +23,7 @@ extension BrokerReport {
         writer.begin(
             "martlet_mirror_behind_seconds", .gauge, "How long ago the slowest of them had all that the source had.")
         for (name, partitions) in mirrors {
-            let longest = partitions.filter { $0.copyState != .paused }.map(\.behindMs).max() ?? 0
+            let longest = partitions.filter { $0.mirroringState != .paused }.map(\.behindMs).max() ?? 0
             writer.sample(Double(max(longest, 0)) / 1_000, [Dimension("mirror", name)])
         }
         writer.begin(

@@ -42,7 +42,7 @@ extension BrokerReport {
     }
 
     private func writeLoops(to writer: inout ExpositionWriter) {
-        let counters: [(String, String, (ShardStatistics) -> Double)] = [
+        let counters: [(String, String, (EventLoopStatistics) -> Double)] = [
             ("ticks", "Iterations of a shard's event loop.", { Double($0.ticks) }),
             ("busy_seconds", "Time that a shard was not waiting.", { Double($0.busyNanoseconds) / 1e9 }),
             ("socket_reads", "Calls to receive.", { Double($0.reads) }),

@@ -1,6 +1,6 @@
 import Bytes
-import Metadata
 import MartletMetrics
+import Metadata
 import Partitions
 
 /// Counts of partitions and replicas, from the metadata.
@@ -101,7 +101,7 @@ extension BrokerReport {
     private func writeController(_ counts: ReplicaCounts, to writer: inout ExpositionWriter) {
         let image = cluster.image
         let fenced = image.brokers.values.count { $0.isFenced }
-        let controller = image.isShared ? image.caretaker : nodeID
+        let controller = image.isShared ? image.controllerID : nodeID
         let gauges: [(String, String, Int)] = [
             (
                 "kafkacontroller_activecontrollercount", "1 if this broker is the controller, else 0.",

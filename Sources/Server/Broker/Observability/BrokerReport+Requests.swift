@@ -9,14 +9,15 @@ extension BrokerReport {
     )
 
     private static let durationFamilies: [DurationFamily] = [
-        ("totaltimems", "Milliseconds from a request's arrival to its answer.", { $0.total }),
+        ("totaltimems", "Milliseconds from a request's arrival to its response.", { $0.total }),
         (
             "requestqueuetimems", "Milliseconds that a request waited for earlier requests of its connection.",
             { $0.queue }
         ),
         ("localtimems", "Milliseconds of work on a request, its disk writes included.", { $0.local }),
         (
-            "throttletimems", "Milliseconds that a client had to pause after the answer, because it exceeded a quota.",
+            "throttletimems",
+            "Milliseconds that a client had to pause after the response, because it exceeded a quota.",
             { $0.throttleOfAll }
         ),
         ("remotetimems", "Milliseconds that a request waited for syncs, records or other threads.", { $0.remote }),
@@ -56,7 +57,7 @@ extension BrokerReport {
             }
         }
         writer.begin(
-            "martlet_request_duration_seconds", .histogram, "Time from a request's arrival to its answer.")
+            "martlet_request_duration_seconds", .histogram, "Time from a request's arrival to its response.")
         for (key, counts) in apis {
             BrokerReport.writeBuckets(counts.durations.total, [Dimension("request", key.metricName)], to: &writer)
         }

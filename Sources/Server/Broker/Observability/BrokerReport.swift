@@ -4,7 +4,7 @@ import MartletMetrics
 import Partitions
 import Runtime
 
-/// The data for one answer to `/metrics`.
+/// The data for one response to `/metrics`.
 struct BrokerReport: Sendable {
     let nodeID: NodeID
     let shards: [ShardReport]
@@ -12,7 +12,7 @@ struct BrokerReport: Sendable {
     let recent: RecentMetrics
     let lags: [GroupLag]
     let recordTimes: RecordTimes
-    /// The time of the answer, in milliseconds since 1970.
+    /// The time of the response, in milliseconds since 1970.
     let now: Int64
     let phase: BrokerStatus.Phase
     let troubles: [BrokerStatus.Trouble]

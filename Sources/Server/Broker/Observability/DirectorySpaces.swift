@@ -11,11 +11,11 @@ final class DirectorySpaces {
     /// Older readings are reported as unknown.
     private static let lifetime = Interval.seconds(60)
 
-    private let loop: Shard
+    private let loop: EventLoop
     private let context: BrokerContext
     private var last: (time: MonotonicTime, spaces: [Space?])?
 
-    init(loop: Shard, context: BrokerContext) {
+    init(loop: EventLoop, context: BrokerContext) {
         self.loop = loop
         self.context = context
     }

@@ -1,6 +1,6 @@
 import Bytes
-import MartletConfiguration
 import GroupCoordinator
+import MartletConfiguration
 import Partitions
 
 /// The metrics of one shard's groups.

@@ -5,14 +5,14 @@ import Runtime
 
 /// Gathers the metrics, on the control plane's thread. First asks all shards for their reports, then for the timestamps
 /// of the records that groups have to read next, and then has the text written on the blocking pool. Only one round
-/// runs at a time; requests that arrive meanwhile get the same answer.
+/// runs at a time; requests that arrive meanwhile get the same response.
 final class MetricsGatherer {
     typealias Reply = @Sendable (Result<[UInt8], MetricsUnavailable>) -> Void
 
     /// How long a round waits for the shards.
     private static let patience = Interval.seconds(10)
 
-    private let loop: Shard
+    private let loop: EventLoop
     private let context: BrokerContext
     private let arrivals: Mailbox<Arrival>
     /// One for each shard.
@@ -64,7 +64,7 @@ final class MetricsGatherer {
         }
     }
 
-    init(loop: Shard, context: BrokerContext) {
+    init(loop: EventLoop, context: BrokerContext) {
         self.loop = loop
         self.context = context
         spaces = DirectorySpaces(loop: loop, context: context)

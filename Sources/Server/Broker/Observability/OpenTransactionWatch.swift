@@ -14,11 +14,11 @@ struct HeldPartition: Sendable {
 /// Measures for how long the partitions of a shard have had their oldest open transaction. The timestamps in a log
 /// cannot tell: producers choose them.
 final class OpenTransactionWatch {
-    private let loop: Shard
+    private let loop: EventLoop
     private let topics: TopicTable
     private var seen: [PartitionKey: (firstOffset: Int64, since: Int64)] = [:]
 
-    init(_ loop: Shard, _ topics: TopicTable) {
+    init(_ loop: EventLoop, _ topics: TopicTable) {
         (self.loop, self.topics) = (loop, topics)
         loop.repeat(every: .seconds(10)) { [unowned self] in _ = look() }
     }

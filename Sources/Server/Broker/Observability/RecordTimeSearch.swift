@@ -6,7 +6,7 @@ import Runtime
 final class RecordTimeSearch {
     private static let placesAtATime = 16
 
-    private let loop: Shard
+    private let loop: EventLoop
     private let topics: TopicTable
     private var rest: ArraySlice<GroupLag.Place>
     private var underWay = 0
@@ -16,7 +16,7 @@ final class RecordTimeSearch {
     /// - Parameter reply: gets the timestamps of all places whose partitions are in `topics`, in milliseconds since
     ///   1970; -1 if there is none.
     init(
-        _ loop: Shard, _ topics: TopicTable, _ places: [GroupLag.Place],
+        _ loop: EventLoop, _ topics: TopicTable, _ places: [GroupLag.Place],
         _ reply: @escaping @Sendable ([GroupLag.Place: Int64]) -> Void
     ) {
         self.loop = loop

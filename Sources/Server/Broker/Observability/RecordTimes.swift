@@ -1,7 +1,7 @@
 /// The timestamps of the records that groups have to read next. Each lookup reads from a log. So a timestamp is kept as
-/// long as a group has this position, and the number of lookups for each answer to `/metrics` is limited.
+/// long as a group has this position, and the number of lookups for each response to `/metrics` is limited.
 struct RecordTimes: Sendable {
-    /// The maximum number of lookups for one answer to `/metrics`, on all shards together.
+    /// The maximum number of lookups for one response to `/metrics`, on all shards together.
     static let lookupLimit = 1_000
 
     private struct Answer {

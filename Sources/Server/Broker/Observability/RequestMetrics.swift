@@ -1,5 +1,5 @@
-import MartletCollections
 import KafkaProtocol
+import MartletCollections
 import MartletMetrics
 import Runtime
 
@@ -14,7 +14,7 @@ struct RequestTimes: Equatable {
 
 /// How long requests of one kind took.
 struct RequestDurations: Sendable {
-    /// From the request's arrival to its answer.
+    /// From the request's arrival to its response.
     var total = LatencyHistogram()
     /// Waiting for earlier requests of the connection.
     var queue = LatencyHistogram()
@@ -52,7 +52,7 @@ struct RequestDurations: Sendable {
             remote: remote.since(earlier.remote), throttle: throttle.since(earlier.throttle))
     }
 
-    /// Pauses after all answers. Requests without a pause count as 0.
+    /// Pauses after all responses. Requests without a pause count as 0.
     var throttleOfAll: LatencyHistogram {
         var all = throttle
         all.record(nanoseconds: 0, count: max(total.count - throttle.count, 0))
@@ -123,7 +123,7 @@ final class RequestMetrics {
         beganRuns.append(run)
     }
 
-    /// Counts a request whose answer was written.
+    /// Counts a request whose response was written.
     func answered(_ key: ApiKey, _ times: RequestTimes) { RequestMetrics.add(key, 0, times, to: &answeredRuns) }
 
     private static func add(_ key: ApiKey, _ version: Int16, _ times: RequestTimes, to runs: inout [Run]) {
@@ -140,7 +140,7 @@ final class RequestMetrics {
         apis[Int(key.rawValue)].durations.throttle.record(nanoseconds: pause.nanoseconds)
     }
 
-    /// Counts an error code in an answer, for the whole request or for one partition.
+    /// Counts an error code in a response, for the whole request or for one partition.
     func count(_ error: ErrorCode, in key: ApiKey) {
         let last = errorRuns.count - 1
         if last >= 0, errorRuns[last].key == key, errorRuns[last].error == error {

@@ -25,7 +25,7 @@ struct ShardReport: Sendable {
     var mirrors = MirrorsReport()
 
     var disk: DiskStatistics
-    var loop: ShardStatistics
+    var loop: EventLoopStatistics
     var memory = MemoryReport()
     /// Open connections by listener.
     var connections: [String: Int] = [:]

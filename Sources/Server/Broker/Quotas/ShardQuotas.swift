@@ -10,7 +10,7 @@ final class ShardQuotas {
     /// The delay after which usage on this shard is reported to the others.
     private static let reportInterval = Interval.milliseconds(10)
 
-    private let loop: Shard
+    private let loop: EventLoop
     private(set) var table = QuotaTable()
     /// False while no client has a quota; nothing is measured then.
     private(set) var isEnabled = false
@@ -21,7 +21,7 @@ final class ShardQuotas {
     private let peers: Peers<ShardQuotas>
     private let hasPeers: Bool
 
-    init(loop: Shard, window: QuotaWindow, peers: Peers<ShardQuotas>, shardCount: Int) {
+    init(loop: EventLoop, window: QuotaWindow, peers: Peers<ShardQuotas>, shardCount: Int) {
         self.loop = loop
         self.peers = peers
         hasPeers = shardCount > 1

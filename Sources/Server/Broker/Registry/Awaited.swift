@@ -3,11 +3,13 @@ import Runtime
 /// A completion that runs once: with the first outcome, or at its deadline.
 final class Awaited<Outcome> {
     let deadline: MonotonicTime
-    private let loop: Shard
+    private let loop: EventLoop
     private var then: ((Outcome) -> Void)?
     private var timer: DeadlineToken?
 
-    init(on loop: Shard, within time: Interval, else late: @escaping () -> Outcome, then: @escaping (Outcome) -> Void) {
+    init(
+        on loop: EventLoop, within time: Interval, else late: @escaping () -> Outcome, then: @escaping (Outcome) -> Void
+    ) {
         deadline = loop.now + time
         self.loop = loop
         self.then = then

@@ -18,13 +18,13 @@ final class ConditionalAppend {
     private let offset: Int64
     private let term: SchemasTerm
     private let topics: TopicTable
-    private let writer: DecisionWriter
+    private let writer: PartitionWriter
     private let then: (Outcome) -> Void
 
     /// The append happens at the end of this tick.
     @discardableResult
     init(
-        _ batch: Buffer, at offset: Int64, in term: SchemasTerm, _ topics: TopicTable, _ writer: DecisionWriter,
+        _ batch: Buffer, at offset: Int64, in term: SchemasTerm, _ topics: TopicTable, _ writer: PartitionWriter,
         then: @escaping (Outcome) -> Void
     ) {
         (self.batch, self.offset, self.term) = (batch, offset, term)

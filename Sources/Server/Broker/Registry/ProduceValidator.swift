@@ -2,8 +2,8 @@ import MartletConfiguration
 import MartletLogging
 import Partitions
 import Runtime
-import SchemaRegistry
 import SchemaCore
+import SchemaRegistry
 
 /// Keeps the schemas by which the batches of one shard's clients are validated.
 ///
@@ -19,7 +19,7 @@ final class ProduceValidator {
 
     var image: RegistryImage?
     private(set) var refusedBatches = 0
-    private let loop: Shard
+    private let loop: EventLoop
     private let view: ClusterView
     private let catchUp: CatchUp
     /// `image` has every schema that was registered before this time.
@@ -30,7 +30,7 @@ final class ProduceValidator {
     private var waiting: [Awaited<Void>] = []
     private var warnings = LogLimiter(interval: 10_000)
 
-    init(loop: Shard, view: ClusterView, catchUp: @escaping CatchUp) {
+    init(loop: EventLoop, view: ClusterView, catchUp: @escaping CatchUp) {
         (self.loop, self.view, self.catchUp) = (loop, view, catchUp)
     }
 
@@ -79,7 +79,7 @@ final class ProduceValidator {
     private func askForImage() {
         guard !isCatchingUp else { return }
         isCatchingUp = true
-        // In a later tick, so that the answer holds for all requests of this one.
+        // In a later tick, so that the response holds for all requests of this one.
         loop.schedule(after: .nanoseconds(1)) { [self] in
             let asked = loop.now
             catchUp(ProduceValidator.patience) { [self] isCurrent in

@@ -1,5 +1,5 @@
-import MartletConfiguration
 import HTTPServer
+import MartletConfiguration
 import Runtime
 import SchemaRegistry
 import Synchronization

@@ -1,7 +1,7 @@
-import KafkaConnections
 import Bytes
-import MartletConfiguration
+import KafkaConnections
 import KafkaProtocol
+import MartletConfiguration
 import MartletLogging
 import Metadata
 import Partitions
@@ -23,10 +23,10 @@ final class RegistryReader {
     private(set) var obstacle: String?
     var published: (RegistryImage?) -> Void = { _ in }
 
-    private let loop: Shard
+    private let loop: EventLoop
     private let view: ClusterView
     private let host: PartitionHost
-    private lazy var links = ShardLoop(loop, view.context)
+    private lazy var links = SocketClientLoop(loop, view.context)
     private var term: SchemasTerm?
     /// Where the log starts, once the leader of this term has confirmed that its high watermark is current.
     private var logStart: Int64?
@@ -41,7 +41,7 @@ final class RegistryReader {
         init(_ waiting: [Awaited<Bool>]) { self.waiting = waiting }
     }
 
-    init(loop: Shard, view: ClusterView, host: PartitionHost) {
+    init(loop: EventLoop, view: ClusterView, host: PartitionHost) {
         (self.loop, self.view, self.host) = (loop, view, host)
         metadataChanged()
     }

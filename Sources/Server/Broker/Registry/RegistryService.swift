@@ -3,18 +3,18 @@ import SchemaRegistry
 
 /// The schema registry of a broker. It belongs to shard 0, and exists from its first use on.
 final class RegistryService {
-    /// Requests are refused while those without an answer hold more.
+    /// Requests are refused while those without a response hold more.
     private static let maximumPendingBytes = 64 << 20
 
     let reader: RegistryReader
     let writer: RegistryWriter
-    private let loop: Shard
+    private let loop: EventLoop
     private let workers: RegistryWorkers
     private var pendingBytes = 0
     /// Whether the last regular catching up failed. Requests that the old image answers do not wait for another then.
     private(set) var isBehind = false
 
-    init(loop: Shard, _ workers: RegistryWorkers, _ reader: RegistryReader, _ writer: RegistryWriter) {
+    init(loop: EventLoop, _ workers: RegistryWorkers, _ reader: RegistryReader, _ writer: RegistryWriter) {
         (self.loop, self.workers, self.reader, self.writer) = (loop, workers, reader, writer)
         follow()
     }
@@ -97,7 +97,7 @@ final class RegistryService {
         }
     }
 
-    /// The answer waits until this broker has read the change, so that the client's next lookup sees it.
+    /// The response waits until this broker has read the change, so that the client's next lookup sees it.
     private func write(_ operation: RegistryOperation, mayForward: Bool, _ answer: @escaping Answer) {
         writer.write(operation, mayForward: mayForward) { [reader] response in
             guard response?.isSuccess == true else { return answer(response) }

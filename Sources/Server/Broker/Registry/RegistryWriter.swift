@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import MartletCollections
 import MartletConfiguration
 import MartletLogging
@@ -19,16 +19,16 @@ final class RegistryWriter {
 
     private struct Write {
         let operation: RegistryOperation
-        /// A request that another broker has passed on is not passed on again. Its answer is nil instead.
+        /// A request that another broker has passed on is not passed on again. Its response is nil instead.
         let mayForward: Bool
         let answer: Awaited<RegistryResponse?>
     }
 
-    private let loop: Shard
+    private let loop: EventLoop
     private let reader: RegistryReader
     private let workers: RegistryWorkers
     private let topics: TopicTable
-    private let proposals: Proposals
+    private let proposals: ControllerChannel
     private let append: Append
     private var queue: Deque<Write> = []
     private var current: Write?
@@ -36,7 +36,8 @@ final class RegistryWriter {
     private var obstacle: String?
 
     init(
-        loop: Shard, _ reader: RegistryReader, _ workers: RegistryWorkers, _ topics: TopicTable, _ proposals: Proposals,
+        loop: EventLoop, _ reader: RegistryReader, _ workers: RegistryWorkers, _ topics: TopicTable,
+        _ proposals: ControllerChannel,
         append: @escaping Append
     ) {
         (self.loop, self.reader, self.workers) = (loop, reader, workers)

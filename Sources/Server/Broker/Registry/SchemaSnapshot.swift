@@ -1,10 +1,10 @@
 import Bytes
-import MartletConfiguration
 import KafkaProtocol
+import MartletConfiguration
 import Partitions
 import Records
-import SchemaRegistry
 import SchemaCore
+import SchemaRegistry
 
 /// What a shard knew of the schemas at one moment. Any thread may validate batches by it.
 struct SchemaSnapshot: Sendable {

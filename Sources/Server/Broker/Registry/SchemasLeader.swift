@@ -1,10 +1,10 @@
-import KafkaConnections
 import Bytes
-import MartletConfiguration
 import Files
-import KafkaProtocol
+import KafkaConnections
 import KafkaMessages
+import KafkaProtocol
 import LogStorage
+import MartletConfiguration
 import Metadata
 import Partitions
 import Replication
@@ -118,7 +118,7 @@ final class RemoteSchemasLeader: SchemasLeader {
         find(.end) { [self] error, _ in if error == .none { find(.start, then: then) } else { then(error, -1) } }
     }
 
-    private func find(_ place: LogPlace, then: @escaping (ErrorCode, Int64) -> Void) {
+    private func find(_ place: OffsetSpec, then: @escaping (ErrorCode, Int64) -> Void) {
         let partition = TopicPartition(topic: SchemasTerm.topic, partition: 0)
         reading.ask(place.request(for: partition, in: term.epoch, asReplica: .none), deadline: deadline) { result in
             let row = try? result.get().topics.first?.partitions.first

@@ -3,13 +3,13 @@ import KafkaProtocol
 import Partitions
 import Runtime
 
-/// Decides what a follower asks one leader, and what the answers mean. It does no I/O, and is given the time.
+/// Decides what a follower asks one leader, and what the responses mean. It does no I/O, and is given the time.
 ///
 /// States of a partition: *fetching* → *storing* (its records are not durable yet) → *fetching*; *fetching* → *aligning* (its log is
 /// cut, or compared with the leader's) → *fetching*; each of them → *waiting*, after an error or because of a throttle, →
 /// *fetching*. The leader compares the epochs of both logs with each request, so nothing has to be agreed before the first one.
 ///
-/// The offset in a request says what the follower has durably. So the next request waits until the records of the last answer are
+/// The offset in a request says what the follower has durably. So the next request waits until the records of the last response are
 /// durable, for all partitions together: they usually share a disk and a sync. After `patience` it is sent without those that are
 /// still being stored, so that a slow disk does not hold up the others. When they are ready, the request that is in flight may
 /// wait at the leader for records: it is hurried.
@@ -31,7 +31,7 @@ struct FetchPlan {
         case wait(until: MonotonicTime)
     }
 
-    /// What to do with a partition after an answer.
+    /// What to do with a partition after a response.
     enum Instruction: Equatable {
         case nothing
         /// Append the records, and take up the leader's offsets.
@@ -48,7 +48,7 @@ struct FetchPlan {
 
     enum State: Equatable {
         case fetching
-        /// - Parameter since: the number of the request whose answer had the records.
+        /// - Parameter since: the number of the request whose response had the records.
         case storing(since: Int)
         case aligning
         case waiting
@@ -213,7 +213,7 @@ extension FetchPlan {
         return wanted
     }
 
-    /// The request in flight has no answer, or one that says nothing. The leader may have taken it up all the same, so the next one
+    /// The request in flight has no response, or one that says nothing. The leader may have taken it up all the same, so the next one
     /// opens another session.
     mutating func requestFailed(at now: MonotonicTime) {
         isInFlight = false
@@ -222,7 +222,7 @@ extension FetchPlan {
         failures += 1
     }
 
-    /// Takes up an answer without an error as a whole. `judge` follows for each partition in it.
+    /// Takes up a response without an error as a whole. `judge` follows for each partition in it.
     mutating func answered(sessionID: Int32, at now: MonotonicTime) {
         isInFlight = false
         answeredAt = now
@@ -234,7 +234,7 @@ extension FetchPlan {
 // MARK: - Answers
 
 extension FetchPlan {
-    /// Decides what the answer means for one partition.
+    /// Decides what the response means for one partition.
     ///
     /// - Parameters:
     ///   - position: where the log stands.
@@ -282,7 +282,7 @@ extension FetchPlan {
     private mutating func cut(
         _ key: PartitionKey, to offset: Int64, _ position: FollowPosition, at now: MonotonicTime
     ) -> Instruction {
-        // To cut nothing would bring the same answer again.
+        // To cut nothing would bring the same response again.
         guard offset >= 0, offset < position.offset else { return failed(key, at: now) }
         enter(.aligning, key)
         return offset < position.logStartOffset ? .restart(at: offset) : .truncate(to: offset)

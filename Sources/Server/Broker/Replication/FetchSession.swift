@@ -12,7 +12,7 @@ struct FetchSession {
     /// Whether the next request has to name every partition.
     var isNew: Bool { epoch == 0 }
 
-    /// Takes up an answer without an error. A leader that has no room for sessions gives none, and has to be told everything again.
+    /// Takes up a response without an error. A leader that has no room for sessions gives none, and has to be told everything again.
     mutating func answered(id: Int32) {
         guard id != 0 else {
             self = FetchSession()

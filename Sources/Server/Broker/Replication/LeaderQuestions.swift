@@ -1,11 +1,11 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 import Partitions
 import Runtime
 
 /// A place in a log that a broker asks another one for. The raw values are the timestamps of ListOffsets.
-enum LogPlace: Int64 {
+enum OffsetSpec: Int64 {
     case end = -1
     case start = -2
 
@@ -26,14 +26,14 @@ enum LogPlace: Int64 {
 }
 
 extension BrokerConnection {
-    /// Sends a request once, and decodes its answer.
+    /// Sends a request once, and decodes its response.
     func ask<Request: KafkaRequest>(
         _ request: Request, deadline: MonotonicTime, then: @escaping (Result<Request.Response, RequestError>) -> Void
     ) {
         let decode = { (received: ReceivedResponse) -> Result<Request.Response, RequestError> in
             var cursor = ByteCursor(received.body)
             return (try? Request.Response(from: &cursor, version: received.version)).map(Result.success)
-                ?? .failure(RequestError(.disconnected, "the answer cannot be read", isInDoubt: true))
+                ?? .failure(RequestError(.disconnected, "the response cannot be read", isInDoubt: true))
         }
         send(
             OutgoingRequest(
@@ -43,7 +43,7 @@ extension BrokerConnection {
                 complete: { then($0.flatMap(decode)) }))
     }
 
-    /// Fetches what one partition has now, as a consumer. Without an answer the header has NETWORK_EXCEPTION.
+    /// Fetches what one partition has now, as a consumer. Without a response the header has NETWORK_EXCEPTION.
     func fetch(
         _ key: PartitionKey, _ wanted: FetchPartition, deadline: MonotonicTime,
         then: @escaping (FetchResponsePartition, _ batches: [UInt8]) -> Void

@@ -18,9 +18,9 @@ extension ReplicaFetcher {
         }
     }
 
-    /// `then` is not called if there is no answer, or if the partition has another leader epoch by then.
+    /// `then` is not called if there is no response, or if the partition has another leader epoch by then.
     private func find(
-        _ place: LogPlace, _ replica: FollowedReplica, _ epoch: LeaderEpoch, then: @escaping (Int64) -> Void
+        _ place: OffsetSpec, _ replica: FollowedReplica, _ epoch: LeaderEpoch, then: @escaping (Int64) -> Void
     ) {
         ask(place.request(for: replica.partition.id, in: epoch, asReplica: environment.node)) { [weak self] response in
             guard let self, replica.fetcher === self, replica.partition.followPosition.leaderEpoch == epoch else {
@@ -28,7 +28,7 @@ extension ReplicaFetcher {
             }
             let answer = response?.topics.first?.partitions.first
             if let answer, answer.errorCode == 0, answer.offset >= 0 { return then(answer.offset) }
-            let error = answer.map { "\(ErrorCode(rawValue: $0.errorCode))" } ?? "no answer"
+            let error = answer.map { "\(ErrorCode(rawValue: $0.errorCode))" } ?? "no response"
             carryOut(plan.failed(replica.key, at: now), replica, because: error)
             scheduleStep()
         }

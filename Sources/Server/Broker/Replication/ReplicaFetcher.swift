@@ -1,12 +1,12 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 import MartletLogging
 import Partitions
 import Runtime
 
 /// Copies the records of all partitions of one shard that another broker leads. `FetchPlan` decides; this sends the requests and
-/// hands the answers to the logs.
+/// hands the responses to the logs.
 final class ReplicaFetcher {
     /// Where the leader is reached. If one of the two brokers has joined the cluster again, a connection from before may be dead
     /// without anybody having noticed.
@@ -157,13 +157,13 @@ final class ReplicaFetcher {
 
     private var fetchDeadline: MonotonicTime { now + environment.plan.maximumWait + environment.requestTimeout }
 
-    /// Sends a request that has an answer at once. A leader does not let it wait behind a fetch that has no records yet: it answers
+    /// Sends a request that has a response at once. A leader does not let it wait behind a fetch that has no records yet: it answers
     /// that first.
     private func hurry(_ connection: BrokerConnection) {
         connection.send(FetchQuery.empty.request(deadline: fetchDeadline) { _ in })
     }
 
-    /// Asks the leader something else than for records; nil if there is no answer.
+    /// Asks the leader something else than for records; nil if there is no response.
     func ask<Request: KafkaRequest>(_ request: Request, then: @escaping (Request.Response?) -> Void) {
         guard let connection else { return then(nil) }
         connection.ask(request, deadline: now + environment.requestTimeout) { then(try? $0.get()) }
@@ -175,7 +175,7 @@ final class ReplicaFetcher {
         defer { scheduleStep() }
         guard case .success(let received) = result else { return plan.requestFailed(at: now) }
         guard let response = try? FetchResponseView(received.body, version: received.version) else {
-            log.refused("its answer cannot be read", at: now)
+            log.refused("its response cannot be read", at: now)
             return plan.requestFailed(at: now)
         }
         guard response.errorCode == .none else {

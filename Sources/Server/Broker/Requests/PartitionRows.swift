@@ -1,9 +1,9 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Partitions
 
-/// A topic with some of its partitions, in a request or in an answer.
+/// A topic with some of its partitions, in a request or in a response.
 protocol PartitionRows {
     associatedtype Partition
     var name: String { get }

@@ -52,7 +52,7 @@ extension Resource {
 }
 
 extension Array {
-    /// Removes the rows of a request for which `refusal` makes a row of the answer, and returns those.
+    /// Removes the rows of a request for which `refusal` makes a row of the response, and returns those.
     mutating func removeRefused<Row>(_ refusal: (Element) -> Row?) -> [Row] {
         let rows = map(refusal)
         self = zip(self, rows).compactMap { $1 == nil ? $0 : nil }

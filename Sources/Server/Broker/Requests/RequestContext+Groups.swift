@@ -1,10 +1,10 @@
 import Authorization
 import Bytes
-import MartletConfiguration
 import Coordination
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import Metadata
 import Partitions
 import Runtime
@@ -20,10 +20,10 @@ extension RequestContext {
     /// Has a group's coordinator handle a command, and answers with what it replies.
     ///
     /// - Parameters:
-    ///   - response: makes the answer from the coordinator's reply; nil if that is the reply to another command.
-    ///   - failed: makes the answer if the client lacks the right, or there is no coordinator.
+    ///   - response: makes the response from the coordinator's reply; nil if that is the reply to another command.
+    ///   - failed: makes the response if the client lacks the right, or there is no coordinator.
     func answer<Response: KafkaResponse>(
-        byGroup group: String, _ command: GroupCommand, needs operation: AclOperation,
+        byGroup group: String, _ command: GroupOperation, needs operation: AclOperation,
         response: @escaping (GroupReply) -> Response?, failed: @escaping (ErrorCode) -> Response
     ) {
         guard may(operation, .group(group)) else { return self.answer(failed(.groupAuthorizationFailed)) }
@@ -34,16 +34,16 @@ extension RequestContext {
     /// Has the coordinators of several groups handle a command each, and answers when all have replied.
     ///
     /// - Parameters:
-    ///   - row: makes a group's row of the answer from the coordinator's reply; nil if that is the reply to another
+    ///   - row: makes a group's row of the response from the coordinator's reply; nil if that is the reply to another
     ///     command.
     ///   - failed: makes the row of a group to which the client lacks the right, or that has no coordinator.
     func answer<Row, Response: KafkaResponse>(
-        byGroups commands: [(group: String, command: GroupCommand)], needs operation: AclOperation,
+        byGroups commands: [(group: String, command: GroupOperation)], needs operation: AclOperation,
         row: @escaping (GroupReply) -> Row?, failed: @escaping (String, ErrorCode) -> Row,
         response: @escaping ([Row]) -> Response
     ) {
         let answer: (Response) -> Void = answerLater()
-        let gathered = GatheredAnswers<Row>(count: commands.count) { answer(response($0)) }
+        let gathered = ResultCollector<Row>(count: commands.count) { answer(response($0)) }
         forEachInSlices(commands) { place, asked in
             let (group, command) = asked
             guard may(operation, .group(group)) else {
@@ -64,7 +64,7 @@ extension RequestLimits {
 }
 
 extension Result where Success == GroupReply, Failure == CoordinatorFailure {
-    /// The part of the answer that stands for this reply or failure.
+    /// The part of the response that stands for this reply or failure.
     fileprivate func settled<Part>(_ part: (GroupReply) -> Part?, _ failed: (ErrorCode) -> Part) -> Part {
         switch self {
         case .success(let reply):
@@ -77,7 +77,7 @@ extension Result where Success == GroupReply, Failure == CoordinatorFailure {
 
 extension Array where Element == String {
     /// The names, each at most eight times. A group is described as often as it is named, so a request of some
-    /// kilobytes could otherwise ask for an answer of gigabytes.
+    /// kilobytes could otherwise ask for a response of gigabytes.
     var withFewRepeats: [String] {
         var counts: [Name: Int] = [:]
         return filter { name in

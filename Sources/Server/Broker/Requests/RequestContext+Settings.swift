@@ -3,7 +3,7 @@ import Controller
 import KafkaMessages
 import Metadata
 
-/// The row for one resource in a request that changes settings, or in its answer.
+/// The row for one resource in a request that changes settings, or in its response.
 protocol SettingsRow: Sendable {
     var resourceType: Int8 { get set }
     var resourceName: String { get set }
@@ -21,7 +21,7 @@ extension SettingsRow where Self: Outcome {
 }
 
 extension RequestContext {
-    /// Takes out the rows that the client may not change or that would break TLS, and returns their answers; nil if the
+    /// Takes out the rows that the client may not change or that would break TLS, and returns their responses; nil if the
     /// request is postponed.
     ///
     /// - Parameter records: what the controller would store for these rows.

@@ -2,12 +2,12 @@ import KafkaProtocol
 import Runtime
 
 extension RequestContext {
-    /// Works on the rows of a busy request, for `Shard.timeSlice` in each tick, so that other clients are served in
+    /// Works on the rows of a busy request, for `EventLoop.timeSlice` in each tick, so that other clients are served in
     /// between. The time counts for the client's quota. If the connection closes, the remaining rows are dropped.
     ///
     /// - Parameter body: may run in a later tick, so it must not read the request's frame.
     func forEachInSlices<Row>(_ rows: [Row], from first: Int = 0, _ body: @escaping (_ place: Int, Row) -> Void) {
-        let sliceEnd = MonotonicTime.current() + Shard.timeSlice
+        let sliceEnd = MonotonicTime.current() + EventLoop.timeSlice
         for place in first..<rows.count {
             guard place == first || MonotonicTime.current() < sliceEnd else {
                 // What `perform` is given during input would still run in this tick.
@@ -23,12 +23,12 @@ extension RequestContext {
         }
     }
 
-    /// As `Array.removeRefused`, in slices. The request is busy from now on, and `then` has to lead to its answer.
+    /// As `Array.removeRefused`, in slices. The request is busy from now on, and `then` has to lead to its response.
     func removeRefusedInSlices<Row, Answer>(
         _ rows: [Row], refusal: @escaping (Row) -> Answer?, then: @escaping (_ kept: [Row], _ refused: [Answer]) -> Void
     ) {
         session.beginBusy()
-        let gathered = GatheredAnswers<Answer?>(count: rows.count) { refusals in
+        let gathered = ResultCollector<Answer?>(count: rows.count) { refusals in
             then(zip(rows, refusals).compactMap { $1 == nil ? $0 : nil }, refusals.compactMap { $0 })
         }
         forEachInSlices(rows) { gathered.put(refusal($1), at: $0) }
@@ -39,7 +39,7 @@ extension RequestContext {
         _ rows: [Row], row: @escaping (Row) -> Answer, response: @escaping ([Answer]) -> Response
     ) {
         let answer: (Response) -> Void = answerLater()
-        let gathered = GatheredAnswers<Answer>(count: rows.count) { answer(response($0)) }
+        let gathered = ResultCollector<Answer>(count: rows.count) { answer(response($0)) }
         forEachInSlices(rows) { gathered.put(row($1), at: $0) }
     }
 }

@@ -23,7 +23,7 @@ extension RequestContext {
         }
     }
 
-    /// Answers a request for which `TransactionDesk.isStale`.
+    /// Answers a request for which `TransactionManager.isStale`.
     func answerStale(_ response: some KafkaResponse) {
         answer(response)
         session.close("the producer has a newer connection")

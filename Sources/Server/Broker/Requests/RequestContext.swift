@@ -8,10 +8,10 @@ import Runtime
 struct RequestContext {
     let request: Request
     let session: ClientSession
-    let desks: Desks
+    let desks: ShardServices
 
     var version: Int16 { request.version }
-    /// The parts of the request that its answer needs. Unlike the context, it may be kept until the answer is sent.
+    /// The parts of the request that its response needs. Unlike the context, it may be kept until the response is sent.
     var reply: Reply { request.reply }
     var principal: Principal { session.identity.principal }
     var listener: ListenerInfo { session.identity.listener }
@@ -43,9 +43,9 @@ struct RequestContext {
     func answer(_ response: some KafkaResponse) { session.answer(reply, response) }
 
     /// Logs that this client asked for something that is not served, and what can be done about it.
-    func warn(of wish: UnservedWish) { session.warn(of: wish, clientID: request.clientID) }
+    func warn(of wish: UnsupportedFeature) { session.warn(of: wish, clientID: request.clientID) }
 
-    /// Returns a function that sends the answer. No further request of the connection is served before it is called.
+    /// Returns a function that sends the response. No further request of the connection is served before it is called.
     func answerLater<Response: KafkaResponse>() -> (Response) -> Void {
         let (session, reply) = (session, reply)
         session.beginBusy()

@@ -4,9 +4,9 @@ import Runtime
 
 /// Passes each request to the handler of its API.
 final class RequestDispatcher: RequestServer {
-    private let desks: Desks
+    private let desks: ShardServices
 
-    init(_ desks: Desks) { self.desks = desks }
+    init(_ desks: ShardServices) { self.desks = desks }
 
     func serve(
         _ head: RequestHead, _ cursor: inout ByteCursor, _ frame: UnsafeMutableRawBufferPointer,

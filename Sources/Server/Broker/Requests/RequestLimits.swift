@@ -38,7 +38,7 @@ struct RequestLimits {
     /// For requests about settings, quotas, features or users.
     static let settings = 20_000
 
-    /// How many settings one answer may describe.
+    /// How many settings one response may describe.
     static let describedSettings = 35_000
 
     init(_ table: TopicTable) {

@@ -1,6 +1,6 @@
 import KafkaProtocol
 
-/// An API that this broker serves. The list in `ServedApis` determines both the dispatch of requests and the answer to
+/// An API that this broker serves. The list in `ServedApis` determines both the dispatch of requests and the response to
 /// ApiVersions.
 final class ServedApi {
     let key: ApiKey

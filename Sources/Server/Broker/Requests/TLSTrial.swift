@@ -1,7 +1,7 @@
 import Bytes
-import MartletConfiguration
 import Controller
 import KafkaProtocol
+import MartletConfiguration
 import Metadata
 import Runtime
 import TLS

@@ -20,23 +20,24 @@ protocol RequestServer: AnyObject {
 
 /// The parts of a shard that its sessions use.
 final class SessionServices {
-    let loop: Shard
+    let loop: EventLoop
     let requests: RequestMetrics
     let quotas: ShardQuotas
-    let access: AccessDesk
+    let access: AccessManager
     let lostBrokers: LostBrokers
     let memory: MemoryReleaser
     let log = Logger(label: "broker")
     /// For requests that were postponed to try TLS settings, by the numbers of their sessions: the problem, if any.
     var tlsTrials: [UInt64: TLSError?] = [:]
     /// Logs that a client asked for something that this broker does not serve.
-    var warn: (UnservedClients.Client) -> Void = { _ in }
+    var warn: (UnsupportedClientLogger.Client) -> Void = { _ in }
     /// Finds the address by which clients of a listener reach a broker.
     var endpoint: (NodeID, ListenerInfo) -> NodeEndpoint? = { _, _ in nil }
     /// Called with each session that has ended.
     var closed: (ClientSession) -> Void = { _ in }
 
-    init(loop: Shard, requests: RequestMetrics, quotas: ShardQuotas, access: AccessDesk, memory: MemoryReleaser) {
+    init(loop: EventLoop, requests: RequestMetrics, quotas: ShardQuotas, access: AccessManager, memory: MemoryReleaser)
+    {
         self.memory = memory
         self.access = access
         self.loop = loop
@@ -54,7 +55,7 @@ struct BusyRequest {
     var hurry: (() -> Void)?
 }
 
-/// One client connection: takes requests, and writes their answers in the order of the requests.
+/// One client connection: takes requests, and writes their responses in the order of the requests.
 final class ClientSession: ConnectionHandler {
     let services: SessionServices
     // The services that every request needs. Each is a constant of the session, because reading it through another
@@ -123,7 +124,7 @@ final class ClientSession: ConnectionHandler {
 
     // MARK: Answers
 
-    /// Writes the answer to the oldest unanswered request.
+    /// Writes the response to the oldest unanswered request.
     ///
     /// - Parameter throttle: the pause that other quotas than that of request time demand.
     func answer(_ reply: Reply, _ response: some KafkaResponse, throttle: Throttle = Throttle()) {
@@ -148,30 +149,30 @@ final class ClientSession: ConnectionHandler {
         }
     }
 
-    /// Writes an answer whose body `encode` appends. Inlined, because otherwise a closure context would be allocated.
+    /// Writes a response whose body `encode` appends. Inlined, because otherwise a closure context would be allocated.
     @inline(__always)
     func write(_ reply: Reply, _ encode: (inout ByteWriter) throws(EncodeError) -> Void) {
         guard !isClosed else { return }
         do throws(EncodeError) {
             try connection.withOutput { (writer) throws(EncodeError) in
-                let frame = AnswerFrame(reply, into: &writer)
+                let frame = ResponseFrame(reply, into: &writer)
                 try encode(&writer)
                 frame.end(in: &writer)
             }
         } catch {
-            // Answers go out in the order of the requests, so without this one no later answer can be sent.
-            finish("the answer to \(reply.key) version \(reply.version): \(error)")
+            // Answers go out in the order of the requests, so without this one no later response can be sent.
+            finish("the response to \(reply.key) version \(reply.version): \(error)")
         }
         if reply.key != .produce { requests.answered(reply.key, usage.times) }
     }
 
-    /// Throttles the client for as long as its quotas demand (KIP-219). The answer is sent at once and contains the
+    /// Throttles the client for as long as its quotas demand (KIP-219). The response is sent at once and contains the
     /// pause. The connection is not read during the pause, in case the client ignores that field.
     ///
     /// - Returns: the pause in milliseconds.
     func pause(_ throttle: Throttle, after key: ApiKey) -> Int32 {
         guard let limit = throttle.key, throttle.ms > 0 else { return 0 }
-        // The answer has 32 bits for the pause.
+        // The response has 32 bits for the pause.
         let ms = Int32(clamping: throttle.ms)
         let pause = Interval.milliseconds(Int64(ms))
         quotas.throttled(limit, ms: Int64(ms))
@@ -204,7 +205,7 @@ final class ClientSession: ConnectionHandler {
         produces.make(request, usage.times, timeout: timeout)
     }
 
-    /// Finishes a produce request with acks=0. If a batch failed, closes the connection: there is no answer that could
+    /// Finishes a produce request with acks=0. If a batch failed, closes the connection: there is no response that could
     /// tell the client.
     func endUnanswered(_ pending: PendingProduce) {
         if let error = pending.firstError { close("produce with acks=0 failed: \(error)") }
@@ -263,9 +264,9 @@ final class ClientSession: ConnectionHandler {
 
     func inputEnded(_ connection: Connection) {
         if case .invalidFrameLength(let length) = connection.closeReason {
-            // Only `SaslGate` gives a connection a limit of its own.
+            // Only `SaslAuthenticator` gives a connection a limit of its own.
             let isLoggingIn = connection.maximumFrameSize != connection.options.maximumFrameSize
-            warn(of: UnservedWish(frameLength: length, isLoggingIn: isLoggingIn))
+            warn(of: UnsupportedFeature(frameLength: length, isLoggingIn: isLoggingIn))
         }
         order.inputEnded()
         goOn()
@@ -279,7 +280,7 @@ final class ClientSession: ConnectionHandler {
         connection.stopReceiving()
     }
 
-    /// Closes the connection once the answers written so far are sent.
+    /// Closes the connection once the responses written so far are sent.
     private func finish(_ reason: String) {
         guard !isClosed else { return }
         services.log.debug("closing connection", metadata: ["peer": "\(connection.peer)", "reason": "\(reason)"])
@@ -287,11 +288,11 @@ final class ClientSession: ConnectionHandler {
         connection.close(afterFlush: true)
     }
 
-    /// Closes the connection at once, because half an answer may have been written.
+    /// Closes the connection at once, because half a response may have been written.
     func abort(_ reason: String) {
         guard !isClosed else { return }
         services.log.warning(
-            "closing connection in the middle of an answer",
+            "closing connection in the middle of a response",
             metadata: ["peer": "\(connection.peer)", "reason": "\(reason)"])
         isClosed = true
         connection.close(afterFlush: false)

@@ -2,7 +2,7 @@ import Bytes
 import KafkaProtocol
 import Partitions
 
-/// Tells a client in the answer itself which broker leads a partition that this one does not lead, so that the client need not ask for
+/// Tells a client in the response itself which broker leads a partition that this one does not lead, so that the client need not ask for
 /// the metadata (KIP-951).
 struct LeaderHints {
     private let endpoint: (NodeID) -> NodeEndpoint?

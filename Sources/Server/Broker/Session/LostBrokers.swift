@@ -18,14 +18,14 @@ final class LostBrokers {
     private static let pause = Interval.milliseconds(10)
     private static let remembrance = Interval.seconds(3)
 
-    private let loop: Shard
+    private let loop: EventLoop
     private var inDoubt: Set<NodeID> = []
     private var waiting: [() -> Void] = []
     private var hasOthers = false
     /// Brokers that were fenced a moment ago.
     private(set) var fenced: Set<NodeID> = []
 
-    init(_ loop: Shard) { self.loop = loop }
+    init(_ loop: EventLoop) { self.loop = loop }
 
     func doubt(_ brokers: Set<NodeID>) {
         inDoubt = brokers

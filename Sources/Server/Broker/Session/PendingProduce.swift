@@ -1,12 +1,12 @@
 import Bytes
-import MartletCollections
 import KafkaProtocol
+import MartletCollections
 import Partitions
 import Records
 import Replication
 import Runtime
 
-/// A produce request from its arrival to its answer.
+/// A produce request from its arrival to its response.
 ///
 /// The objects are reused, so that a connection that produces steadily allocates nothing for its requests.
 final class PendingProduce {
@@ -32,11 +32,11 @@ final class PendingProduce {
     /// When the request times out. Partitions whose outcome is unknown by then are answered with REQUEST_TIMED_OUT.
     private(set) var deadline: MonotonicTime
     private var topics: [ProducedTopic] = []
-    /// The partitions of all topics, in the order of the answer.
+    /// The partitions of all topics, in the order of the response.
     private var slots: [Slot] = []
     /// Partitions whose outcome is not known yet.
     private(set) var unfinished = 0
-    /// The pause that the answer demands of the client, in milliseconds.
+    /// The pause that the response demands of the client, in milliseconds.
     var throttleMs: Int32 = 0
 
     var version: Int16 { reply.version }
@@ -221,7 +221,7 @@ final class PendingProduce {
         for slot in slots.indices { requests.count(slots[slot].outcome.error, in: .produce) }
     }
 
-    // MARK: The answer
+    // MARK: The response
 
     /// Whether the client can be told the leader of a partition that this broker does not lead.
     var canNameLeaders: Bool {

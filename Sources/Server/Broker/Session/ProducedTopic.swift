@@ -14,7 +14,7 @@ struct ProducedTopic {
     private(set) var setsCompression = false
     /// The ID or name by which the request named a topic that does not exist.
     private let unknown: UnknownTopic?
-    /// The number of the topic's partitions in the request. They follow one another in the answer.
+    /// The number of the topic's partitions in the request. They follow one another in the response.
     var partitionCount: Int
 
     /// - Parameter recent: the topics that this connection wrote to last.
@@ -63,7 +63,7 @@ struct ProducedTopic {
         Mention(topic: entry?.id ?? unknown?.id ?? .zero, name: unknown?.name ?? [], index: index)
     }
 
-    /// Begins the topic's part of the answer.
+    /// Begins the topic's part of the response.
     func begin(in writer: inout ProduceResponseWriter, _ output: inout ByteWriter) {
         if let entry {
             begin(entry, in: &writer, &output)

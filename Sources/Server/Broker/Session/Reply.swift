@@ -1,6 +1,6 @@
 import KafkaProtocol
 
-/// The parts of a request that its answer needs. Unlike the request, it may be kept beyond the end of the tick.
+/// The parts of a request that its response needs. Unlike the request, it may be kept beyond the end of the tick.
 struct Reply: Sendable {
     let key: ApiKey
     let version: Int16

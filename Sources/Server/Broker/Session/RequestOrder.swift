@@ -12,7 +12,7 @@ struct RequestOrder {
     static let maximumPendingProduces = 1_024
 
     private(set) var isBusy = false
-    /// The peer has finished sending: the connection closes once every answer is out.
+    /// The peer has finished sending: the connection closes once every response is out.
     private var hasInputEnded = false
     private(set) var holdsFrame = false
     /// When the frame that is being held first arrived; nil if none is.
@@ -34,7 +34,7 @@ struct RequestOrder {
 
     /// - Parameters:
     ///   - isPremature: whether the request has to wait for another reason.
-    ///   - waitingProduces: produce requests that have no answer yet.
+    ///   - waitingProduces: produce requests that have no response yet.
     mutating func judge(
         isProduce: Bool, isPremature: Bool, waitingProduces: Int, now: MonotonicTime
     ) -> Verdict {
@@ -79,11 +79,11 @@ struct RequestOrder {
         case nothing
         /// The held frame is to be delivered again.
         case resume
-        /// The peer has finished sending and has all its answers: the connection is to be closed.
+        /// The peer has finished sending and has all its responses: the connection is to be closed.
         case close
     }
 
-    /// What to do after an answer is written, or after the peer has finished sending.
+    /// What to do after a response is written, or after the peer has finished sending.
     mutating func next(waitingProduces: Int) -> Next {
         if hasInputEnded, !isBusy, waitingProduces == 0 { return .close }
         guard holdsFrame, !isBusy, waitingProduces < RequestOrder.maximumPendingProduces else { return .nothing }

@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 import Metadata
 import Partitions
@@ -12,7 +12,7 @@ final class AuditTopic: AuditSink {
     private let name: String
     private unowned let shard: BrokerShard
     private let topics: TopicTable
-    private lazy var links = ShardLoop(shard.loop, shard.view.context)
+    private lazy var links = SocketClientLoop(shard.loop, shard.view.context)
     /// To the partition's leader, if that is another broker.
     private var connection: BrokerConnection?
 

@@ -1,7 +1,7 @@
-import MartletConfiguration
 import DiskScheduler
 import KafkaProtocol
 import LogStorage
+import MartletConfiguration
 import MartletMetrics
 import Partitions
 import Replication

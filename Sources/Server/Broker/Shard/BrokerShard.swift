@@ -1,6 +1,6 @@
 import Bytes
-import MartletConfiguration
 import KafkaProtocol
+import MartletConfiguration
 import MartletLogging
 import Metadata
 import Partitions
@@ -16,18 +16,21 @@ final class BrokerShard {
     let view: ClusterView
     let partitions: PartitionHost
     let coordinators: CoordinatorHost
-    let transactions: TransactionDesk
-    let fetches: FetchDesk
-    let followers: FollowerDesk
-    let connections: ConnectionDesk
-    let proposals: Proposals
-    let schemas: SchemaDesk
-    let mirrors: MirrorDesk
+    let transactions: TransactionManager
+    let fetches: FetchManager
+    let followers: ReplicaFetcherManager
+    let connections: ConnectionManager
+    let proposals: ControllerChannel
+    let schemas: SchemaManager
+    let mirrors: MirrorManager
     let services: SessionServices
 
-    var loop: Shard { services.loop }
+    var loop: EventLoop { services.loop }
 
-    init(index: ShardIndex, loop: Shard, context: BrokerContext, keepers: [DirectoryKeeper], dispatch: DispatchTable) {
+    init(
+        index: ShardIndex, loop: EventLoop, context: BrokerContext, directoryManagers: [LogDirectoryManager],
+        dispatch: DispatchTable
+    ) {
         let configuration = context.configuration
         mesh = ShardMesh(index: index, loop: loop)
         view = ClusterView(context)
@@ -36,28 +39,29 @@ final class BrokerShard {
             quotas: ShardQuotas(
                 loop: loop, window: QuotaWindow(configuration.quotas.clients), peers: mesh.peers { $0.services.quotas },
                 shardCount: context.shardCount),
-            access: AccessDesk(view, loop, mesh.peers { $0.services.access }),
+            access: AccessManager(view, loop, mesh.peers { $0.services.access }),
             memory: MemoryReleaser(loop: loop, pool: context.pool))
         partitions = PartitionHost(
-            loop: loop, environment: context.partitions, configuration: view.configuration, keepers: keepers,
+            loop: loop, environment: context.partitions, configuration: view.configuration,
+            directoryManagers: directoryManagers,
             peers: mesh.peers { $0.partitions }, series: TopicSeries(configuration.observability))
         coordinators = CoordinatorHost(
             loop: loop, view: view, host: partitions, peers: mesh.peers { $0.coordinators })
-        fetches = FetchDesk(
+        fetches = FetchManager(
             loop: loop, host: partitions, relays: PartitionRelays(partitions, mesh.peers { $0.fetches.relays }),
             sessionSlots: configuration.network.fetchSessionSlots)
-        followers = FollowerDesk(loop: loop, context: context)
-        proposals = Proposals(loop: loop, autoCreatesTopics: configuration.topics.autoCreates)
-        schemas = SchemaDesk(view, partitions, coordinators.writer, proposals, mesh.peers { $0.schemas })
-        transactions = TransactionDesk(view, partitions, coordinators, proposals, mesh.peers { $0.transactions })
-        mirrors = MirrorDesk(
+        followers = ReplicaFetcherManager(loop: loop, context: context)
+        proposals = ControllerChannel(loop: loop, autoCreatesTopics: configuration.topics.autoCreates)
+        schemas = SchemaManager(view, partitions, coordinators.writer, proposals, mesh.peers { $0.schemas })
+        transactions = TransactionManager(view, partitions, coordinators, proposals, mesh.peers { $0.transactions })
+        mirrors = MirrorManager(
             view, partitions, coordinators, proposals, schemas, services.access.audit, mesh.peers { $0.mirrors })
         let dispatcher = RequestDispatcher(
-            Desks(
+            ShardServices(
                 view: view, partitions: partitions, fetches: fetches, coordinators: coordinators,
                 transactions: transactions, proposals: proposals,
                 schemas: schemas, mirrors: mirrors, services: services, dispatch: dispatch))
-        connections = ConnectionDesk(view, services, dispatcher, mesh.peers { $0.connections })
+        connections = ConnectionManager(view, services, dispatcher, mesh.peers { $0.connections })
         partitions.events = self
         services.endpoint = { [view] id, listener in
             guard let broker = view.image.brokers[id], let endpoint = broker.endpoint(listener.name) else { return nil }

@@ -10,11 +10,11 @@ final class MemoryReleaser {
     /// What is kept, because allocating it again would cost more.
     private static let slack = 4 << 20
 
-    private let loop: Shard
+    private let loop: EventLoop
     private let pool: BlockingPool
     private var isTrimming = false
 
-    init(loop: Shard, pool: BlockingPool) { (self.loop, self.pool) = (loop, pool) }
+    init(loop: EventLoop, pool: BlockingPool) { (self.loop, self.pool) = (loop, pool) }
 
     /// - Parameter trimsAllHeaps: true for one shard of the process.
     func start(trimsAllHeaps: Bool) {

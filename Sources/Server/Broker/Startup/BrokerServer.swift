@@ -1,6 +1,6 @@
-public import MartletConfiguration
 public import Files
 import HTTPServer
+public import MartletConfiguration
 import Metadata
 public import Runtime
 

@@ -1,9 +1,9 @@
 import Bytes
-import MartletConfiguration
 import DiskScheduler
 import Files
 import HTTPServer
 import LogStorage
+import MartletConfiguration
 import MartletLogging
 import Metadata
 import Partitions
@@ -85,8 +85,8 @@ struct BrokerStartup {
         if cluster != nil, let problem = context.interBroker.problem { throw problem }
         let registry = try startRegistry(context, &threads)
         for (index, directory) in directories.all.enumerated() {
-            threads.keepers.append(
-                try DirectoryKeeper(DirectoryIndex(index), of: directory, fileSystem, pool: context.pool))
+            threads.directoryManagers.append(
+                try LogDirectoryManager(DirectoryIndex(index), of: directory, fileSystem, pool: context.pool))
         }
         let control = try startControlPlane(context, &threads, then)
         let shards = try startShards(context, &threads)
@@ -126,7 +126,7 @@ struct BrokerStartup {
     ) {
         let configuration = shard.view.context.configuration
         if configuration.admitsAnonymous, !configuration.settings.hasAuthorizer { shard.schemas.publish(to: registry) }
-        shard.schemas.gate = RegistryGate(
+        shard.schemas.gate = RegistryAuthenticator(
             shard.loop, configuration, shard.schemas.registry, shard.services.access, shard.connections.logins
         ) { work in
             post { work($0.services.access) }
@@ -196,14 +196,14 @@ struct BrokerStartup {
         return shares
     }
 
-    /// Starts the control plane. It handles messages once the metadata is read and every directory keeper knows the
+    /// Starts the control plane. It handles messages once the metadata is read and every log directory manager knows the
     /// partitions in its directory.
     private func startControlPlane(
         _ context: BrokerContext, _ threads: inout StartedThreads,
         _ then: @escaping @Sendable (StartedBroker.Outcome) -> Void
     ) throws -> Mailbox<ControlMessage> {
-        let (keepers, interruption) = (threads.keepers, interruption)
-        let (handle, mailbox) = try Shard.start(name: "control", receiving: ControlMessage.self) { loop, inbox in
+        let (directoryManagers, interruption) = (threads.directoryManagers, interruption)
+        let (handle, mailbox) = try EventLoop.start(name: "control", receiving: ControlMessage.self) { loop, inbox in
             ControlPlane.start(on: loop, context) { started in
                 switch started {
                 case .failure(let error): then(.failure(error))
@@ -215,7 +215,9 @@ struct BrokerStartup {
                     loop.run(
                         patientlyOn: context.pool, job: { context.partitions.putStraysAside(image, of: node) }
                     ) { holders in
-                        for (keeper, holders) in zip(keepers, holders) { keeper.hold(holders) }
+                        for (directoryManager, holders) in zip(directoryManagers, holders) {
+                            directoryManager.hold(holders)
+                        }
                         context.status.metrics = { reply in control.post(.metrics(reply: reply)) }
                         inbox.open { plane.receive($0) }
                     }
@@ -230,15 +232,15 @@ struct BrokerStartup {
         _ context: BrokerContext, _ threads: inout StartedThreads
     ) throws -> [Mailbox<ShardMessage>] {
         var mailboxes: [Mailbox<ShardMessage>] = []
-        var options = ShardOptions()
+        var options = EventLoopOptions()
         options.memory = MemoryBudget(limit: configuration.network.connectionMemoryBytes)
-        let keepers = threads.keepers
+        let directoryManagers = threads.directoryManagers
         for index in 0..<context.shardCount {
-            let (handle, mailbox) = try Shard.start(
+            let (handle, mailbox) = try EventLoop.start(
                 name: "shard-\(index)", options: options, receiving: ShardMessage.self
             ) { loop, inbox in
                 let shard = BrokerShard(
-                    index: ShardIndex(index), loop: loop, context: context, keepers: keepers,
+                    index: ShardIndex(index), loop: loop, context: context, directoryManagers: directoryManagers,
                     dispatch: DispatchTable(ServedApis.all()))
                 inbox.open { shard.receive($0) }
             }

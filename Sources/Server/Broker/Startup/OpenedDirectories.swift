@@ -1,7 +1,7 @@
 import Bytes
-import MartletConfiguration
 import Files
 import LogStorage
+import MartletConfiguration
 import MartletLogging
 import Partitions
 import Runtime

@@ -1,8 +1,8 @@
-package import MartletConfiguration
 import DiskScheduler
 package import EtcdStore
 package import Files
 import HTTPServer
+package import MartletConfiguration
 import MartletLogging
 import Partitions
 import Replication
@@ -34,7 +34,7 @@ package struct StartedBroker: Sendable {
     ///   ignored.
     package static func begin(
         _ configuration: BrokerConfiguration, fileSystem: any FileSystem, build: BuildInfo = .unknown,
-        etcd: (@Sendable (_ loop: Shard) throws -> any EtcdClient)? = nil,
+        etcd: (@Sendable (_ loop: EventLoop) throws -> any EtcdClient)? = nil,
         interruption: StartInterruption = StartInterruption(),
         failed: @escaping @Sendable (StartupError) -> Void = { _ in },
         then: @escaping @Sendable (Outcome) -> Void
@@ -98,15 +98,16 @@ package struct StartedBroker: Sendable {
 
     private func closeLogs(_ then: @escaping @Sendable (_ isClean: Bool) -> Void) {
         let logsClosed = JointOutcome(of: shards.count) { [self] areLogsDurable in
-            closeKeepers { [control] in control.post(.close { isStored in then(isStored && areLogsDurable) }) }
+            closeDirectoryManagers { [control] in control.post(.close { isStored in then(isStored && areLogsDurable) })
+            }
         }
         for shard in shards { shard.post(.call { $0.partitions.close { logsClosed.put($0) } }) }
     }
 
-    /// Has each directory keeper write its checkpoint files for the last time; they say where the logs end.
-    private func closeKeepers(_ then: @escaping @Sendable () -> Void) {
-        let closed = JointOutcome(of: threads.keepers.count) { _ in then() }
-        for keeper in threads.keepers { keeper.close { closed.put(true) } }
+    /// Has each log directory manager write its checkpoint files for the last time; they say where the logs end.
+    private func closeDirectoryManagers(_ then: @escaping @Sendable () -> Void) {
+        let closed = JointOutcome(of: threads.directoryManagers.count) { _ in then() }
+        for directoryManager in threads.directoryManagers { directoryManager.close { closed.put(true) } }
     }
 
     /// Ends the threads after `end`, records a clean stop in the directories if `isClean` is true, and releases their
@@ -122,9 +123,9 @@ package struct StartedBroker: Sendable {
 struct StartedThreads: Sendable {
     var pool: BlockingPool?
     var sync: [SyncThread] = []
-    var keepers: [DirectoryKeeper] = []
-    var control: ShardHandle?
-    var shards: [ShardHandle] = []
+    var directoryManagers: [LogDirectoryManager] = []
+    var control: EventLoopHandle?
+    var shards: [EventLoopHandle] = []
     var http: HTTPServer?
     var registry: HTTPServer?
 
@@ -135,7 +136,7 @@ struct StartedThreads: Sendable {
         for shard in shards { shard.join() }
         control?.stop()
         control?.join()
-        for keeper in keepers { keeper.stop() }
+        for directoryManager in directoryManagers { directoryManager.stop() }
         for thread in sync { thread.stop() }
         pool?.shutDown()
     }

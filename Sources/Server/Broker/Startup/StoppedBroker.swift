@@ -1,9 +1,9 @@
 import Bytes
-import MartletConfiguration
 import EtcdGateway
 package import EtcdStore
 import Files
 import LogStorage
+import MartletConfiguration
 import Metadata
 import Runtime
 
@@ -44,7 +44,7 @@ package struct StoppedBroker {
     }
 
     /// - Throws: if the settings name no etcd, or its files cannot be read.
-    package func makeRecovery(on loop: Shard) throws -> OfflineRecovery {
+    package func makeRecovery(on loop: EventLoop) throws -> OfflineRecovery {
         guard let store = configuration.metadataStore else {
             throw StartupError(
                 .configuration,
@@ -53,7 +53,7 @@ package struct StoppedBroker {
         }
         let settings = try ClusterSettings(store, makeClient: nil, fileSystem)
         return OfflineRecovery(
-            try settings.makeClient(loop), timers: ShardTimers(loop), random: ProcessRandomNumberGenerator(),
+            try settings.makeClient(loop), timers: EventLoopTimers(loop), random: ProcessRandomNumberGenerator(),
             settings: EtcdMetadataLog.Settings(prefix: settings.address.prefix))
     }
 

@@ -1,5 +1,5 @@
-import MartletConfiguration
 import HTTPServer
+import MartletConfiguration
 import MartletLogging
 import Runtime
 import TLS
@@ -44,7 +44,7 @@ struct HTTPSecurity: Sendable {
     }
 
     /// Called once, on the first shard.
-    func keepRenewed(_ view: ClusterView, _ loop: Shard) throws(StartupError) {
+    func keepRenewed(_ view: ClusterView, _ loop: EventLoop) throws(StartupError) {
         guard let certificate else { return }
         do {
             try TLSRenewal(Self.listener, view, loop) {

@@ -10,7 +10,7 @@ final class TLSRenewal {
 
     private let listener: MartletConfiguration.Listener
     private let view: ClusterView
-    private let loop: Shard
+    private let loop: EventLoop
     private let publish: (ListenerTLS) -> Void
     private let log = Logger(label: "broker")
     private var current: ListenerTLS
@@ -20,7 +20,8 @@ final class TLSRenewal {
     /// The first reading blocks the shard, which has no clients yet. The timers keep the object.
     @discardableResult
     init(
-        _ listener: MartletConfiguration.Listener, _ view: ClusterView, _ loop: Shard, publish: @escaping (ListenerTLS) -> Void
+        _ listener: MartletConfiguration.Listener, _ view: ClusterView, _ loop: EventLoop,
+        publish: @escaping (ListenerTLS) -> Void
     ) throws(TLSError) {
         (self.listener, self.view, self.loop, self.publish) = (listener, view, loop, publish)
         (current, since) = (try ListenerTLS(listener, view.liveSettings.inForce), loop.now)

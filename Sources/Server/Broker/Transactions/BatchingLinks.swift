@@ -1,12 +1,12 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
+import KafkaProtocol
 import MartletCollections
 import MartletConfiguration
-import KafkaProtocol
 import Metadata
 import Runtime
 
-/// A request between brokers that is a list of rows, each of which has a row at the same place of the answer.
+/// A request between brokers that is a list of rows, each of which has a row at the same place of the response.
 protocol BatchedRequest: KafkaRequest {
     associatedtype Row
     associatedtype Answer
@@ -44,13 +44,13 @@ final class BatchingLinks<Request: BatchedRequest> {
     private static var partitionsPerRequest: Int { 5_000 }
 
     private let view: ClusterView
-    private let writer: DecisionWriter
+    private let writer: PartitionWriter
     private let listeners: InterBrokerListeners
-    private lazy var loop = ShardLoop(writer.loop, view.context)
+    private lazy var loop = SocketClientLoop(writer.loop, view.context)
     private var links: [NodeID: Link] = [:]
     private var hasEnded = false
 
-    init(_ view: ClusterView, _ writer: DecisionWriter) {
+    init(_ view: ClusterView, _ writer: PartitionWriter) {
         (self.view, self.writer) = (view, writer)
         let configuration = view.context.configuration
         listeners = InterBrokerListeners(configuration)
@@ -64,7 +64,7 @@ final class BatchingLinks<Request: BatchedRequest> {
         link.queue.append(Question(row: row, partitionCount: partitionCount, then: then))
     }
 
-    /// Gives up brokers that have moved or were fenced, without waiting for their answers.
+    /// Gives up brokers that have moved or were fenced, without waiting for their responses.
     func brokersChanged() {
         for broker in links.keys.sorted() where links[broker]?.address != address(of: broker) {
             links.removeValue(forKey: broker)?.shut()

@@ -1,7 +1,7 @@
 import Bytes
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import MartletLogging
 import Partitions
 import Replication
@@ -41,11 +41,11 @@ final class MarkerSender {
     let links: BatchingLinks<WriteTxnMarkersRequest>
     private let markers: MarkerWriter
     private let topics: TopicTable
-    private let writer: DecisionWriter
+    private let writer: PartitionWriter
     private let log = Logger(label: "transaction")
     private var warnings = LogLimiter(interval: 10_000)
 
-    init(_ view: ClusterView, _ markers: MarkerWriter, _ topics: TopicTable, _ writer: DecisionWriter) {
+    init(_ view: ClusterView, _ markers: MarkerWriter, _ topics: TopicTable, _ writer: PartitionWriter) {
         (self.markers, self.topics, self.writer) = (markers, topics, writer)
         links = BatchingLinks(view, writer)
     }

@@ -1,10 +1,10 @@
 import Bytes
-import MartletCollections
 import Coordination
 import Files
 import GroupCoordinator
 import KafkaProtocol
 import LogStorage
+import MartletCollections
 import Metadata
 import Partitions
 import Replication
@@ -15,7 +15,7 @@ import TransactionCoordinator
 struct MarkerOrder: Sendable {
     let marker: TransactionMarker
     let version: TransactionVersion
-    /// Rises with each transaction of the producer. Given by another broker, which sends a marker again if the answer is
+    /// Rises with each transaction of the producer. Given by another broker, which sends a marker again if the response is
     /// late: with version 1 the first copy could then arrive in the next transaction.
     var decisionOffset: Int64?
     /// The only leader epoch in which the marker may be written: another leader would not know its copies.
@@ -26,16 +26,17 @@ struct MarkerOrder: Sendable {
 
 /// Writes markers into the partitions that this broker leads.
 final class MarkerWriter {
-    private let gate: TransactionGate
+    private let gate: VerificationGuard
     private let topics: TopicTable
     private let groups: CoordinatorRegistry<GroupMachine>
-    private let writer: DecisionWriter
+    private let writer: PartitionWriter
     private let peers: Peers<MarkerWriter>
     /// The newest committed marker of version 1 that came from another broker.
     private var written = RecentlyUsed<PartitionProducer, (coordinatorEpoch: Int32, decisionOffset: Int64)>(
         capacity: 98_304)
 
-    init(_ gate: TransactionGate, _ topics: TopicTable, _ coordinators: CoordinatorHost, _ peers: Peers<MarkerWriter>) {
+    init(_ gate: VerificationGuard, _ topics: TopicTable, _ coordinators: CoordinatorHost, _ peers: Peers<MarkerWriter>)
+    {
         (self.gate, self.topics, self.peers) = (gate, topics, peers)
         (groups, writer) = (coordinators.groups, coordinators.writer)
     }

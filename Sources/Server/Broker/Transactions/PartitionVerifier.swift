@@ -1,7 +1,7 @@
 import Bytes
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Partitions
 import TransactionCoordinator
 
@@ -20,10 +20,10 @@ final class PartitionVerifier {
     let links: BatchingLinks<AddPartitionsToTxnRequest>
     private let host: TransactionHost
     private let topics: TopicTable
-    private let writer: DecisionWriter
+    private let writer: PartitionWriter
     private var unasked: [TransactionClaim: [Waiter]] = [:]
 
-    init(_ view: ClusterView, _ host: TransactionHost, _ topics: TopicTable, _ writer: DecisionWriter) {
+    init(_ view: ClusterView, _ host: TransactionHost, _ topics: TopicTable, _ writer: PartitionWriter) {
         (self.host, self.topics, self.writer) = (host, topics, writer)
         links = BatchingLinks(view, writer)
     }

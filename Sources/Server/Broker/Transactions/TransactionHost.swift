@@ -1,7 +1,7 @@
 import Bytes
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import MartletLogging
 import Metadata
 import Partitions
@@ -15,9 +15,9 @@ final class TransactionHost {
     /// Has the markers of a prepared transaction written, and tells its coordinator when they are.
     var sendMarkers: (Name, Transaction, LocalCoordinator<TransactionMachine>) -> Void = { _, _, _ in }
     private(set) var counts = TransactionCounts()
-    private let loop: Shard
+    private let loop: EventLoop
     private let topics: TopicTable
-    private let proposals: Proposals
+    private let proposals: ControllerChannel
     private let peers: Peers<TransactionHost>
     private let log = Logger(label: "transaction")
     private var refusals = LogLimiter(interval: 10_000)
@@ -28,7 +28,7 @@ final class TransactionHost {
     }
 
     init(
-        _ rules: TransactionRules, _ host: PartitionHost, _ writer: DecisionWriter, _ proposals: Proposals,
+        _ rules: TransactionRules, _ host: PartitionHost, _ writer: PartitionWriter, _ proposals: ControllerChannel,
         _ peers: Peers<TransactionHost>
     ) {
         (self.rules, self.proposals, self.peers) = (rules, proposals, peers)
@@ -58,7 +58,7 @@ final class TransactionHost {
         peers.tell(0) { $0.loads.add(load) }
     }
 
-    private func heard(_ news: TransactionNews, of partition: Int32) {
+    private func heard(_ news: TransactionEvent, of partition: Int32) {
         switch news {
         case .markersDue(let id, let transaction):
             if transaction.state == .prepareCommit { counts.commits += 1 } else { counts.aborts += 1 }

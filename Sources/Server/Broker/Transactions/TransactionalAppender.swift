@@ -1,10 +1,10 @@
 import Bytes
-import MartletCollections
 import Coordination
 import GroupCoordinator
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import LogStorage
+import MartletCollections
 import Partitions
 import Records
 import Runtime
@@ -28,7 +28,7 @@ final class TransactionalAppender {
         }
     }
 
-    private let gate: TransactionGate
+    private let gate: VerificationGuard
     private let host: PartitionHost
     private let groups: CoordinatorRegistry<GroupMachine>
     private let peers: Peers<TransactionalAppender>
@@ -37,7 +37,7 @@ final class TransactionalAppender {
     private var awaitedSequences = RecentlyUsed<PartitionProducer, Int32>(capacity: 49_152)
 
     init(
-        _ gate: TransactionGate, _ host: PartitionHost, _ groups: CoordinatorRegistry<GroupMachine>,
+        _ gate: VerificationGuard, _ host: PartitionHost, _ groups: CoordinatorRegistry<GroupMachine>,
         _ peers: Peers<TransactionalAppender>
     ) {
         (self.gate, self.host, self.groups, self.peers) = (gate, host, groups, peers)
@@ -144,7 +144,7 @@ final class TransactionalAppender {
 
 extension ProducedPartition {
     /// Sets an error that clients of this version of Produce know.
-    fileprivate mutating func refuse(_ admission: TransactionGate.Admission, version: Int16) {
+    fileprivate mutating func refuse(_ admission: VerificationGuard.Admission, version: Int16) {
         switch admission {
         case .admitted: break
         case .refused(.transactionAbortable) where version < 11:

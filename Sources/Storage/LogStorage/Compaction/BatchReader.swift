@@ -21,7 +21,7 @@ struct BatchReader: ~Copyable {
     /// Bytes that were read from the file.
     private(set) var bytesRead = 0
 
-    init(_ segment: inout Segment, _ place: LogPlace, bufferSize: Int) throws(CompactionError) {
+    init(_ segment: inout Segment, _ place: LogLocation, bufferSize: Int) throws(CompactionError) {
         do {
             file = try segment.openLog(place)
         } catch .file(let error) {

@@ -5,7 +5,7 @@ import Records
 /// Writes the segment that replaces a group of others, in files with `.cleaned` names.
 struct CleanedSegment: ~Copyable {
     private(set) var segment: Segment
-    private let place: LogPlace
+    private let place: LogLocation
     private let indexInterval: Int
     private let file: any File
     private let bufferSize: Int
@@ -16,7 +16,7 @@ struct CleanedSegment: ~Copyable {
     private static let syncInterval = 8 << 20
 
     init(
-        baseOffset: Int64, createdAt: Int64, _ place: LogPlace, indexInterval: Int, bufferSize: Int
+        baseOffset: Int64, createdAt: Int64, _ place: LogLocation, indexInterval: Int, bufferSize: Int
     ) throws(FileError) {
         segment = Segment(baseOffset: baseOffset, createdAt: createdAt)
         self.place = place

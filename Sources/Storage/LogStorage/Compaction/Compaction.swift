@@ -14,7 +14,7 @@ public struct Compaction: Sendable {
     let abortedTransactions: [AbortedTransaction]
     let lastBatches: LastBatches
     let configuration: LogConfiguration
-    let place: LogPlace
+    let place: LogLocation
 
     /// The end of the last segment.
     var upTo: Int64 { segments.last?.nextOffset ?? firstDirtyOffset }

@@ -31,7 +31,7 @@ extension Log {
     /// - Parameters:
     ///   - lastStableOffset: every transaction below it is decided.
     ///   - now: milliseconds since 1970.
-    public func compactionNeed(lastStableOffset: Int64, now: Int64) -> Consulted<CompactionNeed> {
+    public func compactionNeed(lastStableOffset: Int64, now: Int64) -> LogQueryResult<CompactionNeed> {
         var need = CompactionNeed(
             firstDirtyOffset: firstDirtyOffset, upTo: logStartOffset,
             leastRatio: configuration.minCleanableDirtyRatio)
@@ -149,7 +149,7 @@ extension SegmentSet {
 }
 
 extension Segment {
-    fileprivate mutating func loadFirstTimestamp(_ place: LogPlace, _ mode: ReadMode) throws(ReadFailure) -> Int64? {
+    fileprivate mutating func loadFirstTimestamp(_ place: LogLocation, _ mode: ReadMode) throws(ReadFailure) -> Int64? {
         if firstTimestamp == nil {
             var walker = BatchWalker(
                 try openLog(place), mode, from: 0, to: writtenSize, expectedOffset: baseOffset)

@@ -9,7 +9,7 @@ public struct SegmentReplacement: Sendable {
     let segment: Segment
     /// The base offsets of the replaced segments, lowest first. The new segment has the first of them.
     let replaced: [Int64]
-    let place: LogPlace
+    let place: LogLocation
 
     public var baseOffset: Int64 { segment.baseOffset }
     /// Bytes of the compacted segment.
@@ -54,7 +54,7 @@ public struct SegmentReplacement: Sendable {
 
     /// Removes the files of a replacement that did not take place. The log file goes last and durably: while its
     /// `.cleaned` name exists, recovery does not use indexes named `.swap`.
-    static func remove(_ base: Int64, _ place: LogPlace) throws(FileError) {
+    static func remove(_ base: Int64, _ place: LogLocation) throws(FileError) {
         for kind in [LogFiles.Kind.offsetIndex, .timeIndex, .transactionIndex] {
             try place.fileSystem.removeIfPresent(place.path(base, kind, LogFiles.swapSuffix))
             try place.fileSystem.removeIfPresent(place.path(base, kind, LogFiles.cleanedSuffix))

@@ -91,7 +91,7 @@ extension FileSystem {
             try replace(path, with: bytes, sync: sync)
             return true
         } catch {
-            guard error.passes else { throw error }
+            guard error.isTransient else { throw error }
             try removeIfPresent(path + LogFiles.temporarySuffix)
             return false
         }

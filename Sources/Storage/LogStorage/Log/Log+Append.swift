@@ -97,7 +97,7 @@ extension Log {
             if let completed = producers.apply(header, marker: marker), completed.isAborted {
                 segments.active.abortedTransactions.append(AbortedTransaction(completed))
             }
-        } else if header.isCopyEnd {
+        } else if header.isMirrorEnd {
             staged[group].replacedProducers += producers.forgetAll()
         }
         staged[group].append(UnsafeRawBufferPointer(batch.bytes))

@@ -39,7 +39,7 @@ public struct SegmentDeletion: Sendable {
     let firstSegment: Int64
     /// The base offset of the active segment if its file must be created: its name is what keeps the end of the log.
     let emptySegment: Int64?
-    let place: LogPlace
+    let place: LogLocation
 
     /// Gives the files their `.deleted` names, the oldest segment first. Each change is durable before the next one, so
     /// that a power loss leaves no hole in the log. For the same reason the deletions of one log must be performed in
@@ -117,7 +117,7 @@ public struct SegmentDeletion: Sendable {
 extension Log {
     /// Compares the time indexes that `enforceRetention` relies on with the records: it never deletes a segment by time
     /// without that. To be called and awaited before it.
-    public func confirmTimes(now: Int64) -> Consulted<Void> {
+    public func confirmTimes(now: Int64) -> LogQueryResult<Void> {
         guard configuration.cleanupPolicy.contains(.delete), configuration.retentionMs >= 0,
             segments.segments.first?.isSealed == true
         else { return .answer(()) }

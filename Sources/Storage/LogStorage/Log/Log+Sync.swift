@@ -32,7 +32,7 @@ public struct LogSync: Sendable {
     /// The path of the active segment's transaction index. It is synced with a producer snapshot, since recovery does
     /// not rebuild what lies before the snapshot.
     let transactionIndex: String?
-    let place: LogPlace
+    let place: LogLocation
 
     /// The directory whose names have to be made durable as well.
     public var directory: String? {
@@ -103,20 +103,20 @@ struct SegmentSeal: Sendable {
     let indexWrites: [IndexWrite]
 
     /// Returns false if the disk has no room for the indexes, which then keep their old length.
-    func perform(_ place: LogPlace) throws(FileError) -> Bool {
+    func perform(_ place: LogLocation) throws(FileError) -> Bool {
         do {
             // Truncating a file to its own length releases the room reserved behind its end.
             try place.fileSystem.open(place.path(baseOffset, .log), .readWrite).truncate(to: size)
             for write in indexWrites { try write.perform(place.fileSystem) }
             return true
         } catch {
-            guard error.passes else { throw error }
+            guard error.isTransient else { throw error }
             for write in indexWrites { try write.takeBack(place.fileSystem) }
             return false
         }
     }
 
-    func sync(_ place: LogPlace) throws(FileError) {
+    func sync(_ place: LogLocation) throws(FileError) {
         for write in indexWrites { try place.fileSystem.open(write.path, .readWrite).sync() }
     }
 }

@@ -157,7 +157,7 @@ extension Log {
         }
         isDirectoryDirty = true
         revertStaged()
-        if !error.passes { fence(error) }
+        if !error.isTransient { fence(error) }
         return WriteFailure(error: error, revertedTo: logEndOffset, isFenced: failure != nil)
     }
 

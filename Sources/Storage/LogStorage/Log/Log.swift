@@ -1,6 +1,6 @@
 import Bytes
-import MartletCollections
 import Files
+import MartletCollections
 import Records
 
 /// The log of one partition: its segments, its producers and its leader epochs, owned by one shard.
@@ -85,7 +85,7 @@ public final class Log {
         cleanedOffset = recovered.cleanedOffset
     }
 
-    var place: LogPlace { segments.place }
+    var place: LogLocation { segments.place }
 
     /// Bytes of all segments, staged ones included.
     public var size: Int64 { segments.size }

@@ -73,10 +73,10 @@ public enum LogReadOutcome: Sendable {
     case corrupt(Range<Int64>)
 }
 
-/// The answer to a question that may need the disk.
-public enum Consulted<Value: Sendable>: Sendable {
+/// The response to a question that may need the disk.
+public enum LogQueryResult<Value: Sendable>: Sendable {
     case answer(Value)
-    /// The answer needs the disk: run the job on the blocking pool, then give its result to `Log.finish`.
+    /// The response needs the disk: run the job on the blocking pool, then give its result to `Log.finish`.
     case needsDisk(LogJob<Value>)
     case failed(FileError)
 }
@@ -123,7 +123,7 @@ extension Log {
     ///   - upTo: the offset at which readers of this kind have to stop (high watermark, last stable offset, log end).
     public func read(
         from offset: Int64, maximumBytes: Int, upTo: Int64, atLeastOneBatch: Bool = true
-    ) -> Consulted<LogReadOutcome> {
+    ) -> LogQueryResult<LogReadOutcome> {
         guard offset >= logStartOffset, offset <= logEndOffset else { return .answer(.offsetOutOfRange) }
         let request = ReadRequest(
             offset: offset, maximumBytes: max(maximumBytes, 0), upTo: min(upTo, writtenOffset),
@@ -138,7 +138,7 @@ extension Log {
     }
 
     /// An offset from which on the log has at least so many bytes; its start if it is smaller.
-    public func offset(bytesBeforeEnd bytes: Int64) -> Consulted<Int64> {
+    public func offset(bytesBeforeEnd bytes: Int64) -> LogQueryResult<Int64> {
         consult { [logStartOffset] (set, mode) throws(ReadFailure) in
             var missing = bytes
             for index in set.segments.indices.reversed() {
@@ -176,7 +176,7 @@ extension Log {
 
     /// Completes a question with the result of its job. Returns a new job if the log was cut meanwhile; while it is
     /// being truncated that is always so, and the caller had better wait for the end of that.
-    public func finish<Value>(_ result: LogJobResult<Value>) -> Consulted<Value> {
+    public func finish<Value>(_ result: LogJobResult<Value>) -> LogQueryResult<Value> {
         guard result.job.generation == generation else { return consult(result.job.query) }
         segments.absorb(result.segments)
         switch result.outcome {
@@ -185,7 +185,7 @@ extension Log {
         }
     }
 
-    func consult<Value>(_ query: @escaping LogJob<Value>.Query) -> Consulted<Value> {
+    func consult<Value>(_ query: @escaping LogJob<Value>.Query) -> LogQueryResult<Value> {
         do throws(ReadFailure) {
             if isTruncating { throw .needsDisk }
             return .answer(try query(&segments, .cached))
@@ -195,7 +195,9 @@ extension Log {
     }
 
     /// What becomes of a question that memory alone did not answer.
-    private func unanswered<Value>(_ failure: ReadFailure, _ query: @escaping LogJob<Value>.Query) -> Consulted<Value> {
+    private func unanswered<Value>(_ failure: ReadFailure, _ query: @escaping LogJob<Value>.Query) -> LogQueryResult<
+        Value
+    > {
         if case .file(let error) = failure { return .failed(error) }
         return .needsDisk(LogJob(segments: segments, query: query, generation: isTruncating ? nil : generation))
     }

@@ -18,7 +18,7 @@ public struct TimestampedOffset: Sendable, Equatable {
 
 extension Log {
     /// The first record from the log's start on whose timestamp is `timestamp` or later; nil if no written one is.
-    public func offset(forTimestamp timestamp: Int64) -> Consulted<TimestampedOffset?> {
+    public func offset(forTimestamp timestamp: Int64) -> LogQueryResult<TimestampedOffset?> {
         let (start, epochs) = (logStartOffset, epochs)
         return consult { (segments, mode) throws(ReadFailure) in
             try segments.first(atOrAfter: timestamp, from: start, epochs, mode)
@@ -26,7 +26,7 @@ extension Log {
     }
 
     /// The first record, from the log's start on, with the largest timestamp; nil if no record has a timestamp.
-    public func maxTimestampOffset() -> Consulted<TimestampedOffset?> {
+    public func maxTimestampOffset() -> LogQueryResult<TimestampedOffset?> {
         let (start, epochs) = (logStartOffset, epochs)
         return consult { (segments, mode) throws(ReadFailure) in
             guard let largest = try segments.maxTimestamp(from: start, mode) else { return nil }
@@ -36,7 +36,7 @@ extension Log {
 
     /// The timestamp of the first record from `offset` on that a reader of committed records gets; nil if there is no
     /// such record yet, or it has no timestamp.
-    public func timestamp(ofFirstFrom offset: Int64) -> Consulted<Int64?> {
+    public func timestamp(ofFirstFrom offset: Int64) -> LogQueryResult<Int64?> {
         let (start, stable) = (max(offset, logStartOffset), producers.firstUnstableOffset ?? .max)
         return consult { (segments, mode) throws(ReadFailure) in
             guard let found = try segments.firstUnabortedRecord(from: start, mode) else { return nil }
@@ -101,7 +101,7 @@ extension SegmentSet {
 
 extension Segment {
     fileprivate mutating func first(
-        atOrAfter timestamp: Int64, from start: Int64, _ place: LogPlace, _ mode: ReadMode
+        atOrAfter timestamp: Int64, from start: Int64, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> TimestampedOffset? {
         try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
             try segment.firstKnown(atOrAfter: timestamp, from: start, place, mode)
@@ -110,7 +110,7 @@ extension Segment {
 
     /// The largest timestamp of the records from `start` on, -1 where none has any.
     fileprivate mutating func maxTimestamp(
-        from start: Int64, _ place: LogPlace, _ mode: ReadMode
+        from start: Int64, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> Int64 {
         if start <= baseOffset { return maxTimestamp }
         return try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
@@ -119,7 +119,7 @@ extension Segment {
     }
 
     fileprivate mutating func firstRecord(
-        from offset: Int64, _ place: LogPlace, _ mode: ReadMode
+        from offset: Int64, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> DataRecord? {
         try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
             try segment.firstKnownRecord(from: offset, place, mode)
@@ -127,7 +127,7 @@ extension Segment {
     }
 
     private mutating func firstKnown(
-        atOrAfter timestamp: Int64, from start: Int64, _ place: LogPlace, _ mode: ReadMode
+        atOrAfter timestamp: Int64, from start: Int64, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> TimestampedOffset? {
         let from = max(start, try lowestOffset(atOrAfter: timestamp, place, mode))
         guard let first = try locate(from, place, mode) else { return nil }
@@ -150,7 +150,7 @@ extension Segment {
     /// A damaged entry may name a later batch that also has its timestamp. So the entry in front of it is compared with
     /// its batch too, and the search begins there.
     private mutating func lowestOffset(
-        atOrAfter timestamp: Int64, _ place: LogPlace, _ mode: ReadMode
+        atOrAfter timestamp: Int64, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> Int64 {
         let index = timeIndex
         let found = try index.floor({ () throws(ReadFailure) in try openTimeIndex(place) }, mode) {
@@ -169,7 +169,7 @@ extension Segment {
     }
 
     private mutating func firstKnownRecord(
-        from offset: Int64, _ place: LogPlace, _ mode: ReadMode
+        from offset: Int64, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> DataRecord? {
         guard let first = try locate(offset, place, mode) else { return nil }
         let file = try openLog(place)
@@ -190,7 +190,7 @@ extension Segment {
     /// Needed if the log starts inside this segment: the segment's largest timestamp may belong to a record before
     /// `start`.
     private mutating func maxKnownTimestamp(
-        from start: Int64, _ place: LogPlace, _ mode: ReadMode
+        from start: Int64, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> Int64 {
         guard let first = try locate(start, place, mode) else { return -1 }
         if let newest = try locate(maxTimestampOffset, place, mode)?.header, newest.baseOffset >= start,
@@ -243,7 +243,7 @@ extension SegmentSet {
 extension Segment {
     /// Compares `maxTimestamp` with the batches, once after each opening of the segment. After a clean stop it comes
     /// from the last entry of the time index, which may be damaged or missing.
-    mutating func confirmNewestTime(_ place: LogPlace, _ mode: ReadMode) throws(ReadFailure) {
+    mutating func confirmNewestTime(_ place: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
         if isNewestTimeConfirmed { return }
         if mode == .cached { throw .needsDisk }
         try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
@@ -253,7 +253,7 @@ extension Segment {
     }
 
     /// Throws `badIndex` if a batch in front of `limit` has a larger timestamp than the last entry, or the entry a wrong one.
-    mutating func confirmNewestTime(upTo limit: Int64, _ place: LogPlace, _ mode: ReadMode) throws(ReadFailure) {
+    mutating func confirmNewestTime(upTo limit: Int64, _ place: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
         var start = Start(position: 0, expectedOffset: baseOffset)
         if let last = timeIndex.last {
             try check(last, place, mode)
@@ -271,7 +271,7 @@ extension Segment {
     }
 
     /// Throws `badIndex` unless a batch ends where the entry says and has the largest timestamp that it says.
-    mutating func check(_ entry: TimeIndexEntry, _ place: LogPlace, _ mode: ReadMode) throws(ReadFailure) {
+    mutating func check(_ entry: TimeIndexEntry, _ place: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
         let offset = baseOffset + Int64(entry.relativeOffset)
         if damage.contains(where: { $0.offsets.contains(offset) }) { return }
         // The batch is staged and not written yet.

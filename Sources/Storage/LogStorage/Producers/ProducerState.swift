@@ -1,5 +1,5 @@
-import MartletCollections
 import Files
+import MartletCollections
 import Records
 
 /// The producers of one log and their transactions.

@@ -23,7 +23,7 @@ struct LogInventory {
     /// Base offsets of incomplete replacement segments, with `.cleaned` names.
     private var unfinished: Set<Int64> = []
 
-    init(_ place: LogPlace) throws(ReadFailure) {
+    init(_ place: LogLocation) throws(ReadFailure) {
         do {
             for name in try place.fileSystem.list(place.directory) { add(name) }
         } catch {

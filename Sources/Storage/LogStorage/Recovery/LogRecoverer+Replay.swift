@@ -218,7 +218,7 @@ extension LogRecoverer {
         _ header: RecordBatchHeader, at position: Int64, _ file: any File, _ index: Int
     ) throws(ReadFailure) {
         epochs.assign(LeaderEpoch(header.partitionLeaderEpoch), startOffset: header.baseOffset)
-        if header.isCopyEnd { _ = producers.forgetAll() }
+        if header.isMirrorEnd { _ = producers.forgetAll() }
         guard header.hasProducerId, !PlantedBug.producersNotRestored.isOn else { return }
         var marker: EndTransactionMarker?
         if header.attributes.isControl {
@@ -272,7 +272,7 @@ extension Segment {
     /// Keeps the index entries of batches that end before `offset`. Reading then begins at the last of these batches.
     /// Throws `badIndex` if an entry is damaged.
     fileprivate mutating func keepIndexes(
-        endingBefore offset: Int64, isClean: Bool, _ place: LogPlace
+        endingBefore offset: Int64, isClean: Bool, _ place: LogLocation
     ) throws(ReadFailure) -> Start {
         let base = baseOffset
         if isClean, offsetIndex.last.map({ base + Int64($0.relativeOffset) < offset }) ?? true {
@@ -302,7 +302,7 @@ extension Segment {
     }
 
     /// After a clean stop the index files are complete, and only the batches behind the last entry have to be read.
-    private mutating func keepWholeIndexes(_ place: LogPlace) throws(ReadFailure) -> Start {
+    private mutating func keepWholeIndexes(_ place: LogLocation) throws(ReadFailure) -> Start {
         bytesSinceIndexEntry = 0
         let start = try start(place, .blocking) { _, _ in true }
         try confirmNewestTime(upTo: start.position, place, .blocking)

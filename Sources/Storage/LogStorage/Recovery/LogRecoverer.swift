@@ -20,7 +20,7 @@ struct CheckpointedStart {
 ///    batch.
 /// 5. Write the indexes and small files, and sync them.
 struct LogRecoverer {
-    let place: LogPlace
+    let place: LogLocation
     let configuration: LogConfiguration
     let now: Int64
     var events: [LogEvent] = []
@@ -59,7 +59,7 @@ struct LogRecoverer {
     let wasCleanShutdown: Bool
 
     init(
-        place: LogPlace, configuration: LogConfiguration, now: Int64, wasCleanShutdown: Bool, events: [LogEvent] = []
+        place: LogLocation, configuration: LogConfiguration, now: Int64, wasCleanShutdown: Bool, events: [LogEvent] = []
     ) {
         self.place = place
         self.configuration = configuration

@@ -14,7 +14,7 @@ public enum LogRecovery {
         directory: String, fileSystem: any FileSystem, configuration: LogConfiguration, wasCleanShutdown: Bool,
         recoveryPoint: Int64?, logStartOffset: Int64?, isStartKnown: Bool = true, now: Int64
     ) throws(FileError) -> RecoveredLog {
-        let place = LogPlace(directory: directory, fileSystem: fileSystem)
+        let place = LogLocation(directory: directory, fileSystem: fileSystem)
         let start = CheckpointedStart(offset: logStartOffset, isKnown: isStartKnown)
         var recoverer = LogRecoverer(
             place: place, configuration: configuration, now: now, wasCleanShutdown: wasCleanShutdown)

@@ -13,14 +13,14 @@ extension Segment {
 
     /// The first batch that ends at or after `offset`; nil if the written part has none.
     mutating func locate(
-        _ offset: Int64, _ place: LogPlace, _ mode: ReadMode
+        _ offset: Int64, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> (position: Int64, header: RecordBatchHeader)? {
         try search(offset, place, mode).found
     }
 
     /// What `locate` finds, and the position of the batch in front of it; nil if that one was not read.
     mutating func search(
-        _ offset: Int64, _ place: LogPlace, _ mode: ReadMode
+        _ offset: Int64, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> (found: (position: Int64, header: RecordBatchHeader)?, before: Int64?) {
         let file = try openLog(place)
         let start = try start(place, mode) { entry, base in base + Int64(entry.relativeOffset) <= offset }
@@ -47,7 +47,7 @@ extension Segment {
     /// behind which no offset is lower than `expectedOffset`. If the first batch reaches past `limit`, its end is
     /// returned as well.
     mutating func boundary(
-        atOrBefore limit: Int64, from start: Int64, expectedOffset: Int64, _ place: LogPlace, _ mode: ReadMode
+        atOrBefore limit: Int64, from start: Int64, expectedOffset: Int64, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> (position: Int64, nextOffset: Int64, firstBatchEnd: Int64?) {
         let file = try openLog(place)
         let nearest = try self.start(place, mode) { entry, _ in Int64(entry.position) <= limit }
@@ -72,7 +72,7 @@ extension Segment {
     /// The batch of the last index entry that satisfies `isBelow`, or the first batch of the segment. Throws `badIndex`
     /// unless the batch at the entry's position ends with the entry's offset.
     mutating func start(
-        _ place: LogPlace, _ mode: ReadMode, where isBelow: (OffsetIndexEntry, _ base: Int64) -> Bool
+        _ place: LogLocation, _ mode: ReadMode, where isBelow: (OffsetIndexEntry, _ base: Int64) -> Bool
     ) throws(ReadFailure) -> Start {
         let base = baseOffset
         let origin = Start(position: 0, expectedOffset: base)

@@ -27,7 +27,7 @@ enum SegmentRead {
 extension Segment {
     /// Plans a read of whole batches, of which all checksums have been compared.
     mutating func read(
-        _ request: ReadRequest, hints: PositionHints, _ place: LogPlace, _ mode: ReadMode
+        _ request: ReadRequest, hints: PositionHints, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> SegmentRead {
         try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
             try segment.readKnown(request, hints, place, mode)
@@ -35,7 +35,7 @@ extension Segment {
     }
 
     private mutating func readKnown(
-        _ request: ReadRequest, _ hints: PositionHints, _ place: LogPlace, _ mode: ReadMode
+        _ request: ReadRequest, _ hints: PositionHints, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> SegmentRead {
         if let range = damage.first(where: { $0.offsets.contains(request.offset) }) { return .damaged(range.offsets) }
         guard let found = try find(request.offset, hints, request.epochs, place, mode) else { return .none }
@@ -83,7 +83,7 @@ extension Segment {
 
     /// The header of the batch that begins at a place, if it is the expected one; nil if a walk has to find out.
     private mutating func header(
-        of place: Start, endingBy bound: Int64, _ files: LogPlace, _ mode: ReadMode
+        of place: Start, endingBy bound: Int64, _ files: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> RecordBatchHeader? {
         let file = try openLog(files)
         return try withUnsafeTemporaryAllocation(
@@ -103,7 +103,7 @@ extension Segment {
     /// If no batch contains the offset, the batch in front of the gap may have a damaged last offset: so its checksum
     /// is compared.
     private mutating func find(
-        _ offset: Int64, _ hints: PositionHints, _ epochs: LeaderEpochCache, _ place: LogPlace, _ mode: ReadMode
+        _ offset: Int64, _ hints: PositionHints, _ epochs: LeaderEpochCache, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> Start? {
         if offset <= baseOffset {
             return Start(position: start(of: baseOffset, at: 0), expectedOffset: baseOffset)

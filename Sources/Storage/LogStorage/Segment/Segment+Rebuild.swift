@@ -5,7 +5,7 @@ extension Segment {
     /// Calls `body` until it succeeds. When it meets damage, the damaged range is recorded, so that the next call skips it;
     /// when an index does not fit the log, the indexes are rebuilt. Both need the disk.
     mutating func repairingAsNeeded<Value>(
-        _ place: LogPlace, _ mode: ReadMode, _ body: (inout Segment) throws(ReadFailure) -> Value
+        _ place: LogLocation, _ mode: ReadMode, _ body: (inout Segment) throws(ReadFailure) -> Value
     ) throws(ReadFailure) -> Value {
         while true {
             do {
@@ -22,7 +22,7 @@ extension Segment {
 
     /// Rebuilds the indexes from the log file. The indexes of the active segment are only dropped from this copy, since
     /// the log appends to them meanwhile.
-    mutating func rebuildIndexes(_ place: LogPlace, indexInterval: Int = 4096) throws(ReadFailure) {
+    mutating func rebuildIndexes(_ place: LogLocation, indexInterval: Int = 4096) throws(ReadFailure) {
         closeIndexes()
         offsetIndex = SparseIndex()
         timeIndex = SparseIndex()
@@ -51,7 +51,7 @@ extension Segment {
     }
 
     private mutating func walk(
-        _ place: LogPlace, into fresh: inout Segment, _ indexInterval: Int
+        _ place: LogLocation, into fresh: inout Segment, _ indexInterval: Int
     ) throws(ReadFailure) {
         var walker = BatchWalker(
             try openLog(place), .blocking, from: 0, to: writtenSize, expectedOffset: baseOffset,
@@ -62,7 +62,7 @@ extension Segment {
     }
 
     /// Brings the index files to exactly what memory says.
-    mutating func storeIndexes(_ place: LogPlace) throws(FileError) {
+    mutating func storeIndexes(_ place: LogLocation) throws(FileError) {
         for write in indexWrites(place) { try write.perform(place.fileSystem) }
         offsetIndex.stored(offsetIndex.pending.count)
         timeIndex.stored(timeIndex.pending.count)
@@ -76,7 +76,7 @@ extension Segment {
     }
 
     /// What is still to be written into the transaction index, which is cut to its exact length as well.
-    func transactionIndexWrite(_ place: LogPlace) -> IndexWrite {
+    func transactionIndexWrite(_ place: LogLocation) -> IndexWrite {
         IndexWrite(
             path: place.path(baseOffset, .transactionIndex),
             position: Int64(storedAbortedTransactions * AbortedTransaction.size),
@@ -84,7 +84,7 @@ extension Segment {
     }
 
     /// What is still to be written into the index files, each of which is cut to its exact length as well.
-    func indexWrites(_ place: LogPlace) -> [IndexWrite] {
+    func indexWrites(_ place: LogLocation) -> [IndexWrite] {
         var writes = [
             IndexWrite(
                 path: place.path(baseOffset, .offsetIndex), position: offsetIndex.storedSize,

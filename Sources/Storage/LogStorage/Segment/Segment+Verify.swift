@@ -10,7 +10,7 @@ extension Segment {
     /// Compares the checksums of all batches in the range that were not compared yet, and their leader epochs, which
     /// the checksums do not cover. Throws `damaged` at the first bad batch.
     mutating func verify(
-        _ positions: Range<Int64>, _ epochs: LeaderEpochCache, _ place: LogPlace, _ mode: ReadMode
+        _ positions: Range<Int64>, _ epochs: LeaderEpochCache, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) {
         let blocks = verified.missing(in: positions)
         if blocks.isEmpty { return }
@@ -22,7 +22,7 @@ extension Segment {
     }
 
     private mutating func verify(
-        _ block: Int64, _ epochs: LeaderEpochCache, _ place: LogPlace, _ mode: ReadMode
+        _ block: Int64, _ epochs: LeaderEpochCache, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) {
         let first = block * VerifiedBlocks.blockSize
         let end = min(first + VerifiedBlocks.blockSize, verified.end)
@@ -48,7 +48,7 @@ extension Segment {
     ///   - end: the end of the offsets that are damaged if no batch follows; nil is the segment's end.
     @discardableResult
     mutating func examineDamage(
-        at position: Int64, expectedOffset: Int64, limit: Int64? = nil, end: Int64? = nil, _ place: LogPlace
+        at position: Int64, expectedOffset: Int64, limit: Int64? = nil, end: Int64? = nil, _ place: LogLocation
     ) throws(ReadFailure) -> DamagedRange {
         let (limit, end) = (limit ?? nextOffset, end ?? nextOffset)
         let file = try openLog(place)

@@ -161,21 +161,21 @@ extension Segment {
         timeIndexFile = nil
     }
 
-    mutating func openLog(_ place: LogPlace) throws(ReadFailure) -> any File {
+    mutating func openLog(_ place: LogLocation) throws(ReadFailure) -> any File {
         if let log { return log }
         let file = try place.open(baseOffset, .log, .readWrite)
         log = file
         return file
     }
 
-    mutating func openOffsetIndex(_ place: LogPlace) throws(ReadFailure) -> any File {
+    mutating func openOffsetIndex(_ place: LogLocation) throws(ReadFailure) -> any File {
         if let offsetIndexFile { return offsetIndexFile }
         let file = try place.open(baseOffset, .offsetIndex, .readWrite)
         offsetIndexFile = file
         return file
     }
 
-    mutating func openTimeIndex(_ place: LogPlace) throws(ReadFailure) -> any File {
+    mutating func openTimeIndex(_ place: LogLocation) throws(ReadFailure) -> any File {
         if let timeIndexFile { return timeIndexFile }
         let file = try place.open(baseOffset, .timeIndex, .readWrite)
         timeIndexFile = file
@@ -184,7 +184,7 @@ extension Segment {
 }
 
 /// Where a log's files are.
-struct LogPlace: Sendable {
+struct LogLocation: Sendable {
     let directory: String
     let fileSystem: any FileSystem
 

@@ -4,7 +4,7 @@ import Files
 ///
 /// A value: a copy of it answers questions on the blocking pool while the log changes its own.
 struct SegmentSet: Sendable {
-    let place: LogPlace
+    let place: LogLocation
     var segments: [Segment]
     var hints = PositionHints()
 

@@ -8,7 +8,7 @@ extension Log {
     }
 
     /// Finds the place at which the log has to be cut so that no record from `offset` on remains.
-    public func cut(before offset: Int64) -> Consulted<LogCut> {
+    public func cut(before offset: Int64) -> LogQueryResult<LogCut> {
         consult { (segments, mode) throws(ReadFailure) in try segments.cut(before: offset, mode) }
     }
 

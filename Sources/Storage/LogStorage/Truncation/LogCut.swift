@@ -29,7 +29,7 @@ extension SegmentSet {
 extension Segment {
     /// Where the last batch ends that lies wholly before `offset`, and the offset that follows it.
     fileprivate mutating func end(
-        before offset: Int64, _ place: LogPlace, _ mode: ReadMode
+        before offset: Int64, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> (position: Int64, nextOffset: Int64) {
         var start = try start(place, mode) { entry, base in base + Int64(entry.relativeOffset) < offset }
         if damage.contains(where: { $0.positions.contains(start.position) }) {

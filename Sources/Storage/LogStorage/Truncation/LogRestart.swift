@@ -10,7 +10,7 @@ import Files
 /// recovery performs the restart; otherwise no file was touched, and the old log stays.
 struct LogRestart: Sendable {
     let offset: Int64
-    let place: LogPlace
+    let place: LogLocation
 
     private var marker: String { LogFiles.restartPath(place.directory, offset) }
 

@@ -15,7 +15,7 @@ public struct LogTruncation: Sendable {
     }
 
     let change: Change
-    let place: LogPlace
+    let place: LogLocation
     let configuration: LogConfiguration
     /// Everything below this offset is durable.
     let recoveryPoint: Int64
@@ -82,7 +82,7 @@ public struct LogTruncation: Sendable {
 
 extension RecoveredLog {
     /// A log without records.
-    init(emptyAt offset: Int64, _ place: LogPlace, _ configuration: LogConfiguration, now: Int64) {
+    init(emptyAt offset: Int64, _ place: LogLocation, _ configuration: LogConfiguration, now: Int64) {
         self.init(
             configuration: configuration, logStartOffset: offset, logEndOffset: offset, syncedOffset: offset,
             events: [], segments: SegmentSet(place: place, segments: [Segment(baseOffset: offset, createdAt: now)]),

@@ -7,7 +7,7 @@ import Records
 /// The new file has a temporary name, which recovery removes, until `Log.beginReplacement` has it take the place of the old one.
 /// So the log never has less than before, wherever a crash interrupts this.
 public struct SegmentRepair: Sendable {
-    private let place: LogPlace
+    private let place: LogLocation
     let baseOffset: Int64
     private let damage: DamagedRange
     private let epochs: LeaderEpochCache

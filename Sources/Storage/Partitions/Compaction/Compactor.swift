@@ -1,8 +1,8 @@
 import Bytes
-import MartletConfiguration
 import DiskScheduler
 import Files
 import LogStorage
+import MartletConfiguration
 import MartletLogging
 import Metadata
 import Replication
@@ -204,7 +204,7 @@ final class Compactor {
             metadata["ms"] = .init(duration.milliseconds)
             resources.log.info("compacted", metadata: metadata)
         case .failure(.cancelled): break
-        case .failure(.file(let error)) where error.passes:
+        case .failure(.file(let error)) where error.isTransient:
             metadata["error"] = "\(error)"
             resources.log.warning("a log was not compacted: it will be tried again", metadata: metadata)
         case .failure(let error):

@@ -9,7 +9,7 @@ struct DirectoryNames {
     struct Claim {
         let name: NameClaim
         /// Hears of the claim when it has to wait.
-        let claimant: Mailbox<ClaimAnswer>
+        let claimant: Mailbox<ClaimResult>
     }
 
     private var holders: [TopicPartition: UUID]

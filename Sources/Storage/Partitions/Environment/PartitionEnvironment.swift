@@ -14,7 +14,7 @@ public struct PartitionEnvironment: Sendable {
     public let pool: BlockingPool
     public let compaction: CompactionShare
     /// Moves between log directories (`replica.alter.log.dirs.io.max.bytes.per.second`).
-    public let movePace = CopyPace()
+    public let movePace = ReplicationPace()
     public let replicationPaces = ReplicationPaces()
     /// Log directories in the order of the configuration; `syncThreads` has one for each.
     public let directories: [BrokerDirectory]

@@ -17,7 +17,7 @@ public protocol PartitionEvents: AnyObject {
     /// A batch of this shard's connection was staged or refused later, or by another shard. Where it was staged,
     /// `acknowledged` follows.
     ///
-    /// - Parameter isAnswered: whether the request has an answer in which the outcome can be told.
+    /// - Parameter isAnswered: whether the request has a response in which the outcome can be told.
     func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, isAnswered: Bool)
     /// Partitions that this broker leads are to have other in-sync replicas. `ReplicaRoles.proposalsEnded` must follow.
     func propose(_ changes: [InSyncProposal])

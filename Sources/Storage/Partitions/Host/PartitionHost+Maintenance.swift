@@ -1,13 +1,13 @@
 import Bytes
-import MartletConfiguration
 import DiskScheduler
 import KafkaProtocol
 import LogStorage
+import MartletConfiguration
 import Runtime
 
 /// Work that no request asks for, and the end of it.
 extension PartitionHost {
-    /// How often the keepers of the log directories are told where the logs stand, at most.
+    /// How often the managers of the log directories are told where the logs stand, at most.
     private static let checkpointInterval = Interval.milliseconds(200)
 
     public func startMaintenance() {

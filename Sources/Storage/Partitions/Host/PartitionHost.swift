@@ -1,9 +1,9 @@
 public import Bytes
-import MartletConfiguration
 public import DiskScheduler
 import Files
 import KafkaProtocol
 import LogStorage
+import MartletConfiguration
 import Replication
 public import Runtime
 
@@ -28,14 +28,14 @@ public final class PartitionHost {
     ///   - keepers: one for each log directory.
     ///   - series: which topics have metrics of their own.
     public init(
-        loop: Shard, environment: PartitionEnvironment, configuration: LiveConfiguration,
-        keepers: [DirectoryKeeper],
+        loop: EventLoop, environment: PartitionEnvironment, configuration: LiveConfiguration,
+        directoryManagers: [LogDirectoryManager],
         peers: Peers<PartitionHost>, series: TopicSeries
     ) {
         self.peers = peers
         self.series = series
         resources = PartitionResources(
-            loop: loop, environment: environment, configuration: configuration, keepers: keepers)
+            loop: loop, environment: environment, configuration: configuration, directoryManagers: directoryManagers)
         topics = TopicTable(nodeID: environment.nodeID, shard: peers.index)
         roster = PartitionRoster(directoryCount: environment.directories.count)
         compactor = Compactor(resources, topics, peers.map { $0.topics })

@@ -1,6 +1,6 @@
 import Bytes
-import MartletConfiguration
 import DiskScheduler
+import MartletConfiguration
 import MartletLogging
 import Metadata
 import Replication

@@ -1,7 +1,7 @@
 public import Bytes
-import MartletConfiguration
 import Files
 import LogStorage
+import MartletConfiguration
 import MartletLogging
 import Metadata
 public import Replication
@@ -56,7 +56,7 @@ public final class ReplicaRoles {
     /// added cannot trust what it copied in an earlier leader epoch: it may have been unassigned in between, and another leader may
     /// have removed more than the one that it copied from.
     ///
-    /// The answer is true only before the first fetch of an epoch, when no leader can have proposed the replica as in sync.
+    /// The response is true only before the first fetch of an epoch, when no leader can have proposed the replica as in sync.
     private func mayHaveMissedDeletions(_ hosted: HostedPartition) -> Bool {
         guard hosted.log.isCompacted, hosted.log.logEndOffset > 0, !PlantedBug.returningReplicaKeepsLog.isOn,
             let route = topics[hosted.topicID]?.route(hosted.id.partition)

@@ -13,7 +13,7 @@ final class PartitionMove {
     let source: HostedPartition
     let target: DirectoryIndex
     var state = State.copying
-    var copy: LogCopy
+    var copy: FutureLog
     /// How often the copy has caught up with what there was when the pass began.
     var passes = 0
     /// Bytes that the pass has copied so far.
@@ -24,7 +24,7 @@ final class PartitionMove {
     /// Whether the log was truncated since the copy was begun, which may have records that are gone.
     var isOutdated: Bool { source.interruptions.truncations != truncations }
 
-    init(_ source: HostedPartition, target: DirectoryIndex, copy: LogCopy) {
+    init(_ source: HostedPartition, target: DirectoryIndex, copy: FutureLog) {
         self.source = source
         self.target = target
         self.copy = copy

@@ -1,9 +1,9 @@
 import Bytes
-import MartletConfiguration
 import DiskScheduler
 import Files
 import KafkaProtocol
 import LogStorage
+import MartletConfiguration
 import MartletLogging
 import Replication
 import Runtime
@@ -49,7 +49,8 @@ final class PartitionMover {
         guard target != source.directory else { return .none }
         let copy = directories[place].directory.futurePath(of: source.id, token: .random(using: &random))
         let move = PartitionMove(
-            source, target: target, copy: LogCopy(of: source.log.directory, to: copy, resources.environment.fileSystem))
+            source, target: target,
+            copy: FutureLog(of: source.log.directory, to: copy, resources.environment.fileSystem))
         moves[key] = move
         source.interruptions.move = .copying
         resources.log.info("moving partition", metadata: ["partition": "\(source.id)", "to": "\(path)"])
@@ -168,7 +169,7 @@ final class PartitionMover {
             guard isFree else { return reopen(move, because: FileError("rename", "\(move.id)", code: 17)) }
             storeCheckpoint(move)
         }
-        resources.keeper(of: move.target).mailbox.post(.claimNow(partition.name, reply: answers))
+        resources.directoryManager(of: move.target).mailbox.post(.claimNow(partition.name, reply: answers))
     }
 
     /// What the copy has to be opened by is durable before the copy counts.
@@ -207,7 +208,7 @@ final class PartitionMover {
 
     private func release(_ move: PartitionMove, in directory: DirectoryIndex) {
         let name = NameClaim(id: move.id, topicID: move.source.topicID)
-        resources.keeper(of: directory).mailbox.post(.release([name]))
+        resources.directoryManager(of: directory).mailbox.post(.release([name]))
     }
 
     private func reopen(_ move: PartitionMove, because error: FileError) {
@@ -262,13 +263,13 @@ final class PartitionMover {
         }
     }
 
-    private func remove(_ copy: LogCopy) { resources.runOnPool({ try? copy.abandon() }, then: { _ in }) }
+    private func remove(_ copy: FutureLog) { resources.runOnPool({ try? copy.abandon() }, then: { _ in }) }
 }
 
-extension LogCopy {
+extension FutureLog {
     fileprivate func advanced(
         to position: Position, atMost limit: Int64
-    ) -> Result<(copy: LogCopy, bytes: Int64), FileError> {
+    ) -> Result<(copy: FutureLog, bytes: Int64), FileError> {
         var copy = self
         do throws(FileError) {
             let bytes = try copy.pass(to: position, atMost: limit)
@@ -278,7 +279,7 @@ extension LogCopy {
         }
     }
 
-    fileprivate func finished(after sync: LogSync?) -> Result<LogCopy, FileError> {
+    fileprivate func finished(after sync: LogSync?) -> Result<FutureLog, FileError> {
         var copy = self
         do throws(FileError) {
             // Without room for the small files the log could not be opened as it is.

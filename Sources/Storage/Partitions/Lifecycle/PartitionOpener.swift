@@ -1,8 +1,8 @@
 import Bytes
-import MartletConfiguration
 import DiskScheduler
 import Files
 import LogStorage
+import MartletConfiguration
 import MartletLogging
 import Replication
 import Runtime
@@ -26,7 +26,7 @@ final class PartitionOpener {
     private var jobs = 0
     private var isStopped = false
     /// Tells which names are free.
-    private lazy var answers = resources.loop.makeMailbox(of: ClaimAnswer.self) { [unowned self] in answered($0) }
+    private lazy var answers = resources.loop.makeMailbox(of: ClaimResult.self) { [unowned self] in answered($0) }
 
     init(_ resources: PartitionResources, _ topics: TopicTable, _ roster: PartitionRoster) {
         self.resources = resources
@@ -52,7 +52,7 @@ final class PartitionOpener {
             }
         }
         for (directory, claims) in claims {
-            resources.keeper(of: directory).mailbox.post(.claim(claims, reply: answers))
+            resources.directoryManager(of: directory).mailbox.post(.claim(claims, reply: answers))
         }
         openMore()
     }
@@ -74,7 +74,7 @@ final class PartitionOpener {
 
     // MARK: Names
 
-    private func answered(_ answer: ClaimAnswer) {
+    private func answered(_ answer: ClaimResult) {
         switch answer {
         case .granted(let names): for name in names { granted(name) }
         case .delayed(let names): for name in names { delayed(name) }
@@ -137,7 +137,7 @@ final class PartitionOpener {
     func open(_ opening: LogOpening, then: @escaping () -> Void) {
         let (environment, now) = (resources.environment, resources.loop.wallClockMs)
         resources.runOnPool({ opening.run(environment, now: now) }) { [self] log in
-            if case .failure(let error) = log.outcome, error.passes, roster[log.key]?.isDeleted == false {
+            if case .failure(let error) = log.outcome, error.isTransient, roster[log.key]?.isDeleted == false {
                 // What was copied is whole, so that the log must not be recovered as the start knew it.
                 topics[log.key.topicID]?.partitions[Int(log.key.partition)].isOffline = true
                 resources.loop.schedule(after: PartitionOpener.retryInterval) { [weak self] in
@@ -198,7 +198,7 @@ final class PartitionOpener {
                 ])
         }
         goOffline(partition)
-        guard error.passes, !partition.isDeleted else { return }
+        guard error.isTransient, !partition.isDeleted else { return }
         if error.isOutOfSpace { resources.makeRoom(in: partition.directory) }
         resources.loop.schedule(after: PartitionOpener.retryInterval) { [weak self] in
             guard let self, partition.state == .offline, !partition.isDeleted else { return }

@@ -72,7 +72,7 @@ final class PartitionRemover {
             renames[partition.directory, default: []].append(removal)
             renameMore(in: partition.directory)
         case .done:
-            resources.keeper(of: partition.directory).mailbox.post(.release([partition.name]))
+            resources.directoryManager(of: partition.directory).mailbox.post(.release([partition.name]))
             end(partition)
         }
     }
@@ -96,7 +96,7 @@ final class PartitionRemover {
         resources.runOnPool({ directory.putOutOfUse(names) }) { [self] outcomes in
             isRenaming.remove(place)
             for (removal, outcome) in zip(removals, outcomes) { removeLater(removal, outcome, in: directory) }
-            resources.keeper(of: place).mailbox.post(.release(names.map(\.name)))
+            resources.directoryManager(of: place).mailbox.post(.release(names.map(\.name)))
             for removal in removals { end(removal.partition) }
             renameMore(in: place)
         }
@@ -110,7 +110,7 @@ final class PartitionRemover {
         case .success(nil): break
         case .success(let path?):
             let delay = Interval.milliseconds(removal.hosted?.rules.log.fileDeleteDelayMs ?? 0)
-            resources.keeper(of: partition.directory).mailbox.post(
+            resources.directoryManager(of: partition.directory).mailbox.post(
                 .removeLater(delay) { FileError.caught { () throws(FileError) in try directory.removeDeleted(path) } })
         case .failure(let error):
             resources.log.warning(

@@ -4,14 +4,14 @@ public import KafkaProtocol
 public import LogStorage
 public import Replication
 
-/// What a fetch says about one partition. Its records stay where they are until the answer is written.
+/// What a fetch says about one partition. Its records stay where they are until the response is written.
 public struct FetchedPartition: Sendable {
     /// An error, or the partition's offsets.
     public var header: FetchResponsePartition
     public private(set) var records: FetchedRecords?
     /// The size of the records.
     public private(set) var byteCount = 0
-    /// Whether there was something to read, but no room for it in the answer.
+    /// Whether there was something to read, but no room for it in the response.
     public private(set) var wasLeftOut = false
     /// Where the reader's feed ended; -1 with an error.
     public private(set) var readableEnd: Int64 = -1
@@ -30,12 +30,12 @@ public struct FetchedPartition: Sendable {
         header = FetchResponsePartition(index: index, errorCode: error)
     }
 
-    /// The answer for a partition that was not even looked at: Kafka gives these an empty list where others have null.
+    /// The response for a partition that was not even looked at: Kafka gives these an empty list where others have null.
     public init(index: Int32, unread error: ErrorCode) {
         header = FetchResponsePartition(index: index, errorCode: error, abortedTransactions: [])
     }
 
-    /// Drops the records, because the answer has no room for them.
+    /// Drops the records, because the response has no room for them.
     public mutating func leaveOut() {
         records = nil
         byteCount = 0

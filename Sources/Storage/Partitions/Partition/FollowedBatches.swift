@@ -1,6 +1,6 @@
-import MartletCollections
 import Files
 import LogStorage
+import MartletCollections
 
 /// Those who wait until what a follower has appended is durable.
 final class FollowedBatches {

@@ -1,9 +1,9 @@
 public import Bytes
-import MartletConfiguration
 import DiskScheduler
 import Files
 public import KafkaProtocol
 public import LogStorage
+import MartletConfiguration
 import MartletLogging
 public import Replication
 import Runtime
@@ -26,7 +26,7 @@ public final class HostedPartition {
     let following = FollowedBatches()
     /// What was let go of the log's beginning.
     var beginning: LogBeginning
-    var interruptions = Interruptions()
+    var interruptions = PartitionStatus()
 
     init(
         _ replica: Partition, directory: DirectoryIndex, rules: PartitionRules, metrics: TopicMetrics,
@@ -55,7 +55,7 @@ public final class HostedPartition {
     }
 
     /// Follows a question to the log to its end: on the blocking pool where the disk has to be waited for.
-    public func consult<Value>(_ question: Consulted<Value>, then: @escaping (Result<Value, FileError>) -> Void) {
+    public func consult<Value>(_ question: LogQueryResult<Value>, then: @escaping (Result<Value, FileError>) -> Void) {
         switch question {
         case .answer(let value): then(.success(value))
         case .failed(let error): then(.failure(error))
@@ -126,7 +126,7 @@ public final class HostedPartition {
 
 extension HostedPartition: DiskClient {
     /// From this size on, records that are read go from the file to the socket by the kernel, without a copy; below it a read into
-    /// the answer is cheaper than a call of its own.
+    /// the response is cheaper than a call of its own.
     public static let fileThreshold = 32 << 10
 
     public var keepsWrites: Bool { tail.isWanted && log.nextWriteBytes < HostedPartition.fileThreshold }

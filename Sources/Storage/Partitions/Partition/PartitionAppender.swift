@@ -48,7 +48,7 @@ public struct PartitionAppender {
         if hosted.interruptions.isIsolated || options.acks == -1 && !hosted.replica.hasEnoughInSyncReplicas {
             return ProducedPartition(index: index, error: .notEnoughReplicas)
         }
-        if hosted.interruptions.copyGate != nil,
+        if hosted.interruptions.mirrorFence != nil,
             let refusal = hosted.copier.refusal(of: UnsafeRawBufferPointer(records))
         {
             return refusal

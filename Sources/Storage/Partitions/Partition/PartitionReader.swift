@@ -9,7 +9,7 @@ extension HostedPartition {
     /// Begins one look at the partition for a fetch.
     ///
     /// - Parameters:
-    ///   - budget: bytes that the answer still has room for.
+    ///   - budget: bytes that the response still has room for.
     ///   - atLeastOneBatch: return the first batch even where it is larger than the limits (KIP-74).
     public func reader(
         _ wanted: FetchPartition, _ options: FetchOptions, budget: Int, atLeastOneBatch: Bool
@@ -37,7 +37,7 @@ public struct PartitionReader {
     fileprivate let options: FetchOptions
     fileprivate let room: Int
     fileprivate let atLeastOneBatch: Bool
-    /// The log's answer, if the records have to be read from the disk.
+    /// The log's response, if the records have to be read from the disk.
     private var unanswered: UnansweredRead?
 
     fileprivate init(
@@ -150,7 +150,7 @@ public struct PartitionReader {
 
     /// Reads what `read` had to leave to the blocking pool.
     public func readFromDisk(then: @escaping (FetchedPartition) -> Void) {
-        guard let unanswered else { preconditionFailure("read leaves nothing to the disk where it has an answer") }
+        guard let unanswered else { preconditionFailure("read leaves nothing to the disk where it has a response") }
         if case .answer(let outcome) = unanswered.answer { return load(outcome, then: then) }
         hosted.consult(unanswered.answer) { result in
             switch result {
@@ -161,13 +161,13 @@ public struct PartitionReader {
         }
     }
 
-    /// Whether the answer can be written without a wait for the disk.
+    /// Whether the response can be written without a wait for the disk.
     private func isCached(_ outcome: LogReadOutcome) -> Bool {
         guard case .bytes(let read) = outcome, !log.isRecent(read) else { return true }
         return (try? read.isCached()) ?? false
     }
 
-    /// Has the pool read what the page cache has lost, so that writing the answer does not wait for the disk.
+    /// Has the pool read what the page cache has lost, so that writing the response does not wait for the disk.
     private func load(_ outcome: LogReadOutcome, then: @escaping (FetchedPartition) -> Void) {
         guard case .bytes(let read) = outcome else { return then(fetched(outcome, marks)) }
         // The segment may be deleted meanwhile, and with it the list of its aborted transactions.
@@ -238,7 +238,7 @@ public struct PartitionReader {
 
 /// A read that needs the disk. A class, so that `PartitionReader` stays small for the many reads that do not.
 private final class UnansweredRead {
-    let answer: Consulted<LogReadOutcome>
+    let answer: LogQueryResult<LogReadOutcome>
 
-    init(_ answer: Consulted<LogReadOutcome>) { self.answer = answer }
+    init(_ answer: LogQueryResult<LogReadOutcome>) { self.answer = answer }
 }

@@ -10,10 +10,10 @@ import Runtime
 
 /// What the partitions of one shard share: the way to the disk, the memory of a tick, and whom they tell.
 final class PartitionResources {
-    let loop: Shard
+    let loop: EventLoop
     let environment: PartitionEnvironment
     let configuration: LiveConfiguration
-    let keepers: [DirectoryKeeper]
+    let directoryManagers: [LogDirectoryManager]
     let disk: DiskScheduler
     let codecs = CodecScratch()
     let tails = TailCache(capacity: 16 << 20)
@@ -26,12 +26,13 @@ final class PartitionResources {
     var host = HostActions()
 
     init(
-        loop: Shard, environment: PartitionEnvironment, configuration: LiveConfiguration, keepers: [DirectoryKeeper]
+        loop: EventLoop, environment: PartitionEnvironment, configuration: LiveConfiguration,
+        directoryManagers: [LogDirectoryManager]
     ) {
         self.loop = loop
         self.environment = environment
         self.configuration = configuration
-        self.keepers = keepers
+        self.directoryManagers = directoryManagers
         disk = DiskScheduler(shard: loop, pool: environment.pool, syncThreads: environment.syncThreads)
         descriptors = LogDescriptors(limit: max(environment.openFileLimit / environment.shardCount, 16))
         health = DirectoryHealth(count: environment.directories.count)
@@ -49,20 +50,20 @@ final class PartitionResources {
     /// The monotonic clock, in milliseconds.
     var nowMs: Int64 { loop.now.nanoseconds / 1_000_000 }
 
-    func keeper(of directory: DirectoryIndex) -> DirectoryKeeper { keepers[directory.rawValue] }
+    func directoryManager(of directory: DirectoryIndex) -> LogDirectoryManager { directoryManagers[directory.rawValue] }
 
-    /// Tells the keepers of every log that moved since they were told last.
+    /// Tells the managers of every log that moved since they were told last.
     func reportCheckpoints() {
         let moved = outcomes.moved
         guard !moved.isEmpty else { return }
         outcomes.moved.removeAll(keepingCapacity: true)
         for (directory, partitions) in Dictionary(grouping: moved.values, by: \.directory) {
-            keeper(of: directory).mailbox.post(.note(partitions.map(\.checkpoint)))
+            directoryManager(of: directory).mailbox.post(.note(partitions.map(\.checkpoint)))
         }
     }
 
     /// Something could not be written: deleted files go now.
-    func makeRoom(in directory: DirectoryIndex) { keeper(of: directory).mailbox.post(.makeRoom) }
+    func makeRoom(in directory: DirectoryIndex) { directoryManager(of: directory).mailbox.post(.makeRoom) }
 }
 
 /// What partitions have their host do. The host sets these before there are partitions.
@@ -87,7 +88,7 @@ struct TickOutcomes {
     var acknowledgements: [Acknowledgement] = []
     /// Empty, with the memory of the list that was told last.
     private var spareAcknowledgements: [Acknowledgement] = []
-    /// Partitions whose offsets moved since the keepers of their directories were told where the logs stand.
+    /// Partitions whose offsets moved since the managers of their directories were told where the logs stand.
     var moved: [TopicPartition: HostedPartition] = [:]
     /// Leaders whose in-sync replicas may have to change.
     var changing: [HostedPartition] = []

@@ -62,7 +62,7 @@ public struct PartitionRetention {
     }
 
     private func renamed(_ deletion: SegmentDeletion, _ error: FileError?) {
-        if let error, error.passes {
+        if let error, error.isTransient {
             resources.makeRoom(in: hosted.directory)
             resources.loop.schedule(after: PartitionRetention.retryInterval) { renameNext() }
             return
@@ -75,7 +75,7 @@ public struct PartitionRetention {
         hosted.beginning.endFirst(isRenamed: error == nil)
         resources.host.keptStartMoved(hosted)
         resources.outcomes.moved[hosted.id] = hosted
-        resources.keeper(of: hosted.directory).mailbox.post(
+        resources.directoryManager(of: hosted.directory).mailbox.post(
             .removeLater(.milliseconds(deletion.delayMs)) { deletion.removed() })
         renameNext()
     }
@@ -172,7 +172,7 @@ extension PartitionResources {
     /// Has a checkpoint stored at once; `then` hears whether a restart would find it.
     func keep(_ checkpoint: LogCheckpoint, then: @escaping (Bool) -> Void) {
         let answered = loop.expect(then)
-        keeper(of: checkpoint.directory).mailbox.post(.keep(checkpoint, reply: answered))
+        directoryManager(of: checkpoint.directory).mailbox.post(.keep(checkpoint, reply: answered))
     }
 }
 

@@ -1,5 +1,5 @@
-public import MartletConfiguration
 import LogStorage
+public import MartletConfiguration
 public import Records
 
 /// A topic's configuration in the forms in which the parts of a partition read it.

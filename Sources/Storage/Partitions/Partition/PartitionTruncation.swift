@@ -74,7 +74,7 @@ final class PartitionTruncation {
                 resources.disk.fail(hosted, error)
                 then(false)
             case .success(let cut):
-                // The answer may have taken a while.
+                // The response may have taken a while.
                 guard isPossible, log.isIdle, hosted.beginning.deletions.isEmpty,
                     hosted.replica.leaderEpoch == leaderEpoch
                 else { return begin() }
@@ -134,7 +134,7 @@ final class PartitionTruncation {
         }) { [self] outcome in
             switch outcome {
             case .success(let value): next(value)
-            case .failure(let error) where error.passes: retry { [self] in run(step, then: next) }
+            case .failure(let error) where error.isTransient: retry { [self] in run(step, then: next) }
             case .failure(let error):
                 if isPossible { resources.disk.fail(hosted, error) }
                 abandon()

@@ -1,7 +1,7 @@
 public import Bytes
+public import KafkaProtocol
 import MartletCollections
 public import MartletConfiguration
-public import KafkaProtocol
 public import Metadata
 
 /// A topic as one shard knows it: where its partitions are served, and its configuration in the form that the produce path reads.
@@ -48,7 +48,7 @@ public final class TopicEntry {
         )
         for index in partitions.indices {
             partitions[index].copy = mirrors.firstOwnOffset(of: id, Int32(index)).map {
-                CopyGate.Terms(firstOwnOffset: $0, refusal: refusal)
+                MirrorWriteFence.Terms(firstOwnOffset: $0, refusal: refusal)
             }
         }
     }
@@ -76,7 +76,7 @@ public struct PartitionRoute {
     /// The newest leader epoch in which this run of the broker has begun to follow the leader.
     var followedEpoch = LeaderEpoch.unknown
     /// nil unless the partition is, or was, a copy from another cluster.
-    var copy: CopyGate.Terms? { didSet { hosted?.copier.take(copy) } }
+    var copy: MirrorWriteFence.Terms? { didSet { hosted?.copier.take(copy) } }
     /// What the metadata has of the partition.
     public internal(set) var state: PartitionState
     public var leader: NodeID { state.leader }

@@ -1,7 +1,7 @@
 import CMartletSystem
 import Glibc
 
-/// Stands for the epoll instance of a simulated shard.
+/// Stands for the epoll instance of a simulated event loop.
 final class SimulatedPoll {
     private struct Watch {
         let descriptor: Int32
@@ -14,14 +14,14 @@ final class SimulatedPoll {
     }
 
     private let network: SimulatedNetwork
-    private let waker: ShardWaker
+    private let waker: EventLoopWaker
     private var watches: [Watch] = []
     /// Whether a socket may have other events than when they were last asked for.
     var hasNews = true {
         didSet { if hasNews { waker.activity?.raise() } }
     }
 
-    init(_ network: SimulatedNetwork, _ waker: ShardWaker) {
+    init(_ network: SimulatedNetwork, _ waker: EventLoopWaker) {
         self.network = network
         self.waker = waker
     }

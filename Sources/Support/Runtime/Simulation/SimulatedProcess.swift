@@ -85,16 +85,16 @@ extension MonotonicTime {
     static let atOnce = MonotonicTime(nanoseconds: 0)
 }
 
-/// The thread of a shard: first it is started, then each tick is a step.
+/// The thread of an event loop: first it is started, then each tick is a step.
 final class SimulatedLoop: Stepper {
     private enum State {
-        case new((SimulatedPoll) -> Shard)
-        case running(Shard)
+        case new((SimulatedPoll) -> EventLoop)
+        case running(EventLoop)
         case ended
     }
 
     let name: String
-    let waker: ShardWaker
+    let waker: EventLoopWaker
     var isHanging = false
     private let poll: SimulatedPoll
     private var state: State
@@ -102,7 +102,10 @@ final class SimulatedLoop: Stepper {
     /// When it has something to do, as long as its poll has no news and nobody wakes it.
     private var due = MonotonicTime.atOnce
 
-    init(name: String, _ waker: ShardWaker, _ network: SimulatedNetwork, start: @escaping (SimulatedPoll) -> Shard) {
+    init(
+        name: String, _ waker: EventLoopWaker, _ network: SimulatedNetwork,
+        start: @escaping (SimulatedPoll) -> EventLoop
+    ) {
         self.name = name
         self.waker = waker
         poll = SimulatedPoll(network, waker)
@@ -127,7 +130,7 @@ final class SimulatedLoop: Stepper {
     private func look() -> MonotonicTime {
         switch state {
         case .new: .atOnce
-        case .running(let shard): poll.hasEvents ? .atOnce : shard.nextTick
+        case .running(let eventLoop): poll.hasEvents ? .atOnce : eventLoop.nextTick
         case .ended: .distantFuture
         }
     }
@@ -140,13 +143,13 @@ final class SimulatedLoop: Stepper {
         }
         switch state {
         case .new(let start): state = .running(start(poll))
-        case .running(let shard): if !shard.tick() { state = .ended }
+        case .running(let eventLoop): if !eventLoop.tick() { state = .ended }
         case .ended: break
         }
     }
 
     func kill() {
-        if case .running(let shard) = state { shard.end() }
+        if case .running(let eventLoop) = state { eventLoop.end() }
         state = .ended
     }
 }

@@ -1,6 +1,6 @@
 import Bytes
-import MartletCollections
 import Glibc
+import MartletCollections
 
 /// One direction of a simulated connection: what is under way, then what has arrived and was not read.
 struct SimulatedStream {

@@ -101,7 +101,7 @@ public final class Simulation {
 
     /// Steps the others while the code of the current step waits for something.
     func wait(until limit: MonotonicTime = .distantFuture, _ condition: () -> Bool) {
-        precondition(!(stepping is SimulatedLoop), "a shard may not block its thread")
+        precondition(!(stepping is SimulatedLoop), "an event loop may not block its thread")
         while !condition(), now < limit {
             precondition(step(until: limit), "what is waited for will never be")
         }
@@ -164,18 +164,19 @@ public final class Simulation {
 
     func add(_ pool: PoolWorkers) { caller.steppers.append(pool) }
 
-    func start(name: String, options: ShardOptions, _ waker: ShardWaker, _ body: @escaping (Shard) -> Void) {
+    func start(name: String, options: EventLoopOptions, _ waker: EventLoopWaker, _ body: @escaping (EventLoop) -> Void)
+    {
         caller.steppers.append(
             SimulatedLoop(name: name, waker, network) { poll in
-                let shard = Shard(name: name, options: options, waker: waker, poll: EventPoll(poll))
-                body(shard)
-                shard.begin()
-                return shard
+                let eventLoop = EventLoop(name: name, options: options, waker: waker, poll: EventPoll(poll))
+                body(eventLoop)
+                eventLoop.begin()
+                return eventLoop
             })
     }
 
     /// Whether the loop with this waker has not ended.
-    func runs(_ waker: ShardWaker) -> Bool {
+    func runs(_ waker: EventLoopWaker) -> Bool {
         processes.contains { $0.steppers.contains { ($0 as? SimulatedLoop)?.waker === waker } }
     }
 }

@@ -180,7 +180,7 @@ public struct EnvelopeResponse: KafkaResponse {
         public var remarks: [String] = []
         public var groups: Int32 = 0
         public var schemas: Int32 = 0
-        public var topics: [CopyStatus] = []
+        public var topics: [MirroredTopicStatus] = []
         public init() {}
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -230,10 +230,10 @@ public struct EnvelopeResponse: KafkaResponse {
         package static func minimumSize(version: Int16) -> Int { 3 }
     }
 
-    public struct CopyStatus: KafkaStructure {
+    public struct MirroredTopicStatus: KafkaStructure {
         public var name = ""
         public var sourceName = ""
-        public var partitions: [PartitionCopyStatus] = []
+        public var partitions: [MirroredPartitionStatus] = []
         public init() {}
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -253,7 +253,7 @@ public struct EnvelopeResponse: KafkaResponse {
         package static func minimumSize(version: Int16) -> Int { 4 }
     }
 
-    public struct PartitionCopyStatus: KafkaStructure {
+    public struct MirroredPartitionStatus: KafkaStructure {
         public var index: Int32 = 0
         public var state: Int8 = 0
         public var problem: String?
@@ -265,7 +265,7 @@ public struct EnvelopeResponse: KafkaResponse {
         public var answerAgeMs: Int64 = -1
         public var quietMs: Int64 = -1
         public var copiedBytes: Int64 = 0
-        public var gaps: [CopyGap] = []
+        public var gaps: [MirrorGap] = []
         public var transactions: [UnfinishedTransaction] = []
         public init() {}
 
@@ -306,7 +306,7 @@ public struct EnvelopeResponse: KafkaResponse {
         package static func minimumSize(version: Int16) -> Int { 73 }
     }
 
-    public struct CopyGap: KafkaStructure {
+    public struct MirrorGap: KafkaStructure {
         public var start: Int64 = 0
         public var end: Int64 = 0
         public init() {}

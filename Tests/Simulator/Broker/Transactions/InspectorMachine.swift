@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// Reads the offsets that transactions commit. While they settle, it also asks what is still open.
 struct InspectorMachine: ClientMachine {

@@ -13,7 +13,7 @@ final class ProducerConnection: ConnectionHandler {
     /// Shorter than some waits of a broker, so that a request can be overtaken by its retry.
     private static let patience = Interval.seconds(3)
 
-    private let loop: Shard
+    private let loop: EventLoop
     private let world: SharedModel
     private var connection: Connection?
     private var pipeline = RequestPipeline<TransactionStep>()
@@ -23,7 +23,7 @@ final class ProducerConnection: ConnectionHandler {
 
     var isIdle: Bool { connection != nil && !hasEnded && waiters.isEmpty }
 
-    init(to broker: SocketAddress, _ loop: Shard, _ world: SharedModel) {
+    init(to broker: SocketAddress, _ loop: EventLoop, _ world: SharedModel) {
         (self.loop, self.world) = (loop, world)
         loop.connect(to: broker, timeout: .seconds(1)) { [self] outcome in
             guard case .success(let connection) = outcome, !hasEnded else {

@@ -78,11 +78,11 @@ struct ProducerInstances {
     private var count = 0
     /// Instances up to this one are certain to be fenced.
     private(set) var lastFenced = 0
-    /// The producers that wait for the answer to InitProducerId, with `count` at the time when they asked.
+    /// The producers that wait for the response to InitProducerId, with `count` at the time when they asked.
     private var asking: [Int: Int] = [:]
     /// The producer that no other one can have fenced.
     private var unrivalled: Int?
-    /// Requests without an answer. Each may still arrive, and fence one instance.
+    /// Requests without a response. Each may still arrive, and fence one instance.
     private var lostRequests = 0
 
     mutating func asked(by producer: Int) {

@@ -1,7 +1,7 @@
 import Bytes
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import TransactionCoordinator
 
 /// One request of a transactional producer.
@@ -146,7 +146,7 @@ struct TransactionalIdentity {
     }
 }
 
-/// What a producer takes from the answer to a step.
+/// What a producer takes from the response to a step.
 struct TransactionAnswer {
     let error: ErrorCode
     /// Who writes from now on.
@@ -179,7 +179,7 @@ struct TransactionAnswer {
             if version >= 5 { producer = .init(id: response.producerId, epoch: response.producerEpoch) }
         case .marker: preconditionFailure("markers are only replayed, and nobody reads those answers")
         }
-        guard let code else { throw ModelFailure("the answer to \(request.purpose) has no partition") }
+        guard let code else { throw ModelFailure("the response to \(request.purpose) has no partition") }
         error = ErrorCode(rawValue: code)
     }
 }

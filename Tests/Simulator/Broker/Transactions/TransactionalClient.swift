@@ -14,7 +14,7 @@ final class TransactionalClient {
         let isCoordinator: Bool
     }
 
-    private let loop: Shard
+    private let loop: EventLoop
     private let brokers: [SocketAddress]
     private let world: SharedModel
     private var machine: TransactionalProducerMachine
@@ -26,7 +26,7 @@ final class TransactionalClient {
     private var alarm: DeadlineToken?
 
     init(
-        _ machine: TransactionalProducerMachine, _ loop: Shard, _ brokers: [SocketAddress], _ world: SharedModel,
+        _ machine: TransactionalProducerMachine, _ loop: EventLoop, _ brokers: [SocketAddress], _ world: SharedModel,
         seed: UInt64
     ) {
         (self.machine, self.loop, self.brokers, self.world) = (machine, loop, brokers, world)
@@ -116,7 +116,7 @@ final class TransactionalClient {
         }
     }
 
-    /// The answer is not judged: a harmless copy may be accepted, and readers notice what a harmful one does.
+    /// The response is not judged: a harmless copy may be accepted, and readers notice what a harmful one does.
     private func replay(_ request: Request, on connection: ProducerConnection) {
         world.change { $0.note("\(machine.identity.id) replays \(request.purpose.name)") }
         connection.send(request) { _ in connection.close() }

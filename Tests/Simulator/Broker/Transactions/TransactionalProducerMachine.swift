@@ -38,7 +38,7 @@ struct TransactionalProducerMachine {
     private var stages: [[TransactionStep]] = [
         [.findCoordinator(keyType: 0), .findCoordinator(keyType: 1)], [.initialize],
     ]
-    /// Replaces the stages once all requests have an answer.
+    /// Replaces the stages once all requests have a response.
     private var recovery: TransactionStep?
     private var unanswered = 0
     private var retries: Int64 = 0
@@ -157,7 +157,7 @@ struct TransactionalProducerMachine {
 
     /// The step is sent again, unless the producer gives up its transaction.
     ///
-    /// - Parameter isLost: the request was sent and has no answer, so it may still arrive.
+    /// - Parameter isLost: the request was sent and has no response, so it may still arrive.
     mutating func failed(_ step: TransactionStep, isLost: Bool, at now: MonotonicTime, _ model: inout ClusterModel) {
         (unanswered, retries) = (unanswered - 1, retries + 1)
         stages[0].append(step)
@@ -165,7 +165,7 @@ struct TransactionalProducerMachine {
         if step == .initialize { model.transactions.ids[identity.id]?.failed(for: index, isLost: isLost) }
         if step.isEnd { transaction?.isEndInDoubt = true }
         guard isLost else { return }
-        model.note("\(now.nanoseconds / 1_000): \(name), \(step.name) has no answer")
+        model.note("\(now.nanoseconds / 1_000): \(name), \(step.name) has no response")
         guard step.isWrite || step.isEnd, generator.chance(0.3) else { return }
         // With version 1 only a new epoch keeps the lost request out of the next transaction.
         let abort = identity.version == .two && step.isWrite ? TransactionStep.end(isCommit: false) : .bumpEpoch

@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 import Records
 import ReferenceKafka
@@ -12,24 +12,24 @@ import Testing
 /// The client over real sockets against Apache Kafka, judged by what it reads back.
 @Suite(.serialized, .nightly, .needs(.kafka)) struct KafkaInteropTests {
     private final class Session {
-        let shard: Shard
+        let eventLoop: EventLoop
         let client: Client
         var isDone = false
         /// What nobody else holds while the test waits.
         var kept: [AnyObject] = []
 
-        init(_ shard: Shard, _ kafka: ReferenceKafka, _ pool: BlockingPool) {
-            self.shard = shard
+        init(_ eventLoop: EventLoop, _ kafka: ReferenceKafka, _ pool: BlockingPool) {
+            self.eventLoop = eventLoop
             let endpoint = BrokerAddress(host: "localhost", port: kafka.port)
             client = Client(
-                loop: ShardLoop(shard: shard, resolvers: pool, security: .plaintext),
+                loop: SocketClientLoop(eventLoop: eventLoop, resolvers: pool, security: .plaintext),
                 configuration: ClientConfiguration(bootstrapServers: [endpoint], clientId: "interop"), seed: 1)
         }
 
         func end() {
             isDone = true
             client.close()
-            shard.stop()
+            eventLoop.stop()
         }
     }
 
@@ -70,10 +70,10 @@ import Testing
         let kafka = try ReferenceKafka.shared()
         let pool = try BlockingPool(name: "resolver", threads: 1)
         var session: Session?
-        try Shard.run { shard in
-            let opened = Session(shard, kafka, pool)
+        try EventLoop.run { eventLoop in
+            let opened = Session(eventLoop, kafka, pool)
             session = opened
-            shard.schedule(after: .seconds(60)) {
+            eventLoop.schedule(after: .seconds(60)) {
                 if !opened.isDone { Issue.record("nothing happened for a minute") }
                 opened.end()
             }

@@ -82,7 +82,7 @@ struct PartitionQueueTests {
         var queue = startedQueue([1, 1, 1, 1, 1])
         #expect(try take(&queue).count == 5)
         queue.enqueue(batch(5))
-        // The answers come in any order; only the third was written.
+        // The responses come in any order; only the third was written.
         queue.failed(3, .networkException, retryAt: now)
         queue.failed(0, .notEnoughReplicas, retryAt: now)
         _ = queue.delivered(2)

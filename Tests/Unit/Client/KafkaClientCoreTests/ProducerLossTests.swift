@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 import Records
 import Runtime
@@ -37,7 +37,7 @@ struct ProducerLossTests {
         }
     }
 
-    /// Whatever happens to requests and answers: all in front of the first lost record is written once and in order, and
+    /// Whatever happens to requests and responses: all in front of the first lost record is written once and in order, and
     /// behind it nothing in its partition, and nothing that was not reported.
     @Test(arguments: 1...200)
     func theOutputEndsAtTheFirstLoss(seed: UInt64) throws {

@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 import Records
 import Runtime
@@ -99,7 +99,7 @@ struct ProducerTests {
         #expect(test.loop.now - next < .milliseconds(50))
     }
 
-    /// The heart of it: whatever happens to requests and answers, each record is there once, in order.
+    /// The heart of it: whatever happens to requests and responses, each record is there once, in order.
     @Test(arguments: 1...150)
     func anIdempotentProducerWritesOnceAndInOrder(seed: UInt64) {
         let test = TestClient(seed: seed)

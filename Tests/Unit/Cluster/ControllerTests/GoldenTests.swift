@@ -1,13 +1,13 @@
 import Bytes
 import Foundation
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import TestSupport
 import Testing
 
 @testable import Controller
 
-/// Replays requests for which Apache Kafka's answers were recorded, and compares the answers.
+/// Replays requests for which Apache Kafka's responses were recorded, and compares the responses.
 @Suite(.needs(.wire)) struct GoldenTests {
     private typealias Object = [String: Any]
 

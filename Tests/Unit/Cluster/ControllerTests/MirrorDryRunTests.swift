@@ -10,7 +10,7 @@ struct MirrorDryRunTests {
     @Test func aDryRunSaysWhatTheFirstRoundDoes() throws {
         var cluster = try TestCluster(brokers: 1)
         let settings = try MirrorSettings(["bootstrap.servers": "a:1", "topics": "*"])
-        var survey = SourceSurvey(sourceCluster: "there", targetCluster: "here")
+        var survey = SourceSnapshot(sourceCluster: "there", targetCluster: "here")
         survey.topics = [("a.b", 1), ("a_b", 1), ("huge", 10_001)].map { (name: String, partitions: Int32) in
             SourceTopic(name: name, id: UUID(high: 1, low: 2), partitionCount: partitions, replicationFactor: 1)
         }

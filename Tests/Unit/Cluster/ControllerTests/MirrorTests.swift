@@ -1,8 +1,8 @@
 import Authorization
 import Bytes
-import MartletCollections
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 import Metadata
 import Mirroring
 import Testing
@@ -20,7 +20,7 @@ extension TestCluster {
     fileprivate mutating func align(
         _ topics: [SourceTopic], acls: [AclBinding]? = nil, quotas: [ClientQuotaEntity: [String: Double]]? = nil
     ) throws {
-        var survey = SourceSurvey(sourceCluster: "there", targetCluster: "here")
+        var survey = SourceSnapshot(sourceCluster: "there", targetCluster: "here")
         (survey.topics, survey.groups, survey.acls, survey.quotas) = (topics, ["g", "*"], acls, quotas)
         try take(controller.align(mirror: "m", with: survey, using: &random).records)
         #expect(
@@ -33,11 +33,11 @@ extension TestCluster {
 
     /// A round of the mirror `m`, whose source is another cluster with the group `g`.
     fileprivate mutating func copyRules(from other: TestCluster, _ source: String, to target: String) throws {
-        var survey = SourceSurvey(sourceCluster: source, targetCluster: target)
+        var survey = SourceSnapshot(sourceCluster: source, targetCluster: target)
         let quotas = other.image.allClientQuotas.map { ($0.entity, $0.values) }
         (survey.groups, survey.acls) = (["g"], Array(other.image.acls.all))
         survey.quotas = Dictionary(uniqueKeysWithValues: quotas)
-        var rules = other.image.acls.all.map { CopiedRule.acl($0) }
+        var rules = other.image.acls.all.map { MirroredRule.acl($0) }
         for (entity, values) in quotas { rules += values.keys.map { .quota(entity, key: $0) } }
         for rule in rules { survey.origins[rule] = other.image.mirrors.origins(of: rule).map { Origins($0) } }
         try take(controller.align(mirror: "m", with: survey, using: &random).records)
@@ -110,7 +110,7 @@ struct MirrorChangeTests {
         try cluster.align([source("old", settings: lag)])
         let before = cluster.image.configuration(of: .topic("old"))
         try cluster.run(MirrorCommand(.alter, "m", settings: ["topic.min.compaction.lag.ms": "9"]))
-        var survey = SourceSurvey(sourceCluster: "there", targetCluster: "here")
+        var survey = SourceSnapshot(sourceCluster: "there", targetCluster: "here")
         survey.topics = [source("new", settings: lag), source("old", settings: lag)]
         let result = cluster.controller.align(mirror: "m", with: survey, using: &cluster.random)
         #expect(result.records.isEmpty && before["max.compaction.lag.ms"] == "5")
@@ -191,7 +191,7 @@ struct CopiedRuleTests {
     @Test func aRuleFromHereStillRestrictsACopyWithAnotherName() throws {
         var cluster = try TestCluster(mirror: ["prefix": "x."])
         let denial = rule(.deny, .topic, "secret", .prefixed)
-        var survey = SourceSurvey(sourceCluster: "there", targetCluster: "here")
+        var survey = SourceSnapshot(sourceCluster: "there", targetCluster: "here")
         (survey.topics, survey.acls, survey.origins) = ([source("secrets")], [denial], [.acl(denial): Origins("here")])
         try cluster.take(cluster.controller.align(mirror: "m", with: survey, using: &cluster.random).records)
         #expect(cluster.image.acls.all == [rule(.deny, .topic, "x.secrets")])
@@ -216,7 +216,7 @@ struct CopiedRuleTests {
         #expect(cluster.image.mirrors.origins(of: .acl(reading)) == "there")
         try cluster.run(MirrorCommand(.promote, "m", topics: ["t"]))
         #expect(cluster.image.mirrors.origins(of: .acl(reading)) == nil)
-        var survey = SourceSurvey(sourceCluster: "there", targetCluster: "here")
+        var survey = SourceSnapshot(sourceCluster: "there", targetCluster: "here")
         for (acls, expected) in [([right], [reading, right]), ([], [reading])] {
             survey.acls = acls
             try cluster.take(cluster.controller.align(mirror: "m", with: survey, using: &cluster.random).records)
@@ -317,11 +317,13 @@ struct MirrorTests {
         try cluster.align([source("t")])
         let topic = try #require(cluster.controller.image.topics["t"])
         func note(_ offset: Int64, in epoch: LeaderEpoch) throws -> Int64? {
-            var notes = CopyNotes()
-            notes.end = CopyEnd(offset: offset, sourceEndOffset: -1, openTransactions: [])
+            var notes = MirroredPartitionState()
+            notes.end = MirrorEnd(offset: offset, sourceEndOffset: -1, openTransactions: [])
             try cluster.take(
-                cluster.controller.note([CopyFinding(notes, topicID: topic.id, partition: 0, leaderEpoch: epoch)])
-                    .records)
+                cluster.controller.note([
+                    MirroredPartitionUpdate(notes, topicID: topic.id, partition: 0, leaderEpoch: epoch)
+                ])
+                .records)
             return cluster.controller.image.mirrors.firstOwnOffset(of: topic.id, 0)
         }
         let epoch = topic.partitions[0].leaderEpoch

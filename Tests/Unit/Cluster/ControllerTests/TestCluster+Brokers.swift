@@ -1,7 +1,7 @@
 import Bytes
-import MartletConfiguration
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import Metadata
 
 @testable import Controller

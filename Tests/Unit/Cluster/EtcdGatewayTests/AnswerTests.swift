@@ -9,7 +9,7 @@ import TextFormats
 @Suite struct AnswerTests {
     private func error(_ status: Int, _ text: String) -> GatewayError? {
         do throws(GatewayError) {
-            _ = try GatewayAnswer.json(HTTPAnswer(status: status, body: Array(text.utf8)))
+            _ = try GatewayResponse.json(HTTPClientResponse(status: status, body: Array(text.utf8)))
             return nil
         } catch {
             return error
@@ -25,20 +25,20 @@ import TextFormats
         #expect(error(401, #"{"error":"\#(token)","code":16,"message":"\#(token)"}"#) == .token(token))
         #expect(error(400, #"{"message":"etcdserver: user name is empty","code":3}"#) != nil)
         let late = "etcdserver: request timed out"
-        #expect(error(503, #"{"error":"\#(late)","code":14,"message":"\#(late)"}"#) == .other(.noAnswer(late)))
-        guard case .other(.noAnswer)? = error(502, "<html>") else {
-            Issue.record("an answer without JSON tells nothing")
+        #expect(error(503, #"{"error":"\#(late)","code":14,"message":"\#(late)"}"#) == .other(.noResponse(late)))
+        guard case .other(.noResponse)? = error(502, "<html>") else {
+            Issue.record("a response without JSON tells nothing")
             return
         }
     }
 
     @Test(arguments: ["NOSPACE", "CORRUPT"]) func theStatusTellsWhetherEtcdIsFull(alarm: String) throws {
         let json = try JSON(Array(#"{"dbSize":"5","errors":["memberID:7 alarm:\#(alarm) "]}"#.utf8))
-        #expect(try GatewayAnswer.usage(json).isFull == (alarm == "NOSPACE"))
+        #expect(try GatewayResponse.usage(json).isFull == (alarm == "NOSPACE"))
     }
 
     @Test func watchesReportPutsAndTheirEnd() {
-        func report(_ text: String) -> EtcdWatchReport? { GatewayAnswer.report(Array(text.utf8)) }
+        func report(_ text: String) -> EtcdWatchReport? { GatewayResponse.report(Array(text.utf8)) }
         #expect(report(#"{"result":{"header":{"revision":"4"},"created":true}}"#) == nil)
         let put = #"{"kv":{"key":"Zm9v","create_revision":"5","mod_revision":"5","version":"1","value":"YmFy"}}"#
         #expect(

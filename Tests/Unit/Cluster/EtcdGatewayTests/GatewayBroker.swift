@@ -10,17 +10,18 @@ final class GatewayBroker {
     let log: EtcdMetadataLog
     let follower = MetadataFollower()
     private(set) var stored: [String] = []
-    private let shard: Shard
+    private let eventLoop: EventLoop
 
     init(
-        _ shard: Shard, _ client: HTTPClient, _ address: EtcdAddress, user: EtcdUser? = nil,
+        _ eventLoop: EventLoop, _ client: HTTPClient, _ address: EtcdAddress, user: EtcdUser? = nil,
         caughtUp: @escaping () -> Void
     ) {
-        self.shard = shard
+        self.eventLoop = eventLoop
         var settings = EtcdGateway.Settings(address: address)
         settings.user = user
         log = EtcdMetadataLog(
-            EtcdGateway(client, settings: settings), timers: ShardTimers(shard), random: SystemRandomNumberGenerator(),
+            EtcdGateway(client, settings: settings), timers: EventLoopTimers(eventLoop),
+            random: SystemRandomNumberGenerator(),
             settings: .init(prefix: address.prefix))
         log.follow(follower.take, caughtUp: caughtUp)
     }
@@ -36,7 +37,7 @@ final class GatewayBroker {
     func store(_ values: [String], then: @escaping () -> Void) {
         guard let value = values.first else { return then() }
         let record = MetadataRecord.configuration(ConfigurationRecord(resource: .topic("t"), key: "k", value: value))
-        log.propose([record], behind: follower.newestEntry, now: shard.wallClockMs) { [self] outcome in
+        log.propose([record], behind: follower.newestEntry, now: eventLoop.wallClockMs) { [self] outcome in
             switch outcome {
             case .overtaken: store(values, then: then)
             case .stored:
@@ -50,20 +51,20 @@ final class GatewayBroker {
     }
 }
 
-/// Runs `body` on a shard with an HTTP client, until it calls `done`.
-func runOnShard(_ body: (_ shard: Shard, _ client: HTTPClient, _ done: @escaping () -> Void) -> Void) throws {
-    try Shard.run { shard in
-        shard.schedule(after: .seconds(90)) {
+/// Runs `body` on an event loop with an HTTP client, until it calls `done`.
+func runOnShard(_ body: (_ eventLoop: EventLoop, _ client: HTTPClient, _ done: @escaping () -> Void) -> Void) throws {
+    try EventLoop.run { eventLoop in
+        eventLoop.schedule(after: .seconds(90)) {
             Issue.record("the test does not end")
-            shard.stop()
+            eventLoop.stop()
         }
-        guard let client = try? HTTPClient(on: shard) else {
+        guard let client = try? HTTPClient(on: eventLoop) else {
             Issue.record("libcurl is missing")
-            return shard.stop()
+            return eventLoop.stop()
         }
-        body(shard, client) {
+        body(eventLoop, client) {
             client.close()
-            shard.stop()
+            eventLoop.stop()
         }
     }
 }

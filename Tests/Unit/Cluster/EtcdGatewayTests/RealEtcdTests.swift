@@ -24,7 +24,7 @@ import Testing
     @Test(arguments: EtcdServer.programs) func threeBrokersShareALog(program: String) throws {
         let server = try EtcdServer(program)
         let address = try address(server)
-        try runOnShard { shard, client, done in
+        try runOnShard { eventLoop, client, done in
             var brokers: [GatewayBroker] = []
             var ready = 0
             var finished = 0
@@ -49,7 +49,7 @@ import Testing
                     }
                 }
             }
-            for _ in 0..<3 { brokers.append(GatewayBroker(shard, client, address, caughtUp: begin)) }
+            for _ in 0..<3 { brokers.append(GatewayBroker(eventLoop, client, address, caughtUp: begin)) }
         }
     }
 
@@ -57,16 +57,16 @@ import Testing
         let server = try EtcdServer(program)
         let address = try address(server)
         let large = String(repeating: "x", count: 2_000_000)
-        try runOnShard { shard, client, done in
+        try runOnShard { eventLoop, client, done in
             var writer: GatewayBroker?
             var reader: GatewayBroker?
-            writer = GatewayBroker(shard, client, address) {
+            writer = GatewayBroker(eventLoop, client, address) {
                 guard let writer else { return }
                 writer.store(["1", large]) {
                     writer.log.writeSnapshot(of: writer.follower.image, now: 0) { problem in
                         #expect(problem == nil)
                         writer.store(["2", "3"]) {
-                            reader = GatewayBroker(shard, client, address) {
+                            reader = GatewayBroker(eventLoop, client, address) {
                                 #expect(reader?.follower.image == writer.follower.image)
                                 done()
                             }
@@ -80,9 +80,9 @@ import Testing
     @Test(arguments: EtcdServer.programs) func aKilledEtcdGoesOnWhereItWas(program: String) throws {
         let server = try EtcdServer(program)
         let address = try address(server)
-        try runOnShard { shard, client, done in
+        try runOnShard { eventLoop, client, done in
             var broker: GatewayBroker?
-            broker = GatewayBroker(shard, client, address) {
+            broker = GatewayBroker(eventLoop, client, address) {
                 guard let broker else { return }
                 broker.store(["1"]) {
                     server.stop()
@@ -91,7 +91,7 @@ import Testing
                         #expect(broker.follower.image.position.offset == 1)
                         done()
                     }
-                    shard.schedule(after: .milliseconds(300)) {
+                    eventLoop.schedule(after: .milliseconds(300)) {
                         do { try server.start() } catch { Issue.record("\(error)") }
                     }
                 }
@@ -104,7 +104,7 @@ import Testing
         let address = try address(server)
         let backup = server.folder + ".backup"
         defer { try? FileManager.default.removeItem(atPath: backup) }
-        try runOnShard { shard, client, done in
+        try runOnShard { eventLoop, client, done in
             var broker: GatewayBroker?
             func restore() {
                 server.stop()
@@ -117,7 +117,7 @@ import Testing
             }
             func awaitProblem() {
                 guard let problem = broker?.log.problem else {
-                    shard.schedule(after: .milliseconds(50), awaitProblem)
+                    eventLoop.schedule(after: .milliseconds(50), awaitProblem)
                     return
                 }
                 guard case .otherHistory = problem else {
@@ -127,7 +127,7 @@ import Testing
                 #expect(broker?.follower.image.position.offset == 1)
                 done()
             }
-            broker = GatewayBroker(shard, client, address) {
+            broker = GatewayBroker(eventLoop, client, address) {
                 broker?.store(["1"]) {
                     server.stop()
                     do {
@@ -147,9 +147,9 @@ import Testing
         try server.post("auth/user/grant", #"{"user":"root","role":"root"}"#)
         try server.post("auth/enable", "{}")
         let address = try address(server)
-        try runOnShard { shard, client, done in
+        try runOnShard { eventLoop, client, done in
             var broker: GatewayBroker?
-            broker = GatewayBroker(shard, client, address, user: EtcdUser(name: "root", password: "a \"b\"")) {
+            broker = GatewayBroker(eventLoop, client, address, user: EtcdUser(name: "root", password: "a \"b\"")) {
                 broker?.store(["1"]) {
                     #expect(broker?.stored == ["1"])
                     // A restarted etcd does not know the tokens of before.
@@ -167,14 +167,14 @@ import Testing
     @Test(arguments: EtcdServer.programs) func connectionsMayUseTLS(program: String) throws {
         let server = try EtcdServer(program, usesTLS: true)
         let address = try EtcdAddress("etcds://127.0.0.1:\(server.port)/test")
-        try runOnShard { shard, client, done in
+        try runOnShard { eventLoop, client, done in
             let keys = EtcdTransaction([.read(EtcdKeys("a"))])
             var settings = EtcdGateway.Settings(address: address)
             let stranger = EtcdGateway(client, settings: settings)
             settings.tls.authorities = server.certificate
             let gateway = EtcdGateway(client, settings: settings)
             stranger.run(keys) { result in
-                guard case .failure(.noAnswer(let reason)) = result else {
+                guard case .failure(.noResponse(let reason)) = result else {
                     Issue.record("a certificate of nobody is trusted: \(result)")
                     return done()
                 }
@@ -215,12 +215,12 @@ import Testing
     @Test(arguments: EtcdServer.programs) func aKeyEndsWithItsLease(program: String) throws {
         let server = try EtcdServer(program)
         let address = try EtcdAddress("etcd://127.0.0.1:\(server.port)/test")
-        try runOnShard { shard, client, done in
+        try runOnShard { eventLoop, client, done in
             let gateway = EtcdGateway(client, settings: .init(address: address))
             func awaitEnd() {
                 gateway.run(EtcdTransaction([.read(EtcdKeys("a"))])) { result in
                     if (try? result.get())?.reads == [[]] { return done() }
-                    shard.schedule(after: .milliseconds(50), awaitEnd)
+                    eventLoop.schedule(after: .milliseconds(50), awaitEnd)
                 }
             }
             gateway.makeLease(seconds: 1) { result in

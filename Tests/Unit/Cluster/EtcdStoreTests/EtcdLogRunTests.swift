@@ -2,7 +2,7 @@ import Simulator
 import TestSupport
 import Testing
 
-/// Several brokers write to one log, while etcd loses requests and answers, falls silent, fills up and is restored.
+/// Several brokers write to one log, while etcd loses requests and responses, falls silent, fills up and is restored.
 @Suite struct EtcdLogRunTests {
     @Test(arguments: TestSettings.cases(0..<4 as Range<UInt64>, quick: 1))
     func allBrokersSeeTheSameLog(part: UInt64) throws {

@@ -4,9 +4,9 @@ import Metadata
 import Simulator
 import Testing
 
-/// A broker is asked to recover the log while an answer of the lost etcd, with one more entry, is on its way to it.
+/// A broker is asked to recover the log while a response of the lost etcd, with one more entry, is on its way to it.
 @Suite struct LateAnswerTests {
-    /// Carries out requests at once, and leaves it to the test when their answers arrive, and when timers fire.
+    /// Carries out requests at once, and leaves it to the test when their responses arrive, and when timers fire.
     private final class HoldingClient: EtcdClient, EtcdTimers {
         private let etcd: any EtcdClient
         var answers: [() -> Void] = []

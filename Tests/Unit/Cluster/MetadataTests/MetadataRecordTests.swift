@@ -61,8 +61,8 @@ import Testing
         .account(.tokenRemoval(id: "t")),
         .mirror(.settings(mirror: "m", ["topics": "a*", "prefix": ""])),
         .mirror(.removal(mirror: "m")),
-        .mirror(.topic(UUID(high: 5, low: 6), CopiedTopic(mirror: "m", sourceName: "a", sourceID: .zero))),
-        .mirror(.notes(UUID(high: 5, low: 6), partition: 1, CopyNotes())),
+        .mirror(.topic(UUID(high: 5, low: 6), MirroredTopic(mirror: "m", sourceName: "a", sourceID: .zero))),
+        .mirror(.notes(UUID(high: 5, low: 6), partition: 1, MirroredPartitionState())),
         .mirror(.notes(UUID(high: 5, low: 6), partition: 1, fullNotes)),
         .mirror(
             .rule(mirror: "m", .acl(AclBinding(.deny, .user("ü"), .all, ResourcePattern(.group, "g"))), isHeld: true)),
@@ -81,12 +81,13 @@ import Testing
                 value: nil)),
     ]
 
-    private static let copiedRule = CopiedRule.acl(AclBinding(.allow, .user("u"), .read, ResourcePattern(.group, "g")))
+    private static let copiedRule = MirroredRule.acl(
+        AclBinding(.allow, .user("u"), .read, ResourcePattern(.group, "g")))
 
-    private static var fullNotes: CopyNotes {
-        var notes = CopyNotes()
+    private static var fullNotes: MirroredPartitionState {
+        var notes = MirroredPartitionState()
         (notes.halt, notes.gaps) = ("why", [1..<5, 9..<10])
-        notes.end = CopyEnd(
+        notes.end = MirrorEnd(
             offset: 12, sourceEndOffset: -1, openTransactions: [.init(producerID: 3, producerEpoch: 4, firstOffset: 11)]
         )
         return notes
@@ -125,7 +126,7 @@ import Testing
     @Test func originsAreStoredAsRecordsThatEarlierVersionsIgnore() {
         let rule = MetadataRecordTests.copiedRule
         #expect(bytes(.mirror(.ruleOrigins(rule, "a"))) == bytes(.mirror(.rule(mirror: "/a", rule, isHeld: true))))
-        let nothing = CopiedTopic(mirror: "m", sourceName: "a", sourceID: .zero)
+        let nothing = MirroredTopic(mirror: "m", sourceName: "a", sourceID: .zero)
         #expect(bytes(.mirror(.schemaOrigins(mirror: "m", "a"))) == bytes(.mirror(.topic(.zero, nothing))))
     }
 

@@ -4,7 +4,7 @@ import MartletTesting
 import TestSupport
 import Testing
 
-/// Compares the advertised versions with the answer of Apache Kafka 4.3.1 (`wire/golden` in WIRE_HOME).
+/// Compares the advertised versions with the response of Apache Kafka 4.3.1 (`wire/golden` in WIRE_HOME).
 @Suite struct ApiVersionsTests {
     private struct Golden: Decodable {
         struct Step: Decodable { let result: Answer }

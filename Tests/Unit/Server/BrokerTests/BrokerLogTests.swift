@@ -1,8 +1,8 @@
 import Bytes
-import MartletConfiguration
 import Files
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import MartletLogging
 import Metadata
 import Runtime
@@ -28,8 +28,8 @@ final class Lines: LogSink {
     private let lines = Lines()
     private let id = UUID(high: 1, low: 1)
 
-    private func news(level: LogLevel = .info) -> MetadataNews {
-        MetadataNews(Logger(label: "controller", system: LogSystem(sink: lines, level: level)))
+    private func news(level: LogLevel = .info) -> MetadataChangeLogger {
+        MetadataChangeLogger(Logger(label: "controller", system: LogSystem(sink: lines, level: level)))
     }
 
     private func delta(_ records: [MetadataRecord], over base: ClusterImage = .empty) throws -> ClusterDelta {

@@ -1,13 +1,13 @@
 import Broker
 import Bytes
-import MartletConfiguration
 import Foundation
-import TestSupport
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import Mirroring
 import Records
 import Runtime
+import TestSupport
 import Testing
 
 /// Tests of `/metrics`, with a broker in this process.
@@ -33,7 +33,7 @@ import Testing
         }
 
         func samples() throws -> [String: Double] {
-            let answer = try HTTPAnswer(port: http, "/metrics")
+            let answer = try TestHTTPResponse(port: http, "/metrics")
             #expect(answer.status == 200)
             return answer.samples
         }
@@ -328,7 +328,7 @@ import Testing
             if awaited.allSatisfy({ name in series.contains { $0.hasPrefix(name) } }) { break }
             Thread.sleep(forTimeInterval: 0.1)
         }
-        let names = try HTTPAnswer(port: broker.http, "/metrics").names
+        let names = try TestHTTPResponse(port: broker.http, "/metrics").names
         let files = ["docs/grafana/martlet.json", "docs/prometheus/alerts.yml"]
         let text = try files.map { try String(contentsOf: packageFolder.appending(path: $0), encoding: .utf8) }.joined()
         let queried = Set(text.matches(of: /\b(?:kafka|martlet|process)_[a-z0-9_]+/).map { String($0.output) })

@@ -1,7 +1,7 @@
 import Broker
 import Files
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import MartletTesting
 import Testing
 

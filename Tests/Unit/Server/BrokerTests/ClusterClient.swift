@@ -1,7 +1,7 @@
-import KafkaConnections
 import Bytes
-import KafkaProtocol
+import KafkaConnections
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Records
 import Runtime
@@ -51,8 +51,8 @@ final class ClusterClient {
         self.process = process
         mailbox = try cluster.simulation.run(in: process) {
             let pool = try BlockingPool(name: "resolver", threads: 1)
-            return try Shard.start(name: "client", receiving: Job.self) { shard, inbox in
-                let links = Links(ShardLoop(shard: shard, resolvers: pool, security: .plaintext))
+            return try EventLoop.start(name: "client", receiving: Job.self) { shard, inbox in
+                let links = Links(SocketClientLoop(eventLoop: shard, resolvers: pool, security: .plaintext))
                 inbox.open { $0(links) }
             }
             .mailbox

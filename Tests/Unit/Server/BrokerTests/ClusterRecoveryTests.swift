@@ -1,9 +1,9 @@
 import Bytes
-import MartletConfiguration
 import EtcdStore
 import Files
 import KafkaProtocol
 import LogStorage
+import MartletConfiguration
 import Metadata
 import Runtime
 import Simulator

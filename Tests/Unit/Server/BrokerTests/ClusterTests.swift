@@ -1,8 +1,8 @@
 import Broker
 import Bytes
 import Files
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Runtime
 import Simulator

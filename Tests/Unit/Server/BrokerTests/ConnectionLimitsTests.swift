@@ -1,5 +1,5 @@
-import MartletConfiguration
 import HTTPServer
+import MartletConfiguration
 import Quotas
 import Runtime
 import Testing

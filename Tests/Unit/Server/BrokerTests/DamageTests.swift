@@ -1,9 +1,9 @@
 import Broker
 import Bytes
-import MartletConfiguration
 import Files
 import Glibc
 import KafkaProtocol
+import MartletConfiguration
 import Records
 import Simulator
 import TestSupport

@@ -2,8 +2,8 @@ import Broker
 import Bytes
 import Files
 import Foundation
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Records
 import Testing
 

@@ -1,7 +1,7 @@
 import Broker
-import MartletConfiguration
 import Files
 import KafkaProtocol
+import MartletConfiguration
 import Testing
 
 @Suite struct DurabilityTests {

@@ -1,13 +1,13 @@
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import SchemaRegistry
 import Testing
 
 @testable import Broker
 
-/// Compares `kafka_network_requestmetrics_errors_total` with the error codes in the answers.
+/// Compares `kafka_network_requestmetrics_errors_total` with the error codes in the responses.
 @Suite struct ErrorCountTests {
-    /// Sends requests, and counts the error codes in the answers.
+    /// Sends requests, and counts the error codes in the responses.
     private struct Asker {
         let client: WireClient
         private(set) var answered: [ApiKey: [ErrorCode: Double]] = [:]
@@ -42,7 +42,7 @@ import Testing
         #expect(try client.produce([1], to: "t").error == .none)
         asker.note(.produce, .none)
         #expect(try client.fetch("t", from: 0).error == .none)
-        // The error of the whole answer and that of the partition.
+        // The error of the whole response and that of the partition.
         for _ in 0..<2 { asker.note(.fetch, .none) }
         try client.sendSessionFetch("t", from: 0, session: 77, epoch: 5)
         #expect(try client.receiveSessionFetch().error == .fetchSessionIdNotFound)

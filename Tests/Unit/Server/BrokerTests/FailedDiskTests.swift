@@ -1,8 +1,8 @@
 import Broker
 import Bytes
-import MartletConfiguration
 import Files
 import KafkaProtocol
+import MartletConfiguration
 import Testing
 
 /// A disk that fails once: afterwards no shard may acknowledge writes to it.

@@ -1,8 +1,8 @@
 import Broker
 import Bytes
-import MartletConfiguration
 import Files
 import KafkaProtocol
+import MartletConfiguration
 import Testing
 
 /// Valid requests are answered even if malformed bytes follow them on the connection.

@@ -1,10 +1,10 @@
 import Broker
 import Bytes
-import MartletConfiguration
 import Files
 import Glibc
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import Testing
 
 /// A full disk, and what an operator can do about it.

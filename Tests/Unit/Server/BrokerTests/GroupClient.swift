@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Testing
 
 /// Sends the requests of a member of a classic group, for tests.

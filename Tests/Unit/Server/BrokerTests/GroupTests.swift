@@ -1,9 +1,9 @@
 import Broker
 import Bytes
-import MartletConfiguration
 import Files
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import MartletTesting
 import Records
 import Testing

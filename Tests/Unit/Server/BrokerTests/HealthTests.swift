@@ -1,7 +1,7 @@
 import Broker
-import MartletConfiguration
 import Files
 import Glibc
+import MartletConfiguration
 import Runtime
 import Testing
 
@@ -23,9 +23,9 @@ import Testing
         let client = try WireClient(port: try #require(first.endpoints.first).port)
         try client.createTopic("held", partitions: 5)
         for partition in Int32(0)..<5 { _ = try client.produce([1], to: "held", partition: partition) }
-        #expect(try HTTPAnswer(port: port, "/health/ready").status == 200)
+        #expect(try TestHTTPResponse(port: port, "/health/ready").status == 200)
         first.stop()
-        #expect(throws: HTTPAnswer.Unreachable.self) { try HTTPAnswer(port: port, "/health/live") }
+        #expect(throws: TestHTTPResponse.Unreachable.self) { try TestHTTPResponse(port: port, "/health/live") }
 
         // Without the marker of a clean stop the logs are checked. The second start blocks in the first log until the
         // test releases it.
@@ -39,7 +39,7 @@ import Testing
         }
         let started = try Rendezvous<Result<BrokerServer, StartupError>>()
         let settings = try configuration(directory.path, http: port)
-        let thread = try Shard.start(name: "starter") { shard in
+        let thread = try EventLoop.start(name: "starter") { shard in
             do throws(StartupError) {
                 started.put(.success(try BrokerServer.start(settings, fileSystem: fileSystem)))
             } catch {
@@ -48,19 +48,19 @@ import Testing
             shard.stop()
         }
         _ = isOpening.wait()
-        let waiting = try HTTPAnswer(port: port, "/health/ready")
+        let waiting = try TestHTTPResponse(port: port, "/health/ready")
         #expect(waiting.status == 503)
         #expect(waiting.body.contains("\"status\":\"recovering\""))
         #expect(waiting.body.contains("\"logs\":{\"found\":5,\"open\":0,\"failed\":0}"))
-        #expect(try HTTPAnswer(port: port, "/health/live").status == 200)
-        let metrics = try HTTPAnswer(port: port, "/metrics")
+        #expect(try TestHTTPResponse(port: port, "/health/live").status == 200)
+        let metrics = try TestHTTPResponse(port: port, "/metrics")
         #expect(metrics.samples["kafka_server_kafkaserver_brokerstate"] == 2)
         #expect(metrics.samples["martlet_recovery_logs{state=\"open\"}"] == 0)
 
         mayOpen.put(true)
         let second = try started.wait().get()
         thread.join()
-        let ready = try HTTPAnswer(port: port, "/health/ready")
+        let ready = try TestHTTPResponse(port: port, "/health/ready")
         #expect(ready.status == 200)
         #expect(ready.body.contains("\"logs\":{\"found\":5,\"open\":5,\"failed\":0}"))
         second.stop()

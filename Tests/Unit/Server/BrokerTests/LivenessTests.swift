@@ -35,13 +35,13 @@ import Testing
 
     /// Looks at the leases every half second, as a broker does.
     private final class Watcher {
-        private var judge: LeaseJudge
+        private var judge: LeaseExpiryMonitor
         var unfenced: [NodeID: BrokerEpoch] = [1: 10, 2: 20, 3: 30]
         private(set) var now: Int64 = 0
 
         /// It has had answers for a whole lease.
         init(_ id: NodeID) {
-            judge = LeaseJudge(nodeID: id, lease: 4_000)
+            judge = LeaseExpiryMonitor(nodeID: id, lease: 4_000)
             for _ in 0..<10 { _ = look(alive: [1, 2, 3]) }
         }
 
@@ -78,7 +78,7 @@ import Testing
     // MARK: Work that nobody asks for
 
     @Test func theNextBrokerStepsInWhenWorkIsUndone() {
-        var caretaker = Caretaker(nodeID: 3)
+        var scheduler = MaintenanceScheduler(nodeID: 3)
         let looks: [(isUndone: Bool, active: [NodeID], now: Int64, isDue: Bool)] = [
             (true, [1, 2, 3], 0, false), (true, [1, 2, 3], 1_900, false), (true, [1, 2, 3], 2_000, true),
             (false, [1, 2, 3], 2_100, false), (true, [1, 2, 3], 2_200, false), (true, [2, 3], 3_200, true),
@@ -86,10 +86,10 @@ import Testing
             (true, [1, 2], 9_000, false),
         ]
         for look in looks {
-            let isDue = caretaker.isDue(isUndone: look.isUndone, active: look.active, now: look.now)
+            let isDue = scheduler.isDue(isUndone: look.isUndone, active: look.active, now: look.now)
             #expect(isDue == look.isDue, "\(look)")
         }
-        var first = Caretaker(nodeID: 1)
+        var first = MaintenanceScheduler(nodeID: 1)
         let isDue = first.isDue(isUndone: true, active: [1, 2, 3], now: 0)
         #expect(isDue)
     }

@@ -1,7 +1,7 @@
 import Bytes
 import Files
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Runtime
 import Simulator

@@ -1,5 +1,5 @@
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import MartletTesting
 import Testing
 

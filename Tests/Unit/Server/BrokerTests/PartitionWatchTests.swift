@@ -1,5 +1,5 @@
-import MartletConfiguration
 import KafkaProtocol
+import MartletConfiguration
 import Partitions
 import Replication
 import Runtime

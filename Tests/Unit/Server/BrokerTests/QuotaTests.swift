@@ -1,13 +1,13 @@
 import Broker
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import MartletTesting
 import Runtime
 import TestSupport
 import Testing
 
-/// Clients that exceed their quotas: the pause in the answer, and that the broker does not read from them meanwhile.
+/// Clients that exceed their quotas: the pause in the response, and that the broker does not read from them meanwhile.
 @Suite struct QuotaTests {
     /// With a window of one second, a client that uses A with a limit of L pauses for (A - L) / L seconds.
     private static let shortWindow = ["quota.window.num": "2"]
@@ -141,7 +141,7 @@ import Testing
             return (answer.throttleMs, answer.records?.count)
         }
         #expect(try fetch() == (0, size))
-        // Another batch would be twice the quota: the answer has no records until the quota allows them, and then has
+        // Another batch would be twice the quota: the response has no records until the quota allows them, and then has
         // all of them.
         var throttled = 0
         var answer = try fetch()

@@ -70,7 +70,7 @@ import Testing
         }
 
         mutating func copy(_ source: Registry, promoted: [String] = []) throws {
-            let copy = RegistryCopy(of: source.image, into: ".") { $0 }
+            let copy = RegistryMirror(of: source.image, into: ".") { $0 }
             for request in try copy.requests(for: image, topics: ["t", "u"], promoted: promoted) { try serve(request) }
         }
     }
@@ -96,9 +96,9 @@ import Testing
         var (source, target) = (Registry(), Registry())
         try source.register("a", "int")
         try target.copy(source)
-        #expect(RegistryCopy.fitsAsItIs(source.image, into: target.image))
+        #expect(RegistryMirror.fitsAsItIs(source.image, into: target.image))
         try target.serve(Self.request(method, path, body))
-        #expect(!RegistryCopy.fitsAsItIs(source.image, into: target.image))
+        #expect(!RegistryMirror.fitsAsItIs(source.image, into: target.image))
     }
 
     private static func change(_ random: inout SeededGenerator) -> RegistryRequest {

@@ -1,5 +1,5 @@
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Testing
 
 /// Requests that name something twice are answered as by Apache Kafka 4.3.

@@ -1,8 +1,8 @@
 import Broker
 import Bytes
-import MartletConfiguration
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import MartletTesting
 import Testing
 

@@ -1,7 +1,7 @@
 import Broker
 import Bytes
-import MartletConfiguration
 import Files
+import MartletConfiguration
 import Metadata
 import Runtime
 import Simulator

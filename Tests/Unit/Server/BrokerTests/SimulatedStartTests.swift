@@ -1,7 +1,7 @@
 import Broker
 import Bytes
-import MartletConfiguration
 import Files
+import MartletConfiguration
 import Runtime
 import Simulator
 import Testing

@@ -1,6 +1,6 @@
 import Broker
-import MartletConfiguration
 import KafkaProtocol
+import MartletConfiguration
 import Testing
 
 @Suite struct SlowDiskTests {
@@ -43,7 +43,7 @@ import Testing
             expected.append(batch)
             try producer.sendProduce(batch, to: "a", partition: 0)
             try producer.sendProduce(batch, to: "a", partition: 1)
-            // The answer to a later request shows that the shard has accepted the produce requests and is not blocked.
+            // The response to a later request shows that the shard has accepted the produce requests and is not blocked.
             #expect(try admin.fetch("a", from: 0).highWatermark == 1)
             #expect(try admin.fetch("a", partition: 1, from: 0).highWatermark == 0)
         }

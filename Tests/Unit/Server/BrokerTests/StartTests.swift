@@ -1,8 +1,8 @@
 import Broker
-import MartletConfiguration
 import Files
 import Foundation
 import KafkaProtocol
+import MartletConfiguration
 import Testing
 
 /// Starts of a broker whose log directories are incomplete or damaged.

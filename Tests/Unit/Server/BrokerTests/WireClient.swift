@@ -1,7 +1,7 @@
 import Bytes
 import Glibc
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Records
 import Testing
 
@@ -32,7 +32,7 @@ final class WireClient {
 
     deinit { close(descriptor) }
 
-    /// Sends a request and reads its answer.
+    /// Sends a request and reads its response.
     func ask<Request: KafkaRequest>(_ request: Request, version: Int16) throws -> Request.Response {
         try send(Request.apiKey, version: version) { (writer) throws(EncodeError) in
             try request.encode(into: &writer, version: version)
@@ -160,7 +160,7 @@ extension WireClient {
         #expect(response.responses.map(\.errorCode) == [0])
     }
 
-    /// Produces a batch with one record. Returns the partition's part of the answer.
+    /// Produces a batch with one record. Returns the partition's part of the response.
     func produce(
         _ value: [UInt8], to topic: String, partition: Int32 = 0, acks: Int16 = -1
     ) throws -> (error: ErrorCode, baseOffset: Int64, batchSize: Int) {
@@ -226,7 +226,7 @@ extension WireClient {
         }
     }
 
-    /// The throttle time in the answer to a produce of one partition.
+    /// The throttle time in the response to a produce of one partition.
     func receiveProducedThrottle() throws -> Int32 {
         try receive(.produce, version: 7) { (cursor) throws(DecodeError) in
             try cursor.skip(4)
@@ -308,7 +308,7 @@ extension WireClient {
         }
     }
 
-    /// The same, but returns the partition's part of the answer; nil if the answer does not include the partition.
+    /// The same, but returns the partition's part of the response; nil if the response does not include the partition.
     func receiveThrottledFetch() throws -> (throttleMs: Int32, session: Int32, records: [UInt8]?) {
         try receive(.fetch, version: 7) { (cursor) throws(DecodeError) in
             let throttleMs = try cursor.int32()

@@ -97,7 +97,7 @@ final class LogHarness {
     }
 
     /// Runs the jobs that a question needs.
-    func settle<Value>(_ answer: Consulted<Value>) -> Value {
+    func settle<Value>(_ answer: LogQueryResult<Value>) -> Value {
         var answer = answer
         while true {
             switch answer {

@@ -12,8 +12,8 @@ import Testing
     private let newest = UUID(high: 0, low: 3)
 
     private func claim(_ topicID: UUID) throws -> DirectoryNames.Claim {
-        let made = try Rendezvous<Mailbox<ClaimAnswer>>()
-        let handle = try Shard.start(name: "claimant") { made.put($0.makeMailbox { _ in }) }
+        let made = try Rendezvous<Mailbox<ClaimResult>>()
+        let handle = try EventLoop.start(name: "claimant") { made.put($0.makeMailbox { _ in }) }
         defer {
             handle.stop()
             handle.join()

@@ -1,8 +1,8 @@
 import Bytes
-import MartletConfiguration
 import DiskScheduler
 import Files
 import LogStorage
+import MartletConfiguration
 import Metadata
 import Records
 import Replication
@@ -17,8 +17,8 @@ final class HostThread {
 
     let path = "/tmp/martlet-partitions-\(UInt64.random(in: 0 ... .max))"
     private let mailbox: Mailbox<@Sendable (PartitionHost) -> Void>
-    private let handle: ShardHandle
-    private let keeper: DirectoryKeeper
+    private let handle: EventLoopHandle
+    private let directoryManager: LogDirectoryManager
     private let syncThread: SyncThread
 
     init() throws {
@@ -29,8 +29,8 @@ final class HostThread {
         let place = try BrokerDirectory(directory, disk)
         let pool = try BlockingPool(name: "pool")
         let syncThread = try SyncThread(directory: 0, on: disk.volume(of: path))
-        let keeper = try DirectoryKeeper(0, of: place, disk, pool: pool)
-        keeper.hold([:])
+        let directoryManager = try LogDirectoryManager(0, of: place, disk, pool: pool)
+        directoryManager.hold([:])
         var input = ConfigurationInput()
         input.arguments = [.init(key: "log.dirs", value: path), .init(key: "node.id", value: "1")]
         let configuration = try BrokerConfiguration(input)
@@ -39,13 +39,14 @@ final class HostThread {
             compactors: try BlockingPool(name: "compactor"),
             directories: [place], syncThreads: [syncThread], openFileLimit: 100, progress: OpeningProgress())
         let change = try ClusterDelta(base: .empty, snapshot: HostThread.metadata(replicas: [2, 1]))
-        (handle, mailbox) = try Shard.start(
+        (handle, mailbox) = try EventLoop.start(
             name: "shard", receiving: (@Sendable (PartitionHost) -> Void).self
         ) { loop, inbox in
             let mesh = ShardMesh<PartitionHost>(index: 0, loop: loop)
             let host = PartitionHost(
                 loop: loop, environment: environment, configuration: LiveConfiguration(configuration),
-                keepers: [keeper], peers: mesh.peers { $0 }, series: TopicSeries(maximumTopics: 1, maximumPartitions: 1)
+                directoryManagers: [directoryManager], peers: mesh.peers { $0 },
+                series: TopicSeries(maximumTopics: 1, maximumPartitions: 1)
             )
             let mailbox = inbox.mailbox
             mesh.connect(host, [{ message in mailbox.post(message) }])
@@ -55,14 +56,14 @@ final class HostThread {
             }
             host.apply(change) { inbox.open { $0(host) } }
         }
-        self.keeper = keeper
+        self.directoryManager = directoryManager
         self.syncThread = syncThread
     }
 
     deinit {
         handle.stop()
         handle.join()
-        keeper.stop()
+        directoryManager.stop()
         syncThread.stop()
         try? RealFileSystem().removeDirectory(path)
     }

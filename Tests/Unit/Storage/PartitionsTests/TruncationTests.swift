@@ -1,8 +1,8 @@
 import Bytes
-import MartletConfiguration
 import DiskScheduler
 import Files
 import LogStorage
+import MartletConfiguration
 import Metadata
 import Records
 import Replication

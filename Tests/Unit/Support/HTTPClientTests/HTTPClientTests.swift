@@ -6,28 +6,28 @@ import Testing
 
 /// The client over real sockets.
 @Suite struct HTTPClientTests {
-    /// Starts a server, and runs `body` on a shard with a client until it calls `done`.
+    /// Starts a server, and runs `body` on an event loop with a client until it calls `done`.
     private func serve(
         _ fill: (inout HTTPRoutes) -> Void,
-        _ body: (_ shard: Shard, _ client: HTTPClient, _ url: String, _ done: @escaping () -> Void) -> Void
+        _ body: (_ eventLoop: EventLoop, _ client: HTTPClient, _ url: String, _ done: @escaping () -> Void) -> Void
     ) throws {
         var routes = HTTPRoutes()
         fill(&routes)
         let server = try HTTPServer.start(on: [HostPort(host: "127.0.0.1", port: 0)], routes: routes)
         defer { server.stop() }
         let endpoint = try #require(server.endpoints.first)
-        try Shard.run { shard in
-            shard.schedule(after: .seconds(30)) {
-                Issue.record("there is no answer")
-                shard.stop()
+        try EventLoop.run { eventLoop in
+            eventLoop.schedule(after: .seconds(30)) {
+                Issue.record("there is no response")
+                eventLoop.stop()
             }
-            guard let client = try? HTTPClient(on: shard) else {
+            guard let client = try? HTTPClient(on: eventLoop) else {
                 Issue.record("libcurl is missing")
-                return shard.stop()
+                return eventLoop.stop()
             }
-            body(shard, client, "http://\(endpoint)") {
+            body(eventLoop, client, "http://\(endpoint)") {
                 client.close()
-                shard.stop()
+                eventLoop.stop()
             }
         }
     }
@@ -46,7 +46,7 @@ import Testing
             var answered = 0
             for body in bodies {
                 client.send(HTTPClientRequest(url: url + "/echo", body: body, timeout: .seconds(20))) { result in
-                    #expect((try? result.get()) == HTTPAnswer(status: 200, body: body))
+                    #expect((try? result.get()) == HTTPClientResponse(status: 200, body: body))
                     answered += 1
                     if answered == bodies.count { done() }
                 }
@@ -87,7 +87,7 @@ import Testing
             routes.add(.get, "/silent") { _, responder in waiting.withLock { $0.append(responder) } }
         }) { _, client, url, done in
             let request = HTTPClientRequest(url: url + "/silent", timeout: .milliseconds(300))
-            client.send(request) { _ in Issue.record("a cancelled request has an answer") }.cancel()
+            client.send(request) { _ in Issue.record("a cancelled request has a response") }.cancel()
             client.send(request) { result in
                 guard case .failure = result else {
                     Issue.record("\(result)")

@@ -114,7 +114,7 @@ struct HTTPServerTests {
         _ = arrived.wait()
         let other = try TestSocket(port: port)
         try other.send("GET /hello HTTP/1.1\r\nHost: x\r\n\r\n")
-        #expect(try other.response().text == "hello\n", "the server does not wait for the late answer")
+        #expect(try other.response().text == "hello\n", "the server does not wait for the late response")
         let responder = try #require(waiting.withLock { $0.popLast() })
         #expect(responder.respond(.text("at last")))
         #expect(!responder.respond(.text("once more")))

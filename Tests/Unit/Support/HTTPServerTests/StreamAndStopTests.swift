@@ -109,11 +109,11 @@ struct StreamAndStopTests {
         }
         let counts = Mutex((answered: 0, refused: 0, broken: 0))
         let running = try Rendezvous<Bool>()
-        var threads: [ShardHandle] = []
+        var threads: [EventLoopHandle] = []
         for index in 0..<4 {
             threads.append(
-                try Shard.start(name: "client-\(index)") { shard in
-                    defer { shard.stop() }
+                try EventLoop.start(name: "client-\(index)") { eventLoop in
+                    defer { eventLoop.stop() }
                     while let client = try? TestSocket(port: port) {
                         guard (try? client.send(Self.request)) != nil, let response = try? client.response() else {
                             counts.withLock { $0.broken += 1 }

@@ -20,11 +20,11 @@ struct LoggerTests {
         let (system, memory) = system()
         var logger = Logger(label: "log", system: system)
         logger.info("recovered", metadata: ["topic": "t1", "partition": 0, "end": 1000])
-        logger[metadataKey: "shard"] = 2
+        logger[metadataKey: "event loop"] = 2
         logger.warning("slow", metadata: ["seconds": 1.5, "ok": false])
         let expected = """
             2026-11-25T20:45:56.192Z INFO log: recovered topic=t1 partition=0 end=1000
-            2026-11-25T20:45:56.192Z WARNING log: slow shard=2 seconds=1.5 ok=false
+            2026-11-25T20:45:56.192Z WARNING log: slow event loop=2 seconds=1.5 ok=false
 
             """
         #expect(memory.text == expected)

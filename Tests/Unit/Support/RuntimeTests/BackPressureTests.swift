@@ -38,10 +38,10 @@ import Testing
 
     /// Many peers inside frames that together exceed the budget: reading stops, yet each of them gets through.
     @Test func unfinishedFramesBeyondTheBudgetGetThrough() throws {
-        var shard = ShardOptions()
-        shard.memory = MemoryBudget(limit: 2 << 20)
-        shard.scratchBytes = 64 << 10
-        let server = try TestServer(shard: shard) { connection in
+        var eventLoop = EventLoopOptions()
+        eventLoop.memory = MemoryBudget(limit: 2 << 20)
+        eventLoop.scratchBytes = 64 << 10
+        let server = try TestServer(eventLoop: eventLoop) { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { frame in
                 connection.answer([frame.reduce(0, &+)])
@@ -73,13 +73,13 @@ import Testing
         #expect(try server.ask { $0.options.memory.used } == 0)
     }
 
-    /// Who may own more than the budget, and gives its frame up, does not keep others waiting while it is owed an answer.
+    /// Who may own more than the budget, and gives its frame up, does not keep others waiting while it is owed a response.
     @Test func aFrameThatIsGivenUpLeavesTheOverdraftToOthers() throws {
-        var shard = ShardOptions()
-        shard.memory = MemoryBudget(limit: 1 << 20)
-        shard.scratchBytes = 64 << 10
+        var eventLoop = EventLoopOptions()
+        eventLoop.memory = MemoryBudget(limit: 1 << 20)
+        eventLoop.scratchBytes = 64 << 10
         let inputEnds = Reports<Bool>()
-        let server = try TestServer(shard: shard) { connection in
+        let server = try TestServer(eventLoop: eventLoop) { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { frame in
                 connection.answer([frame.reduce(0, &+)])
@@ -136,18 +136,18 @@ import Testing
             #expect(client.receiveEnd())
         }
         #expect(try server.await { $0.connectionsClosed == 2 })
-        let kept = try server.ask { shard in
-            (shard.outputBuffers + [shard.discarded].compactMap { $0 }).map { $0.writer.capacity }.max() ?? 0
+        let kept = try server.ask { eventLoop in
+            (eventLoop.outputBuffers + [eventLoop.discarded].compactMap { $0 }).map { $0.writer.capacity }.max() ?? 0
         }
         #expect(kept <= 512 << 10)
     }
 
     /// Peers that do not take their output use the budget up; others are served all the same.
     @Test func smallRequestsAreServedBeyondTheBudget() throws {
-        var shard = ShardOptions()
-        shard.memory = MemoryBudget(limit: 1 << 20)
+        var eventLoop = EventLoopOptions()
+        eventLoop.memory = MemoryBudget(limit: 1 << 20)
         let answer = pattern(500_000)
-        let server = try TestServer(shard: shard) { connection in
+        let server = try TestServer(eventLoop: eventLoop) { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { frame in
                 connection.answer(frame.count == 1 ? [frame[0]] : answer)
@@ -174,17 +174,17 @@ import Testing
                 #expect(try client.receiveFrame() == [UInt8(number)])
             }
         }
-        // Each of the deaf may be over its high-water mark by one answer.
+        // Each of the deaf may be over its high-water mark by one response.
         let most = deaf.count * (ConnectionOptions().outputHighWater + answer.count) + (1 << 20)
         #expect(try server.ask { $0.options.memory.used } <= most)
     }
 
     /// Beyond the budget each of many peers that do not take their output gets one more answer, however much it asks.
     @Test func beyondTheBudgetOneAnswerWaitsAtATime() throws {
-        var shard = ShardOptions()
-        shard.memory = MemoryBudget(limit: 1 << 20)
+        var eventLoop = EventLoopOptions()
+        eventLoop.memory = MemoryBudget(limit: 1 << 20)
         let (large, small) = (pattern(4 << 20), pattern(60_000))
-        let server = try TestServer(shard: shard) { connection in
+        let server = try TestServer(eventLoop: eventLoop) { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { frame in
                 connection.answer(frame.count == 1 ? large : small)
@@ -203,7 +203,7 @@ import Testing
         for client in deaf { try client.send(requests) }
         let (served, most) = try server.untilNothingIsServed()
         #expect(served < 1 + deaf.count * 100)
-        // An answer, in a buffer that may be twice as large, and the requests behind it.
+        // A response, in a buffer that may be twice as large, and the requests behind it.
         #expect(most - before <= deaf.count * (2 * 65_536 + requests.count))
         for client in deaf {
             for _ in 0..<100 { #expect(try client.receiveFrame().count == small.count) }
@@ -274,8 +274,8 @@ import Testing
     @Test func descriptorExhaustionIsSurvived() async {
         await #expect(processExitsWith: .success) {
             let events = Reports<String>()
-            let server = try TestServer(setUp: { shard in
-                shard.onEvent = { event in
+            let server = try TestServer(setUp: { eventLoop in
+                eventLoop.onEvent = { event in
                     switch event {
                     case .acceptingPaused(_, let error): events.report("paused \(error.code)")
                     case .acceptingResumed: events.report("resumed")

@@ -13,11 +13,11 @@ import Testing
                 return .consumed
             }
             handler.onInputEnded = { connection in
-                // The answers come later than the peer's end, each in its own tick.
+                // The responses come later than the peer's end, each in its own tick.
                 func next() {
                     guard !owed.isEmpty else { return connection.close(afterFlush: true) }
                     connection.answer(owed.removeFirst())
-                    connection.shard.schedule(after: .milliseconds(2), next)
+                    connection.eventLoop.schedule(after: .milliseconds(2), next)
                 }
                 next()
             }
@@ -75,7 +75,7 @@ import Testing
         #expect(closings.next() == .invalidFrameLength(length))
     }
 
-    /// The answers are written a tick later, when the bad length has been read.
+    /// The responses are written a tick later, when the bad length has been read.
     @Test(arguments: [[0xFF, 0xFF, 0xFF, 0xFF], [0x16, 0x03, 0x01, 0x00], Array("GET / HTTP/1.1\r\n\r\n".utf8)])
     func framesBeforeABadLengthAreAnswered(rubbish: [UInt8]) throws {
         let closings = Reports<CloseReason>()
@@ -87,7 +87,7 @@ import Testing
                 return .consumed
             }
             handler.onInputEnded = { connection in
-                connection.shard.perform {
+                connection.eventLoop.perform {
                     for answer in owed { connection.answer(answer) }
                     connection.close(afterFlush: true)
                 }
@@ -138,7 +138,7 @@ import Testing
         }
         defer { server.stop() }
         let client = try TestClient(port: server.port)
-        // What follows the first frame is not delivered any more, nor does it harm the answer.
+        // What follows the first frame is not delivered any more, nor does it harm the response.
         try client.send(frame([0]) + frame(pattern(100_000)))
         #expect(try client.receiveFrame() == pattern(3_000_000))
         #expect(client.receiveEnd())
@@ -223,7 +223,7 @@ import Testing
         let bytes = frame(pattern(3_000))
         let begin = MonotonicTime.current()
         var sent = 0
-        // Spread over several windows, by the clock of the server's own answers.
+        // Spread over several windows, by the clock of the server's own responses.
         while sent < bytes.count {
             try client.send([bytes[sent]])
             sent += 1
@@ -253,10 +253,10 @@ import Testing
         }
         let ended = Reports<Int>()
         do {
-            let server = try TestServer(setUp: { shard in
+            let server = try TestServer(setUp: { eventLoop in
                 let tracker = Tracker(ended)
-                shard.onEndOfTick { withExtendedLifetime(tracker) {} }
-                shard.schedule(after: .seconds(1_000)) { withExtendedLifetime(tracker) {} }
+                eventLoop.onEndOfTick { withExtendedLifetime(tracker) {} }
+                eventLoop.schedule(after: .seconds(1_000)) { withExtendedLifetime(tracker) {} }
             }) { EchoHandler($0) }
             server.stop()
         }

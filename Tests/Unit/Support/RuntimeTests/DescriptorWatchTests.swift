@@ -2,7 +2,7 @@ import Glibc
 import Runtime
 import Testing
 
-/// A descriptor that a shard watches for a C library.
+/// A descriptor that an event loop watches for a C library.
 @Suite struct DescriptorWatchTests {
     @Test func eventsAreReportedUntilTheWatchEnds() throws {
         var ends: [Int32] = [0, 0]
@@ -10,19 +10,19 @@ import Testing
         let (reader, writer) = (ends[0], ends[1])
         defer { for end in ends { close(end) } }
         var byte: UInt8 = 1
-        try Shard.run { shard in
+        try EventLoop.run { eventLoop in
             var watch: DescriptorWatch?
             var reported: [DescriptorWatch.Events] = []
             /// Lets some ticks pass in which an event could be reported.
             func rest(_ ticks: Int, then: @escaping () -> Void) {
-                shard.perform { if ticks == 0 { then() } else { rest(ticks - 1, then: then) } }
+                eventLoop.perform { if ticks == 0 { then() } else { rest(ticks - 1, then: then) } }
             }
-            watch = try? shard.watch(reader, for: []) { events in
+            watch = try? eventLoop.watch(reader, for: []) { events in
                 reported.append(events)
                 watch?.cancel()
                 rest(3) {
                     #expect(reported == [.input])
-                    shard.stop()
+                    eventLoop.stop()
                 }
             }
             #expect(watch != nil)

@@ -12,7 +12,7 @@ import Testing
                 return .consumed
             }
             handler.onInputEnded = { connection in
-                connection.shard.schedule(after: .milliseconds(5)) {
+                connection.eventLoop.schedule(after: .milliseconds(5)) {
                     connection.answer([9])
                     connection.close(afterFlush: true)
                 }
@@ -24,8 +24,8 @@ import Testing
         try client.send(frame([1]))
         #expect(received.next() == 1)
         let done = try Rendezvous<Int>()
-        server.remote.post { shard in
-            shard.drain(deadline: shard.now + .seconds(20)) { done.put(shard.connectionCount) }
+        server.remote.post { eventLoop in
+            eventLoop.drain(deadline: eventLoop.now + .seconds(20)) { done.put(eventLoop.connectionCount) }
         }
         #expect(try client.receiveFrame() == [9])
         #expect(client.receiveEnd())
@@ -46,8 +46,8 @@ import Testing
         let client = try TestClient(port: server.port)
         #expect(try server.await { $0.connectionsOpened == 1 })
         let done = try Rendezvous<Int>()
-        server.remote.post { shard in
-            shard.drain(deadline: shard.now + .milliseconds(10)) { done.put(shard.connectionCount) }
+        server.remote.post { eventLoop in
+            eventLoop.drain(deadline: eventLoop.now + .milliseconds(10)) { done.put(eventLoop.connectionCount) }
         }
         #expect(done.wait() == 0)
         #expect(closings.next() == .drained)
@@ -57,10 +57,10 @@ import Testing
 
     @Test func aShardWithoutConnectionsDrainsAtOnce() throws {
         var hasDrained = false
-        try Shard.run { shard in
-            shard.drain(deadline: .distantFuture) {
+        try EventLoop.run { eventLoop in
+            eventLoop.drain(deadline: .distantFuture) {
                 hasDrained = true
-                shard.stop()
+                eventLoop.stop()
             }
         }
         #expect(hasDrained)

@@ -9,7 +9,7 @@ import Testing
     func theEndOfAShardsHeapGoesBack() async {
         await #expect(processExitsWith: .success) {
             ProcessSetup.tuneAllocator()
-            let handle = try Shard.start(name: "heap") { shard in
+            let handle = try EventLoop.start(name: "heap") { eventLoop in
                 let count = 64 << 10
                 let pieces = (0..<512).map { _ in UnsafeMutableRawPointer.allocate(byteCount: count, alignment: 16) }
                 for piece in pieces { piece.initializeMemory(as: UInt8.self, repeating: 1, count: count) }
@@ -19,7 +19,7 @@ import Testing
                 FreedMemory.release(above: 1 << 20)
                 FreedMemory.releaseEndOfOwnHeap(above: 1 << 20)
                 #expect(!isResident(inTheMiddle))
-                shard.stop()
+                eventLoop.stop()
             }
             handle.join()
         }

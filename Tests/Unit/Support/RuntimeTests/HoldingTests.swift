@@ -12,7 +12,7 @@ import Testing
             handler.onFrame = { frame in
                 if !wasHeld {
                     wasHeld = true
-                    connection.shard.schedule(after: .milliseconds(1)) { connection.resume() }
+                    connection.eventLoop.schedule(after: .milliseconds(1)) { connection.resume() }
                     return .hold
                 }
                 wasHeld = false
@@ -60,7 +60,7 @@ import Testing
             handler.onFrame = { frame in
                 if !isReleased {
                     isReleased = true
-                    connection.shard.schedule(after: .milliseconds(50)) { connection.resume() }
+                    connection.eventLoop.schedule(after: .milliseconds(50)) { connection.resume() }
                     return .hold
                 }
                 connection.answer([frame[0]])
@@ -80,14 +80,14 @@ import Testing
     @Test func throttledConnectionsWaitWithWhatTheySent() throws {
         let server = try TestServer { connection in
             let handler = ScriptedHandler(connection)
-            var allowedFrom = connection.shard.now
+            var allowedFrom = connection.eventLoop.now
             handler.onFrame = { frame in
-                let shard = connection.shard
-                connection.answer([shard.now >= allowedFrom ? 1 : 0])
-                allowedFrom = shard.now + .milliseconds(5)
+                let eventLoop = connection.eventLoop
+                connection.answer([eventLoop.now >= allowedFrom ? 1 : 0])
+                allowedFrom = eventLoop.now + .milliseconds(5)
                 connection.pauseReading(until: allowedFrom)
                 // An earlier end does not shorten the pause.
-                connection.pauseReading(until: shard.now + .milliseconds(1))
+                connection.pauseReading(until: eventLoop.now + .milliseconds(1))
                 return .consumed
             }
             return handler
@@ -109,7 +109,7 @@ import Testing
                 if frame.count == 3 { connection.close(afterFlush: false) }
                 return .consumed
             }
-            connection.shard.onEndOfTick {
+            connection.eventLoop.onEndOfTick {
                 for bytes in staged {
                     bytes[0] = 1
                     sums.report(bytes.reduce(0) { $0 + Int($1) })

@@ -19,20 +19,20 @@ import Testing
     }
 
     @Test func allAddressesOfAHostShareOnePort() throws {
-        try Shard.run { shard in
-            defer { shard.stop() }
+        try EventLoop.run { eventLoop in
+            defer { eventLoop.stop() }
             do {
                 let addresses = try ["127.0.0.1", "::1", "203.0.113.9"].map { try #require(SocketAddress($0, port: 0)) }
-                let outcome = try shard.listen(onAll: addresses) { (address) throws(SystemError) in
-                    try shard.listen(on: address) { EchoHandler($0) }
+                let outcome = try eventLoop.listen(onAll: addresses) { (address) throws(SystemError) in
+                    try eventLoop.listen(on: address) { EchoHandler($0) }
                 }
                 #expect(outcome.listeners.count == 2)
                 #expect(Set(outcome.listeners.map(\.localPort)).count == 1)
                 #expect(outcome.failures.map(\.code) == [EADDRNOTAVAIL])
                 let taken = outcome.listeners[0].localPort
                 #expect(throws: SystemError("listen on 127.0.0.1:\(taken)", code: EADDRINUSE)) {
-                    try shard.listen(onAll: [.loopback(port: taken)]) { (address) throws(SystemError) in
-                        try shard.listen(on: address) { EchoHandler($0) }
+                    try eventLoop.listen(onAll: [.loopback(port: taken)]) { (address) throws(SystemError) in
+                        try eventLoop.listen(on: address) { EchoHandler($0) }
                     }
                 }
             } catch {
@@ -88,15 +88,15 @@ import Testing
     @Test func connectionsAreHandedToAnotherShard() throws {
         let adopted = Reports<Int>()
         let ready = try Rendezvous<Mailbox<ConnectionHandoff>>()
-        let worker = try Shard.start(name: "worker") { shard in
+        let worker = try EventLoop.start(name: "worker") { eventLoop in
             ready.put(
-                shard.makeMailbox { handoff in
+                eventLoop.makeMailbox { handoff in
                     do {
-                        try shard.adopt(handoff) { connection in
-                            adopted.report(connection.shard === shard ? 1 : 0)
+                        try eventLoop.adopt(handoff) { connection in
+                            adopted.report(connection.eventLoop === eventLoop ? 1 : 0)
                             return EchoHandler(connection)
                         }
-                        try shard.adopt(handoff) { _ in
+                        try eventLoop.adopt(handoff) { _ in
                             adopted.report(-1)
                             return nil
                         }
@@ -107,9 +107,9 @@ import Testing
         }
         let mailbox = ready.wait()
         let port = try Rendezvous<UInt16>()
-        let acceptor = try Shard.start(name: "acceptor") { shard in
+        let acceptor = try EventLoop.start(name: "acceptor") { eventLoop in
             do {
-                port.put(try shard.listen(on: .loopback(port: 0), handoff: { mailbox.post($0) }).localPort)
+                port.put(try eventLoop.listen(on: .loopback(port: 0), handoff: { mailbox.post($0) }).localPort)
             } catch {
                 Issue.record("\(error)")
             }
@@ -134,10 +134,10 @@ import Testing
         let server = try TestServer { EchoHandler($0) }
         defer { server.stop() }
         var answers: [[UInt8]] = []
-        try Shard.run { shard in
-            shard.connect(to: .loopback(port: server.port)) { result in
+        try EventLoop.run { eventLoop in
+            eventLoop.connect(to: .loopback(port: server.port)) { result in
                 guard case .success(let connection) = result else {
-                    shard.stop()
+                    eventLoop.stop()
                     return nil
                 }
                 let handler = ScriptedHandler(connection)
@@ -148,7 +148,7 @@ import Testing
                 }
                 handler.onClosed = { reason in
                     #expect(reason == .closedHere)
-                    shard.stop()
+                    eventLoop.stop()
                 }
                 connection.answer([1, 2])
                 connection.answer([3])
@@ -162,17 +162,17 @@ import Testing
         let server = try TestServer { EchoHandler($0) }
         server.stop()
         var failure: SystemError?
-        try Shard.run { shard in
-            shard.connect(to: .loopback(port: server.port)) { result in
+        try EventLoop.run { eventLoop in
+            eventLoop.connect(to: .loopback(port: server.port)) { result in
                 if case .failure(let error) = result { failure = error }
-                shard.stop()
+                eventLoop.stop()
                 return nil
             }
         }
         #expect(failure == SystemError("connect to 127.0.0.1:\(server.port)", code: ECONNREFUSED))
     }
 
-    /// A listener whose queue is full leaves those who connect without an answer.
+    /// A listener whose queue is full leaves those who connect without a response.
     @Test func timeoutAndCancellation() throws {
         let listener = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         defer { close(listener) }
@@ -190,11 +190,11 @@ import Testing
         let port = UInt16(bigEndian: address.sin_port)
         let first = try TestClient(port: port)
         var codes: [Int32] = []
-        try Shard.run { shard in
+        try EventLoop.run { eventLoop in
             func attempt() -> ConnectionAttempt {
-                shard.connect(to: .loopback(port: port), timeout: .milliseconds(50)) { result in
+                eventLoop.connect(to: .loopback(port: port), timeout: .milliseconds(50)) { result in
                     if case .failure(let error) = result { codes.append(error.code) }
-                    shard.stop()
+                    eventLoop.stop()
                     return nil
                 }
             }

@@ -35,9 +35,9 @@ import Testing
         let client = simulation.makeProcess("client", address: try #require(SocketAddress("10.0.0.2", port: 0)))
         try simulation.run(in: server) {
             let pool = try BlockingPool(name: "pool", threads: 2)
-            _ = try Shard.start(name: "server") { shard in
+            _ = try EventLoop.start(name: "server") { eventLoop in
                 do {
-                    try shard.listen(on: address) { connection in
+                    try eventLoop.listen(on: address) { connection in
                         let handler = ScriptedHandler(connection)
                         handler.onFrame = { frame in
                             let bytes = Array(frame)
@@ -45,7 +45,7 @@ import Testing
                             connection.withOutput { $0.write(bytes) }
                             connection.sendFile(MemoryFile(bytes), descriptor: -1, position: 0, count: bytes.count)
                             connection.send(Buffer(bytes).all)
-                            try? connection.shard.run(on: pool, job: { bytes.count }) { notes.add("job \($0)") }
+                            try? connection.eventLoop.run(on: pool, job: { bytes.count }) { notes.add("job \($0)") }
                             return .consumed
                         }
                         return handler
@@ -57,12 +57,12 @@ import Testing
         }
         let sizes = [0, 1, 100, 30_000, 5, 200_000]
         try simulation.run(in: client) {
-            _ = try Shard.start(name: "client") { shard in
+            _ = try EventLoop.start(name: "client") { eventLoop in
                 func connect() {
-                    shard.connect(to: address) { outcome in
+                    eventLoop.connect(to: address) { outcome in
                         guard case .success(let connection) = outcome else {
                             // The server does not listen yet.
-                            shard.schedule(after: .milliseconds(1)) { connect() }
+                            eventLoop.schedule(after: .milliseconds(1)) { connect() }
                             return nil
                         }
                         let handler = ScriptedHandler(connection)
@@ -100,15 +100,16 @@ import Testing
         #expect(try echo(seed: 8).fingerprint != first.fingerprint)
     }
 
-    /// A job may wait for a shard: the others go on meanwhile.
+    /// A job may wait for an event loop: the others go on meanwhile.
     @Test func aJobMayWait() throws {
         let simulation = Simulation(seed: 1)
         let notes = Notes()
         let process = simulation.makeProcess("waiter", address: try #require(Self.address))
         try simulation.run(in: process) {
             let pool = try BlockingPool(name: "pool", threads: 1)
-            let (handle, mailbox) = try Shard.start(name: "shard", receiving: Rendezvous<Int>.self) { shard, inbox in
-                inbox.open { question in shard.schedule(after: .seconds(3)) { question.put(5) } }
+            let (handle, mailbox) = try EventLoop.start(name: "event loop", receiving: Rendezvous<Int>.self) {
+                eventLoop, inbox in
+                inbox.open { question in eventLoop.schedule(after: .seconds(3)) { question.put(5) } }
             }
             let start = MonotonicTime.current()
             try pool.submit {
@@ -134,8 +135,8 @@ import Testing
         let server = simulation.makeProcess("server", address: address)
         let client = simulation.makeProcess("client", address: try #require(SocketAddress("10.0.0.2", port: 0)))
         try simulation.run(in: server) {
-            _ = try Shard.start(name: "server") { shard in
-                _ = try? shard.listen(on: address) { connection in
+            _ = try EventLoop.start(name: "server") { eventLoop in
+                _ = try? eventLoop.listen(on: address) { connection in
                     notes.add("accepted")
                     return ScriptedHandler(connection)
                 }
@@ -143,8 +144,8 @@ import Testing
         }
         simulation.step()
         try simulation.run(in: client) {
-            _ = try Shard.start(name: "client") { shard in
-                shard.connect(to: address) { outcome in
+            _ = try EventLoop.start(name: "client") { eventLoop in
+                eventLoop.connect(to: address) { outcome in
                     guard case .success(let connection) = outcome else { return nil }
                     let handler = ScriptedHandler(connection)
                     handler.onClosed = { notes.add("\($0)") }

@@ -37,24 +37,25 @@ final class Reports<Value: Sendable>: Sendable {
     }
 }
 
-/// A shard with a listener on a port of its own.
+/// An event loop with a listener on a port of its own.
 struct TestServer {
-    let handle: ShardHandle
+    let handle: EventLoopHandle
     let port: UInt16
-    /// Runs something on the shard.
-    let remote: Mailbox<@Sendable (Shard) -> Void>
+    /// Runs something on the event loop.
+    let remote: Mailbox<@Sendable (EventLoop) -> Void>
 
     init(
-        address: SocketAddress = .loopback(port: 0), shard shardOptions: ShardOptions = ShardOptions(),
-        options: ConnectionOptions = ConnectionOptions(), setUp: @escaping @Sendable (Shard) -> Void = { _ in },
+        address: SocketAddress = .loopback(port: 0), eventLoop shardOptions: EventLoopOptions = EventLoopOptions(),
+        options: ConnectionOptions = ConnectionOptions(), setUp: @escaping @Sendable (EventLoop) -> Void = { _ in },
         accept: @escaping @Sendable (Connection) -> (any ConnectionHandler)?
     ) throws {
-        let started = try Rendezvous<(UInt16, Mailbox<@Sendable (Shard) -> Void>)>()
-        handle = try Shard.start(name: "test", options: shardOptions) { shard in
-            setUp(shard)
+        let started = try Rendezvous<(UInt16, Mailbox<@Sendable (EventLoop) -> Void>)>()
+        handle = try EventLoop.start(name: "test", options: shardOptions) { eventLoop in
+            setUp(eventLoop)
             do {
-                let listener = try shard.listen(on: address, options: options, accept: accept)
-                started.put((listener.localPort, shard.makeMailbox { [unowned shard] action in action(shard) }))
+                let listener = try eventLoop.listen(on: address, options: options, accept: accept)
+                started.put(
+                    (listener.localPort, eventLoop.makeMailbox { [unowned eventLoop] action in action(eventLoop) }))
             } catch {
                 fatalError("\(error)")
             }
@@ -62,23 +63,23 @@ struct TestServer {
         (port, remote) = started.wait()
     }
 
-    /// The answer of something that runs on the shard.
-    func ask<Answer: Sendable>(_ question: @escaping @Sendable (Shard) -> Answer) throws -> Answer {
+    /// The response of something that runs on the event loop.
+    func ask<Answer: Sendable>(_ question: @escaping @Sendable (EventLoop) -> Answer) throws -> Answer {
         let answer = try Rendezvous<Answer>()
-        remote.post { shard in answer.put(question(shard)) }
+        remote.post { eventLoop in answer.put(question(eventLoop)) }
         return answer.wait()
     }
 
-    /// Comes back when the shard's statistics satisfy the condition; false after 20 seconds.
-    func await(_ condition: @escaping @Sendable (ShardStatistics) -> Bool) throws -> Bool {
+    /// Comes back when the event loop's statistics satisfy the condition; false after 20 seconds.
+    func await(_ condition: @escaping @Sendable (EventLoopStatistics) -> Bool) throws -> Bool {
         let end = MonotonicTime.current() + .seconds(20)
         while MonotonicTime.current() < end {
-            if try ask({ shard in condition(shard.statistics) }) { return true }
+            if try ask({ eventLoop in condition(eventLoop.statistics) }) { return true }
         }
         return false
     }
 
-    /// Comes back when many rounds through the shard in a row have served nothing: how many frames had been served by then,
+    /// Comes back when many rounds through the event loop in a row have served nothing: how many frames had been served by then,
     /// and the most memory that connections owned meanwhile.
     func untilNothingIsServed() throws -> (served: Int, mostMemory: Int) {
         var (served, unchanged, most) = (0, 0, 0)

@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct TimeSliceTests {
     private static func useUpASlice() {
-        let end = MonotonicTime.current() + Shard.timeSlice
+        let end = MonotonicTime.current() + EventLoop.timeSlice
         while MonotonicTime.current() < end {}
     }
 
@@ -14,7 +14,7 @@ import Testing
             let handler = ScriptedHandler(connection)
             handler.onFrame = { frame in
                 TimeSliceTests.useUpASlice()
-                connection.answer([frame[0], UInt8(truncatingIfNeeded: connection.shard.statistics.ticks)])
+                connection.answer([frame[0], UInt8(truncatingIfNeeded: connection.eventLoop.statistics.ticks)])
                 return .consumed
             }
             return handler
@@ -29,14 +29,14 @@ import Testing
 
     @Test func slowMessagesAreDeliveredInSeveralTicksAndAllBeforeAStop() throws {
         var (received, ticks): ([Int], [Int]) = ([], [])
-        try Shard.run { shard in
+        try EventLoop.run { eventLoop in
             var box: Mailbox<Int>?
-            box = shard.makeMailbox { (message: Int) in
+            box = eventLoop.makeMailbox { (message: Int) in
                 TimeSliceTests.useUpASlice()
                 received.append(message)
-                ticks.append(shard.statistics.ticks)
+                ticks.append(eventLoop.statistics.ticks)
                 if message == 0 { box?.post(5) }
-                if message == 2 { shard.stop() }
+                if message == 2 { eventLoop.stop() }
             }
             for number in 0..<5 { box?.post(number) }
         }

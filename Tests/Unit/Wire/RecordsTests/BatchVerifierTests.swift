@@ -3,7 +3,7 @@ import Testing
 
 @testable import Records
 
-/// The answers are those that Apache Kafka 4.3.1 gives to the same bytes.
+/// The responses are those that Apache Kafka 4.3.1 gives to the same bytes.
 @Suite struct BatchVerifierTests {
     static let now = HandmadeBatch.time + 1000
 

@@ -1,6 +1,6 @@
 import Authorization
-import MartletConfiguration
 import KafkaClientCore
+import MartletConfiguration
 import Metadata
 
 /// The rules of a cluster, with the settings of its first broker.

@@ -1,6 +1,6 @@
+import ArgumentParsing
 import Authorization
 import Bytes
-import ArgumentParsing
 import KafkaClientCore
 import Metadata
 

@@ -1,6 +1,6 @@
-import KafkaConnections
 import ArgumentParsing
 import KafkaClientCore
+import KafkaConnections
 import Runtime
 import TextFormats
 
@@ -33,7 +33,7 @@ struct ClusterBrokersCommand: ParsableCommand {
         ClusterLayout.read(session) { layout in
             if wait, !layout.shortcomings.isEmpty {
                 notice.tell(layout.shortcomings)
-                session.shard.schedule(after: .seconds(1)) { show(session, notice) }
+                session.eventLoop.schedule(after: .seconds(1)) { show(session, notice) }
                 return
             }
             session.write(json ? layout.brokerLines : Array(layout.brokerTable.text.utf8))

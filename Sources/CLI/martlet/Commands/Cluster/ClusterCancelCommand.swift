@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
 import KafkaProtocol
 
@@ -69,7 +69,8 @@ struct ClusterCancelCommand: ParsableCommand {
     ) {
         session.ask(session.client.describeBrokers) { brokers in
             let running = areAll ? brokers.filter { !$0.isFenced }.map(\.id) : []
-            session.change(CopyLimit.remove(topics: partitions.map(\.topic), brokers: running)[...]) { errors in
+            session.change(ReassignmentThrottle.remove(topics: partitions.map(\.topic), brokers: running)[...]) {
+                errors in
                 for error in errors { session.report(error) }
                 then()
             }

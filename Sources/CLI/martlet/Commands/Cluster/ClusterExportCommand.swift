@@ -1,10 +1,10 @@
+import ArgumentParsing
 import Broker
 import Bytes
-import ArgumentParsing
-import MartletConfiguration
 import EtcdStore
 import Files
 import LogStorage
+import MartletConfiguration
 import Metadata
 
 struct ClusterExportCommand: ParsableCommand {

@@ -1,6 +1,6 @@
-import KafkaConnections
 import Bytes
 import KafkaClientCore
+import KafkaConnections
 import Runtime
 
 /// Which broker of a cluster has which replicas.

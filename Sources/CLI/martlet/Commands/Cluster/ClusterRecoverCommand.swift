@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import EtcdStore
 import KafkaClientCore
 import Runtime
@@ -120,7 +120,7 @@ struct ClusterRecoverCommand: ParsableCommand {
             store(from: source, isTrial: false, session) {
                 session.write("broker \(source) has stored its metadata in etcd\n")
                 let following = offsets.filter { $0.value <= offset }.keys.sorted()
-                wait(for: following, toPass: offset, until: session.shard.now + Self.patience, session)
+                wait(for: following, toPass: offset, until: session.eventLoop.now + Self.patience, session)
             }
         }
     }
@@ -136,10 +136,12 @@ struct ClusterRecoverCommand: ParsableCommand {
                 session.write("the brokers follow the metadata in etcd again\n")
                 return session.finish()
             }
-            guard session.shard.now < end else {
+            guard session.eventLoop.now < end else {
                 return session.refuse("broker \(late) does not follow the metadata yet", "Its log says why.")
             }
-            session.shard.schedule(after: .milliseconds(200)) { wait(for: behind, toPass: offset, until: end, session) }
+            session.eventLoop.schedule(after: .milliseconds(200)) {
+                wait(for: behind, toPass: offset, until: end, session)
+            }
         }
     }
 }

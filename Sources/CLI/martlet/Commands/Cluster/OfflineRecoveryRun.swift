@@ -1,9 +1,9 @@
+import ArgumentParsing
 import Broker
 import Bytes
-import ArgumentParsing
-import MartletConfiguration
 import EtcdStore
 import Files
+import MartletConfiguration
 import Runtime
 
 /// `martlet cluster recover` with the exports of stopped brokers: compares them with etcd, prints the plan, and stores it.
@@ -68,15 +68,15 @@ struct OfflineRecoveryRun {
         _ question: (OfflineRecovery, @escaping (Result<Answer, RecoveryProblem>) -> Void) -> Void
     ) throws -> Answer {
         var outcome: Result<Answer, any Error> = .failure(ExitCode.failure)
-        try Shard.run(name: "etcd") { shard in
+        try EventLoop.run(name: "etcd") { eventLoop in
             do {
-                question(try stopped.makeRecovery(on: shard)) { result in
+                question(try stopped.makeRecovery(on: eventLoop)) { result in
                     outcome = result.mapError { $0 }
-                    shard.stop()
+                    eventLoop.stop()
                 }
             } catch {
                 outcome = .failure(error)
-                shard.stop()
+                eventLoop.stop()
             }
         }
         return try outcome.get()

@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
 import KafkaProtocol
 import Runtime
@@ -21,7 +21,7 @@ final class ReassignmentRun {
     /// How many bytes per second each broker copies at most; nil for no limit.
     private let bytesPerSecond: Int64?
     /// Removes the limit.
-    private var unlimiting: [CopyLimit.Change] = []
+    private var unlimiting: [ReassignmentThrottle.Change] = []
     /// Bytes that have to be copied, by broker and partition.
     private var copies: [Int32: [TopicPartition: Int64]] = [:]
     private var hasFailed = false
@@ -131,12 +131,12 @@ final class ReassignmentRun {
         let copied = Set(copies.values.flatMap(\.keys)).compactMap { partition in
             plan.before.partitions[partition].map { state in
                 let targets = copies.filter { $0.value[partition] != nil }.keys.sorted()
-                return (partition, CopyLimit.Copy(sources: state.inSync.sorted(), targets: targets))
+                return (partition, ReassignmentThrottle.Copy(sources: state.inSync.sorted(), targets: targets))
             }
         }
-        let limiting = CopyLimit.set(
+        let limiting = ReassignmentThrottle.set(
             bytesPerSecond, for: Dictionary(uniqueKeysWithValues: copied), running: Set(plan.before.active.map(\.id)))
-        unlimiting = CopyLimit.undo(limiting)
+        unlimiting = ReassignmentThrottle.undo(limiting)
         session.change(limiting[...]) { errors in
             guard let error = errors.first else { return then() }
             self.unlimit { self.session.fail(error) }
@@ -185,7 +185,7 @@ final class ReassignmentRun {
         }
     }
 
-    private func pollAgain() { session.shard.schedule(after: ReassignmentRun.pollInterval) { self.poll() } }
+    private func pollAgain() { session.eventLoop.schedule(after: ReassignmentRun.pollInterval) { self.poll() } }
 
     /// Says what keeps partitions from arriving.
     private func explain(_ moving: [TopicPartition: OngoingReassignment], then: @escaping () -> Void) {
@@ -244,7 +244,7 @@ final class ReassignmentRun {
             for (_, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
                 if case .failure(let error) = outcome { self.fail(error) }
             }
-            self.check(until: self.session.shard.now + .seconds(3))
+            self.check(until: self.session.eventLoop.now + .seconds(3))
         }
     }
 
@@ -258,8 +258,8 @@ final class ReassignmentRun {
             let elsewhere = self.followed.filter { partition, replicas in
                 cluster.partition(partition).map { $0.replicas != replicas } ?? false
             }
-            if !elsewhere.isEmpty, self.session.shard.now < deadline {
-                self.session.shard.schedule(after: ReassignmentRun.pollInterval) { self.check(until: deadline) }
+            if !elsewhere.isEmpty, self.session.eventLoop.now < deadline {
+                self.session.eventLoop.schedule(after: ReassignmentRun.pollInterval) { self.check(until: deadline) }
                 return
             }
             self.progress.clear()

@@ -1,7 +1,7 @@
 import Authorization
 import Bytes
-import MartletCollections
 import EtcdStore
+import MartletCollections
 import Metadata
 
 extension CopyComparison {

@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
 
 struct GroupDeleteOffsetsCommand: ParsableCommand {
@@ -78,7 +78,7 @@ extension ClusterSession {
                 if seen.insert(error.message).inserted { report(error) }
             case nil:
                 hasFailed = true
-                report(ClientError(.malformedResponse, "the answer leaves out \(partition)"))
+                report(ClientError(.malformedResponse, "the response leaves out \(partition)"))
             }
         }
         finish(hasFailed ? .failure : .success)

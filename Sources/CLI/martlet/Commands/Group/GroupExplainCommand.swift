@@ -72,7 +72,7 @@ struct GroupExplainCommand: ParsableCommand {
 
     private func tell(_ history: GroupHistory?, _ report: GroupReport?, _ session: ClusterSession) {
         let command = session.hint("martlet group describe \(group.printable)")
-        let story = GroupStory(group: group, history: history, report: report, command: command)
+        let story = GroupTimeline(group: group, history: history, report: report, command: command)
         session.write(story.text(session.terminal.outputStyle))
         let hasProblems = report.map(session.reportProblems) ?? false
         session.finish(hasProblems ? .failure : .success)

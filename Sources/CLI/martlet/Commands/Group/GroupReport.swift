@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
 import Runtime
 
@@ -157,7 +157,7 @@ extension ClusterSession {
                     completion(
                         GroupReport(
                             description, committed: committed, starts: starts.compactMapValues { try? $0.get() },
-                            ends: ends, oldestUnread: times, now: self.shard.wallClockMs))
+                            ends: ends, oldestUnread: times, now: self.eventLoop.wallClockMs))
                 }
             }
         }

@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
 import Runtime
 
@@ -70,7 +70,8 @@ struct GroupResetOffsetsCommand: ParsableCommand {
         try ClusterSession.run(connection) { session in
             let reset = OffsetReset(
                 session: session, group: group, topics: topic,
-                target: listed.map(OffsetTarget.listed) ?? target.target(now: session.shard.wallClockMs) ?? .current,
+                target: listed.map(OffsetTarget.listed) ?? target.target(now: session.eventLoop.wallClockMs)
+                    ?? .current,
                 output: OffsetReset.Output(isJSON: json, export: export), executes: execute)
             reset.start()
         }

@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
 import KafkaProtocol
 import Runtime
@@ -18,7 +18,7 @@ extension ClusterSession {
 
     /// Prints rows of a survey, and how to abort those that hang.
     func show(_ rows: [TransactionSurvey.Row], json: Bool) {
-        let now = shard.wallClockMs
+        let now = eventLoop.wallClockMs
         var text = ""
         if json {
             for row in rows { text += "\(row.json(now: now))\n" }
@@ -64,7 +64,7 @@ extension ClusterSession {
     private func confirm(_ survey: TransactionSurvey, completion: @escaping (TransactionSurvey) -> Void) {
         guard !survey.hanging.isEmpty else { return completion(survey) }
         // A broker that has just been made a coordinator lists nothing until it has heard of that.
-        shard.schedule(after: .seconds(1)) { [self] in
+        eventLoop.schedule(after: .seconds(1)) { [self] in
             askCoordinators(survey) { [self] survey in
                 let answered = orFail { (open: OpenTransactions) in
                     var survey = survey

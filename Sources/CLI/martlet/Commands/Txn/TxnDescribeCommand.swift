@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
 import Runtime
 import TextFormats
@@ -66,7 +66,7 @@ struct TxnDescribeCommand: ParsableCommand {
 
     private func show(_ transaction: TransactionDescription, _ found: OpenTransactions, _ session: ClusterSession) {
         let open = Dictionary(grouping: found.transactions, by: \.partition)
-        let now = session.shard.wallClockMs
+        let now = session.eventLoop.wallClockMs
         session.write(
             json
                 ? "\(transaction.json(open, now: now))\n"

@@ -1,6 +1,6 @@
-import KafkaConnections
 import Bytes
 import KafkaClientCore
+import KafkaConnections
 import KafkaProtocol
 import Runtime
 
@@ -9,7 +9,7 @@ extension Diagnosis {
     mutating func examine(_ cluster: ClusterFacts) {
         let asked = cluster.bootstrap.map(\.description).joined(separator: ",")
         if let failure = cluster.failure {
-            observe("cluster", "\(asked): no answer")
+            observe("cluster", "\(asked): no response")
             find(
                 .error, "cluster.unreachable", "\(failure)", why: "No client can connect through \(asked).",
                 fix: failure.code == .refused
@@ -47,7 +47,7 @@ extension Diagnosis {
         let fix =
             "start \(name) with --advertise NAME:PORT (advertised.listeners), an address at which all clients can reach it"
         let isReached = node.failure == nil
-        observe("broker", "\(node.id) at \(node.endpoint)\(isReached ? "" : ": no answer")")
+        observe("broker", "\(node.id) at \(node.endpoint)\(isReached ? "" : ": no response")")
         if let failure = node.failure {
             find(
                 .error, "broker.unreachable", "\(name) advertises \(node.endpoint), where no broker answers",

@@ -49,7 +49,7 @@ extension Diagnosis {
         let limits = [machine.memory, machine.memoryLimit].compactMap { $0 }
         guard let memory = limits.min() else { return }
         let compaction = configuration.compaction
-        var buffers = Int64(ShardOptions().memory.limit)
+        var buffers = Int64(EventLoopOptions().memory.limit)
         if compaction.isEnabled { buffers += Int64(compaction.mapBytes) + Int64(compaction.bufferBytes) }
         guard memory < buffers else { return }
         find(

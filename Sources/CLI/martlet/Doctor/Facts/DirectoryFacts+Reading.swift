@@ -1,7 +1,7 @@
-import MartletConfiguration
 import Files
 import Glibc
 import LogStorage
+import MartletConfiguration
 
 extension DirectoryFacts {
     /// How many syncs are measured.

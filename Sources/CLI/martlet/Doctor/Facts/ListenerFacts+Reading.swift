@@ -1,5 +1,5 @@
-import MartletConfiguration
 import Glibc
+import MartletConfiguration
 import Runtime
 
 extension ListenerFacts {

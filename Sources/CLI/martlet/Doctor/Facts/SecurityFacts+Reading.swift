@@ -1,8 +1,8 @@
 import Broker
-import MartletConfiguration
 import EtcdGateway
 import EtcdStore
 import HTTPClient
+import MartletConfiguration
 import Runtime
 import TLS
 
@@ -35,12 +35,12 @@ extension SecurityFacts {
         var settings = EtcdGateway.Settings(address: address)
         (settings.address.endpoints, settings.tls) = ([member], files)
         var answers = false
-        try? Shard.run(name: "etcd") { shard in
-            guard let client = try? HTTPClient(on: shard) else { return shard.stop() }
+        try? EventLoop.run(name: "etcd") { eventLoop in
+            guard let client = try? HTTPClient(on: eventLoop) else { return eventLoop.stop() }
             let question = EtcdTransaction([.read(.under(address.prefix), limit: 1, namesOnly: true)])
             EtcdGateway(client, settings: settings).run(question) { result in
                 if case .success = result { answers = true }
-                shard.stop()
+                eventLoop.stop()
             }
         }
         return answers

@@ -13,7 +13,7 @@ final class ExportCopier: ConsumerDelegate {
     private static let interval = Interval.milliseconds(200)
     /// So many bytes of records make a transaction full.
     private static let transactionBytes: Int64 = 8 << 20
-    /// At so many bytes even an answer that has arrived is not unpacked any further.
+    /// At so many bytes even a response that has arrived is not unpacked any further.
     private static let maximumBytes: Int64 = 32 << 20
 
     /// A partition that is being copied.
@@ -62,7 +62,7 @@ final class ExportCopier: ConsumerDelegate {
         (writing.transactionalId, writing.stopsAtFirstLoss, writing.compression) = (export.journalName, true, .lz4)
         (writing.batchSize, writing.maximumRequestSize) = (256 << 10, reading.maximumDecompressedBytes)
         producer = Producer(client: export.target, configuration: writing)
-        (begunAt, allowedAt) = (export.shard.now, export.shard.now)
+        (begunAt, allowedAt) = (export.eventLoop.now, export.eventLoop.now)
         consumer.delegate = self
     }
 
@@ -106,7 +106,7 @@ final class ExportCopier: ConsumerDelegate {
     private func stopReading() {
         isClosed = true
         consumer.close()
-        if let timer = timer.take() { export.shard.cancel(timer) }
+        if let timer = timer.take() { export.eventLoop.cancel(timer) }
     }
 
     // MARK: Reading
@@ -147,9 +147,9 @@ final class ExportCopier: ConsumerDelegate {
 
     private func schedule() {
         guard transaction == nil, !moved.isEmpty, !isClosed else { return }
-        if let timer { export.shard.cancel(timer) }
+        if let timer { export.eventLoop.cancel(timer) }
         let due = waitingBytes >= fullBytes ? allowedAt : max(allowedAt, begunAt + ExportCopier.interval)
-        timer = export.shard.schedule(at: due) { [self] in
+        timer = export.eventLoop.schedule(at: due) { [self] in
             timer = nil
             write()
         }
@@ -167,10 +167,10 @@ final class ExportCopier: ConsumerDelegate {
             copies[partition]?.waiting = []
         }
         let bytes = waitingBytes
-        (moved, waitingBytes, begunAt) = ([], 0, export.shard.now)
+        (moved, waitingBytes, begunAt) = ([], 0, export.eventLoop.now)
         if let rate = export.settings.bytesPerSecond { allowedAt = begunAt + .microseconds(bytes * 1_000_000 / rate) }
         for partition in copies.keys { consumer.resume(partition) }
-        let next = ExportTransaction(producer, journal: export.journalName, on: export.shard)
+        let next = ExportTransaction(producer, journal: export.journalName, on: export.eventLoop)
         transaction = next
         next.write(parts) { [self] trouble in ended(trouble, bytes: bytes) }
     }

@@ -1,7 +1,7 @@
 import Bytes
-import MartletConfiguration
 import KafkaClientCore
 import KafkaProtocol
+import MartletConfiguration
 import Mirroring
 
 /// One round of an export: it surveys both clusters, creates and aligns the copies, hands new partitions to the copier, and commits

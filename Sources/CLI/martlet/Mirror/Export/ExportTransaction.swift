@@ -6,19 +6,19 @@ import Runtime
 
 /// One transaction at the target: records, and the entries of the journal that say where they are.
 ///
-/// The tables are made of the offsets that the records get if nobody else writes, and are committed only if the target's answers
+/// The tables are made of the offsets that the records get if nobody else writes, and are committed only if the target's responses
 /// have confirmed each of them.
 final class ExportTransaction {
     /// By the partitions of the source: what holds once the transaction is committed.
     var tables: [TopicPartition: OffsetTable] = [:]
     private let producer: Producer
     private let journal: String
-    private let shard: Shard
+    private let eventLoop: EventLoop
     private let begunAt: MonotonicTime
     private var trouble: ExportTrouble?
 
-    init(_ producer: Producer, journal: String, on shard: Shard) {
-        (self.producer, self.journal, self.shard, begunAt) = (producer, journal, shard, shard.now)
+    init(_ producer: Producer, journal: String, on eventLoop: EventLoop) {
+        (self.producer, self.journal, self.eventLoop, begunAt) = (producer, journal, eventLoop, eventLoop.now)
     }
 
     /// - Parameter completion: is given nil after the commit.
@@ -59,7 +59,7 @@ final class ExportTransaction {
     }
 
     private func judge(_ error: ClientError) -> ExportTrouble {
-        let hasTimedOut = shard.now - begunAt >= producer.configuration.transactionTimeout
+        let hasTimedOut = eventLoop.now - begunAt >= producer.configuration.transactionTimeout
         switch error.code {
         case .broker(.producerFenced), .broker(.invalidProducerEpoch):
             // To begin again would fence the other command in its turn.

@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaClientCore
 import Metadata
 import Mirroring
@@ -41,7 +41,7 @@ final class MirrorExport {
     }
 
     var target: Client { session.client }
-    var shard: Shard { session.shard }
+    var eventLoop: EventLoop { session.eventLoop }
 
     func copyName(of partition: TopicPartition) -> TopicPartition {
         TopicPartition(topic: settings.topics.targetName(of: partition.topic), partition: partition.partition)
@@ -88,15 +88,15 @@ final class MirrorExport {
 
     private func schedule(after wait: Interval) {
         guard !isEnding else { return }
-        if let timer { shard.cancel(timer) }
-        timer = shard.schedule(after: wait) { [self] in
+        if let timer { eventLoop.cancel(timer) }
+        timer = eventLoop.schedule(after: wait) { [self] in
             timer = nil
             let next = ExportRound(self, copier ?? ExportCopier(self), stored: round?.stored)
             (copier, round) = (next.copier, next)
             // The last round translates offsets by tables that were complete before it began.
-            let (wasAtGoal, count, began) = (isAtGoal, next.copier.copies.count, shard.now)
+            let (wasAtGoal, count, began) = (isAtGoal, next.copier.copies.count, eventLoop.now)
             next.run { [self] in
-                finished($0, isLast: wasAtGoal && copier?.copies.count == count, took: shard.now - began)
+                finished($0, isLast: wasAtGoal && copier?.copies.count == count, took: eventLoop.now - began)
             }
         }
     }
@@ -160,15 +160,15 @@ final class MirrorExport {
             "\(byteCountText(bytes.copied)) copied, \(byteCountText(bytes.copied - bytes.shown))/s, \(counted(lag, "offset")) behind"
         )
         bytes.shown = bytes.copied
-        shard.schedule(after: .seconds(1), showProgress)
+        eventLoop.schedule(after: .seconds(1), showProgress)
     }
 
     private func end(then: @escaping () -> Void) {
         isEnding = true
         progress.clear()
-        if let timer = timer.take() { shard.cancel(timer) }
+        if let timer = timer.take() { eventLoop.cancel(timer) }
         var next: (() -> Void)? = then
-        shard.schedule(after: .seconds(5)) { next.take()?() }
+        eventLoop.schedule(after: .seconds(5)) { next.take()?() }
         if let copier { copier.end { next.take()?() } } else { next.take()?() }
     }
 

@@ -1,5 +1,5 @@
-import KafkaConnections
 import KafkaClientCore
+import KafkaConnections
 import KafkaProtocol
 
 /// For the commands that read a mirror's source themselves.

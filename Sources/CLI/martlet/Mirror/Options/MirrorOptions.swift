@@ -1,5 +1,5 @@
-import KafkaConnections
 import ArgumentParsing
+import KafkaConnections
 import Mirroring
 
 extension MirrorSettings.Rules: ExpressibleByArgument {}

@@ -1,5 +1,5 @@
-import KafkaConnections
 import ArgumentParsing
+import KafkaConnections
 import Mirroring
 
 /// The options for reaching the cluster that is copied.

@@ -30,7 +30,7 @@ final class Verification: ConsumerDelegate {
     private var completion: (() -> Void)?
 
     init(_ checks: [PartitionCheck], source: Client, rate: Int64?, _ session: ClusterSession) {
-        (self.session, self.rate, upcoming, allowedAt) = (session, rate, checks[...], session.shard.now)
+        (self.session, self.rate, upcoming, allowedAt) = (session, rate, checks[...], session.eventLoop.now)
         progress = ProgressLine(session: session, verb: "read from the source")
         var configuration = ConsumerConfiguration()
         configuration.isolationLevel = .readCommitted
@@ -50,7 +50,7 @@ final class Verification: ConsumerDelegate {
     private func watch() {
         idleSeconds = isThrottled ? 0 : idleSeconds + 1
         guard idleSeconds > Verification.patience else {
-            session.shard.schedule(after: .seconds(1), watch)
+            session.eventLoop.schedule(after: .seconds(1), watch)
             return
         }
         progress.clear()
@@ -141,15 +141,15 @@ final class Verification: ConsumerDelegate {
     private func charge() {
         guard let rate, unchargedBytes > 0 else { return }
         // Time that was not used is saved up for a quarter of a second.
-        let earliest = session.shard.now + .milliseconds(-250)
+        let earliest = session.eventLoop.now + .milliseconds(-250)
         allowedAt = max(allowedAt, earliest) + .microseconds(unchargedBytes * 1_000_000 / rate)
         unchargedBytes = 0
         if !isThrottled { throttle() }
     }
 
     private func throttle() {
-        isThrottled = allowedAt > session.shard.now
+        isThrottled = allowedAt > session.eventLoop.now
         for check in (running[.source] ?? [:]).values { regulate(check) }
-        if isThrottled { session.shard.schedule(at: allowedAt, throttle) }
+        if isThrottled { session.eventLoop.schedule(at: allowedAt, throttle) }
     }
 }

@@ -1,9 +1,9 @@
-import KafkaConnections
-import Bytes
 import ArgumentParsing
-import MartletConfiguration
+import Bytes
 import KafkaClientCore
+import KafkaConnections
 import KafkaMessages
+import MartletConfiguration
 import Mirroring
 
 /// Finds out which partitions `mirror verify` compares and how far, and has them compared.

@@ -1,7 +1,7 @@
 import Bytes
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// A group of the classic protocol, in which a member assigns the partitions. The broker waits for the members to join,
 /// one of them (the leader) computes the assignments, and the broker passes them on.
@@ -38,7 +38,7 @@ final class ClassicGroup {
     private(set) var members: [Name: ClassicMember] = [:]
     /// How many members support each protocol.
     private var supporters: [Name: Int] = [:]
-    /// How many members wait for the answer to their JoinGroup request.
+    /// How many members wait for the response to their JoinGroup request.
     private(set) var joiningCount = 0
     /// Member ids by the instance ids of static members.
     private(set) var instances: [Name: Name] = [:]

@@ -23,9 +23,9 @@ struct ClassicMember {
     /// Ordered by the member's preference, the most preferred first.
     var protocols: [ClassicProtocol]
     var assignment: [UInt8] = []
-    /// Whether the member still waits for the answer to its first join.
+    /// Whether the member still waits for the response to its first join.
     var isNew = true
-    /// The JoinGroup and the SyncGroup request of the member that wait for their answers.
+    /// The JoinGroup and the SyncGroup request of the member that wait for their responses.
     var joining: Waiting?
     var syncing: Waiting?
     /// The member's place in the order of joining, set by the group.
@@ -64,7 +64,7 @@ struct ClassicMember {
     }
 
     var isJoining: Bool { joining != nil }
-    /// Whether a request of the member waits for its answer. The member is not expected to send heartbeats meanwhile.
+    /// Whether a request of the member waits for its response. The member is not expected to send heartbeats meanwhile.
     var isWaiting: Bool { joining != nil || syncing != nil }
     /// Whether the member is removed when its deadline passes. A new member is removed even while its join waits for an
     /// answer: it does not know its id yet, and its client may be gone.

@@ -1,12 +1,12 @@
 public import Bytes
-import MartletCollections
 import Coordination
-public import KafkaProtocol
 public import KafkaMessages
+public import KafkaProtocol
+import MartletCollections
 
 /// Joining a classic group.
 extension GroupMachine {
-    /// How long the first join of a member may wait for its answer, in milliseconds. The member has no id yet, so it
+    /// How long the first join of a member may wait for its response, in milliseconds. The member has no id yet, so it
     /// cannot send heartbeats.
     static let newMemberTimeout: Int64 = 300_000
 
@@ -148,7 +148,7 @@ extension GroupMachine {
         switch group.state {
         case .empty, .preparing: rejoin(group, member, request, client, waiting, because: nil, &effects)
         case .completing where isUnchanged, .stable where isUnchanged && group.leader != id:
-            // The member may have missed the answer to its last join.
+            // The member may have missed the response to its last join.
             heardOf(id, of: group, named: request.group, &effects)
             effects.reply(waiting.token, .joinGroup(group.joined(id, version: client.version)))
         case .completing:
@@ -210,7 +210,7 @@ extension GroupMachine {
             if client.version >= 9 {
                 response.skipAssignment = group.leader == id
             } else {
-                // Before version 9 the answer cannot tell a leader to skip the assignment. It names the leader's
+                // Before version 9 the response cannot tell a leader to skip the assignment. It names the leader's
                 // previous id instead, so that the member takes itself for a follower.
                 response.leader = previousLeader.text
                 response.members = []
@@ -228,7 +228,7 @@ extension GroupMachine {
 }
 
 extension JoinGroupResponse {
-    /// - Parameter member: the member id that the answer has; empty for errors for which Kafka leaves it out.
+    /// - Parameter member: the member id that the response has; empty for errors for which Kafka leaves it out.
     public static func refusal(_ error: ErrorCode, member: Name = "", _ version: Int16) -> JoinGroupResponse {
         var response = JoinGroupResponse()
         response.errorCode = error.rawValue
@@ -257,7 +257,7 @@ extension ClassicGroup {
         return "none of its protocols (\(offered)) is supported by all members"
     }
 
-    /// The answer to a member that has joined the generation. Only the leader gets the list of members.
+    /// The response to a member that has joined the generation. Only the leader gets the list of members.
     func joined(_ id: Name, version: Int16) -> JoinGroupResponse {
         var response = JoinGroupResponse()
         response.generationId = generation

@@ -1,7 +1,7 @@
 import Bytes
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// Heartbeats, sessions and leaving in classic groups.
 extension GroupMachine {
@@ -174,7 +174,7 @@ extension LeaveGroupRequest.MemberIdentity {
 }
 
 extension LeaveGroupResponse {
-    /// Up to version 2 the answer has one error, that of the one member.
+    /// Up to version 2 the response has one error, that of the one member.
     func flattened(for version: Int16) -> LeaveGroupResponse {
         guard version < 3 else { return self }
         var response = LeaveGroupResponse()

@@ -1,7 +1,7 @@
 import Bytes
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// The rebalance of a classic group: gather the members, begin a generation, hand out the assignments.
 extension GroupMachine {

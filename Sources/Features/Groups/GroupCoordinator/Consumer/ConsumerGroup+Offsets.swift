@@ -1,7 +1,7 @@
 import Bytes
-import MartletCollections
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 
 /// Checks of requests that commit and fetch offsets.
 extension ConsumerGroup {

@@ -1,7 +1,7 @@
 import Bytes
-import MartletCollections
 import Coordination
 import KafkaMessages
+import MartletCollections
 
 /// Applies the records of consumer groups, and writes the tombstones that delete them.
 extension GroupMachine {

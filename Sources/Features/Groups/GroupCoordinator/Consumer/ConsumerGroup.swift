@@ -1,7 +1,7 @@
 import Bytes
-import MartletCollections
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 import Metadata
 
 /// A group of the consumer protocol (KIP-848), in which the broker assigns the partitions.

@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// The error that refuses a request of a member. It is thrown before anything is written.
 struct ConsumerRefusal: Error, Equatable {
@@ -12,7 +12,7 @@ struct ConsumerRefusal: Error, Equatable {
         self.message = message
     }
 
-    /// The answer to a heartbeat.
+    /// The response to a heartbeat.
     var response: ConsumerGroupHeartbeatResponse {
         var response = ConsumerGroupHeartbeatResponse()
         response.errorCode = code.rawValue
@@ -79,7 +79,7 @@ extension ConsumerMember {
         let known = current.epoch
         if received == 0 || received == known { return }
         if received > known { throw fenced(received, is: "greater") }
-        // The member may have missed the answer with the newer epoch. So the previous epoch is accepted, if the member
+        // The member may have missed the response with the newer epoch. So the previous epoch is accepted, if the member
         // owns nothing but partitions that are still assigned to it.
         let hasOnlyItsOwn =
             owned?.allSatisfy { topic, partitions in

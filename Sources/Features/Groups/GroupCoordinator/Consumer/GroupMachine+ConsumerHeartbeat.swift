@@ -1,8 +1,8 @@
 import Bytes
-import MartletCollections
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 
 /// The group that a heartbeat is for: the present one, or the one that the request creates.
 struct OpenedGroup {

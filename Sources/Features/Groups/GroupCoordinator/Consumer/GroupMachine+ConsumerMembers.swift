@@ -1,8 +1,8 @@
 import Bytes
-import MartletCollections
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 
 /// Joining, leaving and deadlines of members in consumer groups.
 extension GroupMachine {

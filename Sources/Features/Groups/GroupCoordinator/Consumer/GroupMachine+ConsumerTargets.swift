@@ -1,7 +1,7 @@
 import Bytes
-import MartletCollections
 import Coordination
 import KafkaMessages
+import MartletCollections
 import Metadata
 
 /// The epoch and the target of a consumer group, and the steps of its members towards the target.

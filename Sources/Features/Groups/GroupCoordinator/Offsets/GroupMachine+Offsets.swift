@@ -1,7 +1,7 @@
 import Bytes
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// Committing, fetching and deleting offsets.
@@ -209,7 +209,7 @@ extension GroupMachine {
 }
 
 /// A partition of a request. If a request names a partition several times, it is answered once: a few bytes more in the
-/// request would otherwise mean kilobytes of metadata more in the answer.
+/// request would otherwise mean kilobytes of metadata more in the response.
 private struct RequestedPartition: Hashable {
     let topic: Name
     let index: Int32

@@ -6,12 +6,12 @@ import Metadata
 public struct RuleAlignment {
     private let mirror: String
     private let settings: MirrorSettings
-    private let survey: SourceSurvey
+    private let survey: SourceSnapshot
     private let image: ClusterImage
-    private let held: Set<CopiedRule>
+    private let held: Set<MirroredRule>
 
     /// - Parameter image: has the copies of the survey's topics already.
-    public init(of mirror: String, _ settings: MirrorSettings, _ survey: SourceSurvey, _ image: ClusterImage) {
+    public init(of mirror: String, _ settings: MirrorSettings, _ survey: SourceSnapshot, _ image: ClusterImage) {
         (self.mirror, self.settings, self.survey, self.image) = (mirror, settings, survey, image)
         held = image.mirrors.rules(of: mirror)
     }
@@ -22,22 +22,22 @@ public struct RuleAlignment {
     }
 
     /// The origins that the copy of a source's rule has.
-    private func origins(of rule: CopiedRule) -> Origins {
+    private func origins(of rule: MirroredRule) -> Origins {
         (survey.origins[rule] ?? Origins(nil)).adding(survey.sourceCluster)
     }
 
-    private func hasComeFromHere(_ rule: CopiedRule) -> Bool {
+    private func hasComeFromHere(_ rule: MirroredRule) -> Bool {
         survey.origins[rule]?.contains(survey.targetCluster) ?? false
     }
 
     /// - Parameter origins: nil if the rule is removed.
-    private func hold(_ rule: CopiedRule, from origins: Origins?) -> [MetadataRecord] {
+    private func hold(_ rule: MirroredRule, from origins: Origins?) -> [MetadataRecord] {
         guard let origins else { return [.mirror(.rule(mirror: mirror, rule, isHeld: false))] }
         return [.mirror(.rule(mirror: mirror, rule, isHeld: true)), .mirror(.ruleOrigins(rule, origins.text))]
     }
 
     /// Whether a rule that stays has other origins than are stored. Of several mirrors that hold it, only one says so.
-    private func isOutdated(_ rule: CopiedRule, _ origins: Origins) -> Bool {
+    private func isOutdated(_ rule: MirroredRule, _ origins: Origins) -> Bool {
         image.mirrors.origins(of: rule) != origins.text && image.mirrors.holders(of: rule).first == mirror
     }
 
@@ -108,10 +108,10 @@ public struct RuleAlignment {
 
     private func quotaChanges(_ source: [ClientQuotaEntity: [String: Double]]) -> [[MetadataRecord]] {
         var changes: [[MetadataRecord]] = []
-        var wanted: Set<CopiedRule> = []
+        var wanted: Set<MirroredRule> = []
         for (entity, values) in source {
             for (key, value) in values {
-                let (rule, present) = (CopiedRule.quota(entity, key: key), image.quotas(of: entity)[key])
+                let (rule, present) = (MirroredRule.quota(entity, key: key), image.quotas(of: entity)[key])
                 guard !hasComeFromHere(rule) else { continue }
                 wanted.insert(rule)
                 let way = origins(of: rule)

@@ -3,8 +3,8 @@ import KafkaMessages
 /// What the commands ask a broker about mirrors, and brokers each other. It travels in an Envelope.
 public typealias MirrorCommand = EnvelopeRequest.MirrorCommand
 public typealias MirrorStatus = EnvelopeResponse.MirrorStatus
-public typealias CopyStatus = EnvelopeResponse.CopyStatus
-public typealias PartitionCopyStatus = EnvelopeResponse.PartitionCopyStatus
+public typealias MirroredTopicStatus = EnvelopeResponse.MirroredTopicStatus
+public typealias MirroredPartitionStatus = EnvelopeResponse.MirroredPartitionStatus
 
 public enum MirrorAction: Int8, Sendable {
     /// Asks for the status of a mirror, or of all, in the whole cluster.
@@ -25,11 +25,11 @@ public enum MirrorAction: Int8, Sendable {
     case report
     /// Between brokers: has the other one commit the source's offsets for groups that it coordinates.
     case storeOffsets
-    /// Takes the settings of `create`, and changes nothing. The answer has the status that the mirror would have after its first round.
+    /// Takes the settings of `create`, and changes nothing. The response has the status that the mirror would have after its first round.
     case dryRun
 }
 
-public enum CopyState: Int8, Sendable {
+public enum MirroringState: Int8, Sendable {
     /// The partition's leader has not told.
     case unknown
     case copying
@@ -65,9 +65,9 @@ extension MirrorStatus {
     public subscript(key: MirrorSettings.Key) -> String? { settings.first { $0.name == key.rawValue }?.value }
 }
 
-extension PartitionCopyStatus {
-    public var copyState: CopyState {
-        get { CopyState(rawValue: state) ?? .unknown }
+extension MirroredPartitionStatus {
+    public var mirroringState: MirroringState {
+        get { MirroringState(rawValue: state) ?? .unknown }
         set { state = newValue.rawValue }
     }
 
@@ -77,14 +77,14 @@ extension PartitionCopyStatus {
     }
 }
 
-extension CopyStatus {
+extension MirroredTopicStatus {
     /// What a group commits here for its offset at the source: the same, but at most the end of the copy. nil if the partition has
     /// ended or halted, or its copy has not begun.
     public func offset(_ offset: Int64, of group: String, in index: Int32, metadata: String) -> EnvelopeRequest
         .SourceOffset?
     {
         guard partitions.indices.contains(Int(index)), case let partition = partitions[Int(index)],
-            [.copying, .waiting].contains(partition.copyState), offset == 0 || partition.committedOffset > 0
+            [.copying, .waiting].contains(partition.mirroringState), offset == 0 || partition.committedOffset > 0
         else { return nil }
         var row = EnvelopeRequest.SourceOffset()
         (row.group, row.topic, row.partition) = (group, name, index)

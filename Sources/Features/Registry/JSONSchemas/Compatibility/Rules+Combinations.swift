@@ -42,7 +42,7 @@ extension Rules {
     }
 
     /// If each side has one branch of a kind left over, the two are versions of each other, and their differences are
-    /// what a person has to mend.
+    /// what a person has to fix.
     private mutating func explainCounterparts(_ read: [NodeIndex], _ written: [NodeIndex]) {
         guard isExplaining else { return }
         let readByKind = Dictionary(grouping: read) { readers[$0].kind }

@@ -29,7 +29,7 @@ struct Registrations {
             guard !versions.isEmpty else { continue }
             if searched == subject { refusal = RegistryError(.schemaNotFound, "Schema not found") }
             do throws(RegistryError) {
-                var candidate = try Candidate(given, for: searched, call)
+                var candidate = try ProposedSchema(given, for: searched, call)
                 if let found = try match(&candidate, among: versions) { return call.answer(try describe(found)) }
             } catch {
                 // The references need not exist in the other contexts.
@@ -49,7 +49,7 @@ struct Registrations {
         let isVerbose = call.flag("verbose")
         var problems: [String]
         do throws(RegistryError) {
-            var candidate = try Candidate(given, for: subject, call)
+            var candidate = try ProposedSchema(given, for: subject, call)
             candidate.inheritContract()
             problems = try candidate.problems(after: versions)
         } catch {
@@ -77,8 +77,8 @@ struct Registrations {
         let acceptable = versions.suffix(wantedVersion == -1 ? 1 : versions.count).filter {
             (wantedVersion <= 0 || $0.key.version == wantedVersion) && (wantedID == nil || $0.id.number == wantedID)
         }
-        var candidate = try Candidate(given, for: subject, call)
-        // A version from before the subject got a default or an overriding rule must not be the answer.
+        var candidate = try ProposedSchema(given, for: subject, call)
+        // A version from before the subject got a default or an overriding rule must not be the response.
         if wantedID == nil, image.configuration(for: subject).prescribesContract { candidate.inheritContract() }
         if let known = try match(&candidate, among: acceptable) { return call.answer(try describe(known)) }
 
@@ -95,7 +95,7 @@ struct Registrations {
     /// Looks for the schema with the contract that the request has, then with the one that a new version would get.
     /// The candidate keeps the second, unless it is imported.
     private func match(
-        _ candidate: inout Candidate, among versions: [SchemaVersion]
+        _ candidate: inout ProposedSchema, among versions: [SchemaVersion]
     ) throws(RegistryError) -> SchemaVersion? {
         if let found = try candidate.match(among: versions) { return found }
         if wantedID == nil { candidate.inheritContract() }
@@ -110,7 +110,8 @@ struct Registrations {
         return VersionKey(subject: subject, version: last + 1)
     }
 
-    private func next(_ checked: Candidate, after versions: [SchemaVersion]) throws(RegistryError) -> SchemaVersion {
+    private func next(_ checked: ProposedSchema, after versions: [SchemaVersion]) throws(RegistryError) -> SchemaVersion
+    {
         let key = try nextKey()
         guard wantedVersion <= 0 || wantedVersion == key.version else {
             throw RegistryError(.invalidSchema, "The next version is \(key.version), not \(wantedVersion)")

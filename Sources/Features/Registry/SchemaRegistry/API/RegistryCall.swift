@@ -94,7 +94,7 @@ struct RegistryCall {
         }
     }
 
-    // MARK: The answer
+    // MARK: The response
 
     func answer(_ json: JSON) -> RegistryDecision {
         RegistryDecision(response: RegistryResponse(body: json.serialized))

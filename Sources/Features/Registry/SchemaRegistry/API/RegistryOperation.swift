@@ -72,7 +72,7 @@ public struct RegistryOperation: Sendable {
             Route("DELETE", "/contexts/*", .write, .cluster) { try Deletions($0).context() },
             Route("GET", "/", .read, .filtered) { $0.answer(.object([])) },
             Route("POST", "/", .read, .filtered) { $0.answer(.object([])) },
-            Route(CopiedRecords.method, "/", .write, .cluster) { try CopiedRecords.store($0) },
+            Route(MirroredSchemaRecords.method, "/", .write, .cluster) { try MirroredSchemaRecords.store($0) },
         ] + settingRoutes("") + settingRoutes("/*")
 
     private static func settingRoutes(_ subject: String) -> [Route] {

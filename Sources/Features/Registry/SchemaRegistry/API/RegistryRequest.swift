@@ -39,7 +39,7 @@ public struct RegistryRequest: Sendable {
     }
 }
 
-/// An answer of the REST API.
+/// A response of the REST API.
 public struct RegistryResponse: Sendable {
     /// The HTTP status.
     public let status: UInt16
@@ -59,7 +59,7 @@ public struct RegistryResponse: Sendable {
 
     public var isSuccess: Bool { status < 300 }
 
-    /// The answer for the broker that passed the request on: the status in two bytes, then the body.
+    /// The response for the broker that passed the request on: the status in two bytes, then the body.
     public var encoded: [UInt8] { [UInt8(status >> 8), UInt8(status & 0xFF)] + body }
 
     public init?(encoded bytes: [UInt8]) {

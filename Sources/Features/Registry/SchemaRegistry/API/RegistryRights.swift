@@ -22,9 +22,9 @@ public enum RegistryResource: Sendable {
 
 /// What the sender of a request may do. Asked on any thread.
 public protocol RegistryRights: Sendable {
-    /// For what a request names. The request fails if the answer is no.
+    /// For what a request names. The request fails if the response is no.
     func may(_ action: RegistryAction, _ resource: RegistryResource) -> Bool
-    /// Whether it may be read, for what is left out of an answer otherwise.
+    /// Whether it may be read, for what is left out of a response otherwise.
     func sees(_ resource: RegistryResource) -> Bool
 }
 

@@ -2,10 +2,10 @@ import Bytes
 import MartletCollections
 import TextFormats
 
-/// Reads another registry through Confluent's REST API: it says what to ask, and takes the answers.
+/// Reads another registry through Confluent's REST API: it says what to ask, and takes the responses.
 ///
 /// That API does not tell what has changed. So a reading begins with two small questions, for the subjects and for the next id, and
-/// lists everything only if their answers are new.
+/// lists everything only if their responses are new.
 public struct RegistrySurvey: Sendable {
     public typealias Answer = (status: Int, body: [UInt8])
 
@@ -20,7 +20,7 @@ public struct RegistrySurvey: Sendable {
         case highestID(SchemaID)
     }
 
-    /// The most that the answers of one reading may have together.
+    /// The most that the responses of one reading may have together.
     private static let maximumBytes = 512 << 20
     private static let questionsAtOnce = 8
     /// Confluent's registry answers with at most so many schemas.
@@ -51,13 +51,13 @@ public struct RegistrySurvey: Sendable {
     /// What to GET next, behind the registry's URL; nothing when the reading is complete.
     public var paths: [String] { questions.prefix(RegistrySurvey.questionsAtOnce).map(path) }
 
-    /// Takes the answers to `paths`. After an error this value is of no use any more.
+    /// Takes the responses to `paths`. After an error this value is of no use any more.
     public mutating func take(_ answers: [Answer]) throws(RegistryError) {
         for answer in answers {
             guard let question = questions.popFirst() else { break }
             bytes += answer.body.count + 1_024
             guard bytes <= RegistrySurvey.maximumBytes else {
-                throw RegistryError(.schemaTooLarge, "its answers have more than 512 MiB")
+                throw RegistryError(.schemaTooLarge, "its responses have more than 512 MiB")
             }
             try take(answer, to: question)
         }

@@ -1,6 +1,6 @@
-import KafkaConnections
 import Bytes
 import KafkaClientCore
+import KafkaConnections
 import Testing
 
 @testable import martlet

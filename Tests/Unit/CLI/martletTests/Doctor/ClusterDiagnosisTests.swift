@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import KafkaProtocol
 import Testing
 
@@ -54,7 +54,7 @@ struct ClusterDiagnosisTests {
         ("error broker.unreachable", { $0.nodes[1].failure = ClientError(.disconnected, "nobody") }),
         ("error broker.other", { $0.nodes[0].clusterId = "B" }),
         ("error broker.other", { $0.nodes[0].isItself = false }),
-        ("warning broker.directories", { $0.nodes[0].directoryFailure = ClientError(.timedOut, "no answer") }),
+        ("warning broker.directories", { $0.nodes[0].directoryFailure = ClientError(.timedOut, "no response") }),
         (
             "error broker.directory.offline",
             { $0.nodes[0].directories = [directory(usable: 1, error: .kafkaStorageError)] }

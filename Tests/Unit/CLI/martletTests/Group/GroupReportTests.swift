@@ -1,5 +1,5 @@
-import Bytes
 import ArgumentParsing
+import Bytes
 import KafkaProtocol
 import Testing
 
@@ -59,7 +59,7 @@ struct GroupReportTests {
                 none if it is latest
                 """)
         #expect(self.report(committed: [0: 5], ends: [0: 12], readers: [0]).uncommittedText == nil)
-        let story = GroupStory(group: "billing", history: nil, report: report, command: "")
+        let story = GroupTimeline(group: "billing", history: nil, report: report, command: "")
         #expect(
             story.text(Style(isTerminal: false, environment: [:], width: 80)).contains(
                 "\n3 partitions are read without a committed offset: 7 records"))

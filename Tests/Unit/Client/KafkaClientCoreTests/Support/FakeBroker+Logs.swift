@@ -110,7 +110,7 @@ extension FakeBroker {
             response.endTopic(into: &writer)
         }
         try response.end(into: &writer)
-        // A broker holds back an answer that has nothing to say.
+        // A broker holds back a response that has nothing to say.
         return isEmpty ? .later(.milliseconds(Int64(request.parameters.maxWaitMs))) : .now
     }
 

@@ -1,8 +1,8 @@
-import KafkaConnections
 import Bytes
 import KafkaClientCore
-import KafkaProtocol
+import KafkaConnections
 import KafkaMessages
+import KafkaProtocol
 import Records
 import Runtime
 import ScriptedLinks
@@ -13,7 +13,7 @@ final class FakeBroker: ScriptedBroker {
     enum Fault {
         /// The connection breaks before the request is done.
         case dropBefore
-        /// The request is done, and the connection breaks before the answer leaves.
+        /// The request is done, and the connection breaks before the response leaves.
         case dropAfter
         /// Produce and Fetch: every partition is answered with this code, and nothing is done.
         case error(ErrorCode)

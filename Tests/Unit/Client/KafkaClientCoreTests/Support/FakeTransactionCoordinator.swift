@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 /// The coordinator of one transactional id. It writes no markers.
 final class FakeTransactionCoordinator {

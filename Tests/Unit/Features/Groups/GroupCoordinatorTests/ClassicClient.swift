@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 
 @testable import GroupCoordinator
 
@@ -64,7 +64,7 @@ final class ClassicClient {
 
     func sendJoin(_ request: JoinGroupRequest) throws -> UInt64 { try bench.send(.joinGroup(request, client)) }
 
-    /// - Returns: nil if there is no answer yet.
+    /// - Returns: nil if there is no response yet.
     func joinAnswer(to token: UInt64) throws -> JoinGroupResponse? {
         guard case .joinGroup(let response)? = try bench.answer(to: token) else { return nil }
         if response.errorCode == 0 || response.errorCode == ErrorCode.memberIdRequired.rawValue {
@@ -107,7 +107,7 @@ final class ClassicClient {
 
     func send(_ request: SyncGroupRequest) throws -> SyncGroupResponse {
         guard case .syncGroup(let response)? = try bench.ask(.syncGroup(request, client)) else {
-            throw BenchError.noAnswer
+            throw BenchError.noResponse
         }
         if response.errorCode == 0 { adopt(response.assignment) }
         return response
@@ -144,7 +144,7 @@ final class ClassicClient {
         request.groupInstanceId = instance
         request.generationId = generation ?? self.generation
         guard case .heartbeat(let response)? = try bench.ask(.heartbeat(request, client)) else {
-            throw BenchError.noAnswer
+            throw BenchError.noResponse
         }
         return ErrorCode(rawValue: response.errorCode)
     }
@@ -158,12 +158,12 @@ final class ClassicClient {
         request.groupId = group
         request.members = [identity]
         guard case .leaveGroup(let response)? = try bench.ask(.leaveGroup(request, client)) else {
-            throw BenchError.noAnswer
+            throw BenchError.noResponse
         }
         return ErrorCode(rawValue: response.members.first?.errorCode ?? response.errorCode)
     }
 
-    /// Sends a heartbeat, and joins and syncs if the answer asks for it.
+    /// Sends a heartbeat, and joins and syncs if the response asks for it.
     func work() throws {
         guard try beat() == .rebalanceInProgress else { return }
         if let response = try join(), response.errorCode == 0 { try sync() }

@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Testing
 
 @testable import GroupCoordinator
@@ -52,7 +52,7 @@ final class ConsumerClient {
     func send(_ request: ConsumerGroupHeartbeatRequest, version: Int16 = 1) throws -> ConsumerGroupHeartbeatResponse {
         let client = GroupClient(version: version, clientID: "client", host: "/127.0.0.1")
         guard case .consumerGroupHeartbeat(let response)? = try bench.ask(.consumerGroupHeartbeat(request, client))
-        else { throw BenchError.noAnswer }
+        else { throw BenchError.noResponse }
         if response.errorCode == 0 { adopt(response) }
         return response
     }

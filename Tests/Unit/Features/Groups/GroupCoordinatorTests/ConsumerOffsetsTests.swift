@@ -1,7 +1,7 @@
 import Bytes
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Testing
 
 @testable import GroupCoordinator
@@ -22,7 +22,7 @@ import Testing
         request.topics = [topic]
         let client = GroupClient(version: version, clientID: "client", host: "/127.0.0.1")
         guard case .commitOffsets(let response)? = try (bench ?? self.bench).ask(.commitOffsets(request, client))
-        else { throw BenchError.noAnswer }
+        else { throw BenchError.noResponse }
         return ErrorCode(rawValue: response.topics[0].partitions[0].errorCode)
     }
 
@@ -30,7 +30,7 @@ import Testing
         var request = OffsetFetchRequest.OffsetFetchRequestGroup()
         (request.groupId, request.memberId, request.memberEpoch) = ("g", member, epoch)
         guard case .fetchOffsets(let response)? = try bench.ask(.fetchOffsets(request, requiresStable: false)) else {
-            throw BenchError.noAnswer
+            throw BenchError.noResponse
         }
         return ErrorCode(rawValue: response.errorCode)
     }
@@ -108,7 +108,7 @@ import Testing
         topic.partitions = [.init()]
         request.topics = [topic]
         guard case .deleteOffsets(let response)? = try bench.ask(.deleteOffsets(request)) else {
-            throw BenchError.noAnswer
+            throw BenchError.noResponse
         }
         #expect(response.topics.first?.partitions.first?.errorCode == ErrorCode.groupSubscribedToTopic.rawValue)
     }
@@ -117,10 +117,10 @@ import Testing
         try bench.create("t", partitions: 1)
         let one = ConsumerClient(bench, "one")
         try one.join(["t"], pattern: "x.*")
-        guard case .deleteGroup(let refused)? = try bench.ask(.deleteGroup("g")) else { throw BenchError.noAnswer }
+        guard case .deleteGroup(let refused)? = try bench.ask(.deleteGroup("g")) else { throw BenchError.noResponse }
         #expect(refused == .nonEmptyGroup)
         try one.leave()
-        guard case .deleteGroup(let done)? = try bench.ask(.deleteGroup("g")) else { throw BenchError.noAnswer }
+        guard case .deleteGroup(let done)? = try bench.ask(.deleteGroup("g")) else { throw BenchError.noResponse }
         #expect(done == .none)
         #expect(bench.machine.groups["g"] == nil)
         #expect(bench.reloaded().machine.groups.current.isEmpty)
@@ -148,12 +148,12 @@ import Testing
         #expect(row.errorCode == ErrorCode.groupIdNotFound.rawValue)
         #expect(row.errorMessage == "Group g not found.")
         guard case .listGroups(let none)? = try bench.ask(.listGroups(ListGroupsRequest())) else {
-            throw BenchError.noAnswer
+            throw BenchError.noResponse
         }
         #expect(none.isEmpty)
         try ConsumerClient(bench, "one").join([])
         guard case .listGroups(let rows)? = try bench.ask(.listGroups(ListGroupsRequest())) else {
-            throw BenchError.noAnswer
+            throw BenchError.noResponse
         }
         #expect(rows.map(\.groupType) == ["consumer"])
         #expect(rows.map(\.groupState) == ["Stable"])

@@ -1,6 +1,6 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import TestSupport
 import Testing
 import Transcripts
@@ -68,7 +68,7 @@ import Transcripts
 
         // MARK: Requests
 
-        private func command() -> GroupCommand {
+        private func command() -> GroupOperation {
             switch any([0, 0, 0, 1, 1, 1, 2, 2]) {
             case 0: classic()
             case 1: consumer()
@@ -78,7 +78,7 @@ import Transcripts
 
         private var instance: String? { any([nil, nil, "i", "j"]) }
 
-        private func classic() -> GroupCommand {
+        private func classic() -> GroupOperation {
             let member = ClassicClient(bench, ["t"], id: any(ids), instance: instance)
             switch any([0, 0, 0, 1, 1, 2, 3]) {
             case 0:
@@ -104,7 +104,7 @@ import Transcripts
             }
         }
 
-        private func consumer() -> GroupCommand {
+        private func consumer() -> GroupOperation {
             let member = ConsumerClient(bench, any(ids.filter { !$0.isEmpty }), instance: instance)
             let client = GroupClient(version: 1, clientID: "client", host: "/127.0.0.1")
             var request = member.joinRequest(["t"])
@@ -118,7 +118,7 @@ import Transcripts
             return .consumerGroupHeartbeat(request, client)
         }
 
-        private func offsets() -> GroupCommand {
+        private func offsets() -> GroupOperation {
             switch any([0, 0, 1, 2]) {
             case 0:
                 var row = OffsetCommitRequest.OffsetCommitRequestPartition()

@@ -1,7 +1,7 @@
 import Bytes
-import MartletCollections
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 import Metadata
 import Testing
 import Transcripts
@@ -43,20 +43,20 @@ final class GroupBench {
 
     // MARK: Asking
 
-    /// - Returns: nil if there is no answer yet.
+    /// - Returns: nil if there is no response yet.
     @discardableResult
-    func ask(_ command: GroupCommand) throws -> GroupReply? { try answer(to: send(command)) }
+    func ask(_ command: GroupOperation) throws -> GroupReply? { try answer(to: send(command)) }
 
-    func send(_ command: GroupCommand) throws -> UInt64 { try sendTogether([command])[0] }
+    func send(_ command: GroupOperation) throws -> UInt64 { try sendTogether([command])[0] }
 
     /// Sends several commands in one tick.
-    func sendTogether(_ commands: [GroupCommand]) throws -> [UInt64] {
+    func sendTogether(_ commands: [GroupOperation]) throws -> [UInt64] {
         let asked = handle(commands)
         try settle()
         return asked
     }
 
-    private func handle(_ commands: [GroupCommand]) -> [UInt64] {
+    private func handle(_ commands: [GroupOperation]) -> [UInt64] {
         commands.map { command in
             tokens += 1
             coordinator.handle(command, from: ReplyToken(tokens), at: time)
@@ -67,12 +67,12 @@ final class GroupBench {
     func answer(to token: UInt64) throws -> GroupReply? { try answers[token]?.get() }
 
     /// Sends a command whose write fails.
-    func askInVain(_ command: GroupCommand) throws -> Result<GroupReply, CoordinatorFailure>? {
+    func askInVain(_ command: GroupOperation) throws -> Result<GroupReply, CoordinatorFailure>? {
         try askInVain([command]).first.flatMap { answers[$0] }
     }
 
     /// Sends several commands whose common write fails.
-    func askInVain(_ commands: [GroupCommand]) throws -> [UInt64] {
+    func askInVain(_ commands: [GroupOperation]) throws -> [UInt64] {
         let asked = handle(commands)
         let write = coordinator.takeRecords()
         coordinator.failed(write.version, because: .notStored, at: time)
@@ -117,7 +117,7 @@ final class GroupBench {
         }
         if log.count > 200 { try compact() }
         for answer in coordinator.takeAnswers() {
-            #expect(answers[answer.token.number] == nil, "an answer is given once")
+            #expect(answers[answer.token.number] == nil, "a response is given once")
             answers[answer.token.number] = answer.outcome
         }
         checkCounts()
@@ -262,7 +262,7 @@ final class GroupBench {
 
     func describe(_ name: String) throws -> ConsumerGroupDescribeResponse.DescribedGroup {
         guard case .describeConsumerGroup(let row)? = try ask(.describeConsumerGroup(name)) else {
-            throw BenchError.noAnswer
+            throw BenchError.noResponse
         }
         return row
     }
@@ -270,12 +270,12 @@ final class GroupBench {
     func events(_ name: String) throws -> [GroupEvent] { try explain(name)?.events ?? [] }
 
     func explain(_ name: String) throws -> GroupExplanation? {
-        guard case .explainGroup(let explanation)? = try ask(.explainGroup(name)) else { throw BenchError.noAnswer }
+        guard case .explainGroup(let explanation)? = try ask(.explainGroup(name)) else { throw BenchError.noResponse }
         return explanation
     }
 }
 
-enum BenchError: Error { case noAnswer }
+enum BenchError: Error { case noResponse }
 
 /// Makes ids that are unique among all coordinators of a bench.
 private final class Ids {

@@ -1,5 +1,5 @@
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Testing
 
 @testable import GroupCoordinator
@@ -13,7 +13,8 @@ import Testing
     }
 
     private func error(of request: SyncGroupRequest, _ version: Int16) -> Int16? {
-        guard case .syncGroup(let response) = GroupCommand.syncGroup(request, client(version)).refusal(by: rules)?.reply
+        guard
+            case .syncGroup(let response) = GroupOperation.syncGroup(request, client(version)).refusal(by: rules)?.reply
         else { return nil }
         return response.errorCode
     }
@@ -35,8 +36,8 @@ import Testing
         for timeout: Int32 in [10_000, 15_000, 20_000] {
             var request = JoinGroupRequest()
             (request.groupId, request.sessionTimeoutMs) = ("g", timeout)
-            let refusal = try #require(GroupCommand.joinGroup(request, client(9)).refusal(by: rules))
-            guard case .joinGroup(let response) = refusal.reply else { throw BenchError.noAnswer }
+            let refusal = try #require(GroupOperation.joinGroup(request, client(9)).refusal(by: rules))
+            guard case .joinGroup(let response) = refusal.reply else { throw BenchError.noResponse }
             #expect(response.errorCode == ErrorCode.invalidSessionTimeout.rawValue)
         }
     }
@@ -47,7 +48,7 @@ import Testing
         try ConsumerClient(bench, "m").join(["t"])
         var request = JoinGroupRequest()
         (request.groupId, request.sessionTimeoutMs) = ("g", 1)
-        let refusal = try #require(GroupCommand.joinGroup(request, client(9)).refusal(by: rules))
+        let refusal = try #require(GroupOperation.joinGroup(request, client(9)).refusal(by: rules))
         #expect(refusal.isRemembered)
         try bench.ask(.refused(refusal))
         let event = try #require(try bench.events("g").last)

@@ -1,7 +1,7 @@
 import Bytes
-import MartletCollections
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 import Testing
 
 @testable import GroupCoordinator

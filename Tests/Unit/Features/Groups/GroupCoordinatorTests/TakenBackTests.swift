@@ -1,7 +1,7 @@
 import Bytes
-import MartletCollections
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 import Testing
 
 @testable import Coordination
@@ -11,7 +11,7 @@ import Testing
 @Suite struct TakenBackTests {
     private let bench = GroupBench()
 
-    private func commit(_ epoch: Int32 = -1, of member: String = "", in group: String = "g") -> GroupCommand {
+    private func commit(_ epoch: Int32 = -1, of member: String = "", in group: String = "g") -> GroupOperation {
         var row = OffsetCommitRequest.OffsetCommitRequestPartition()
         row.committedOffset = 3
         var topic = OffsetCommitRequest.OffsetCommitRequestTopic()

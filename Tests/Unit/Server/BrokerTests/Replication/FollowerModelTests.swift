@@ -1,5 +1,5 @@
-import KafkaConnections
 import Bytes
+import KafkaConnections
 import Metadata
 import Runtime
 import ScriptedLinks
@@ -12,7 +12,7 @@ import Testing
     private final class Run {
         let loop = ScriptedLoop()
         var generator: SeededGenerator
-        let desk: FollowerDesk
+        let desk: ReplicaFetcherManager
         let leaders: [FakeLeader]
         let replicas: [FakeReplica]
         var current = 0
@@ -23,7 +23,7 @@ import Testing
             generator = SeededGenerator(seed: seed)
             let environment = ReplicaFetcher.Environment(
                 loop: loop, node: 1, plan: FetchPlan.Settings(), requestTimeout: .seconds(30))
-            desk = FollowerDesk(environment, InterBrokerListeners(chosen: nil, own: ["BROKERS"]))
+            desk = ReplicaFetcherManager(environment, InterBrokerListeners(chosen: nil, own: ["BROKERS"]))
             leaders = [9092, 9093].map { [loop] in FakeLeader(loop, port: $0, logs: [:]) }
             replicas = (0..<3).map { [loop] in FakeReplica($0, loop) }
             for replica in replicas { leaders[0].logs[replica.id.partition] = FakeLog() }

@@ -48,7 +48,7 @@ import Testing
         }
         // Versions before 11 have no rack, and such a consumer cannot read from a follower either.
         #expect(try client.fetch(from: 0, of: 2, version: 10).error == .notLeaderOrFollower)
-        // Kafka's answers of a follower, and of a broker without a replica.
+        // Kafka's responses of a follower, and of a broker without a replica.
         #expect(try client.fetch(from: 2, of: 2, rack: "b").error == .offsetOutOfRange)
         #expect(try client.fetch(from: 0, of: 4, rack: "c").error == .notLeaderOrFollower)
 

@@ -1,8 +1,8 @@
-import KafkaConnections
 import Bytes
-import MartletConfiguration
 import Controller
+import KafkaConnections
 import KafkaProtocol
+import MartletConfiguration
 import Metadata
 import Records
 import Runtime
@@ -17,13 +17,13 @@ import Testing
     private final class Copy: FollowedPartition {
         let id: TopicPartition
         let topicID: UUID
-        private let loop: Shard
+        private let loop: EventLoop
         private let stored: @Sendable (_ partition: Int32, _ baseOffsets: [Int64]) -> Void
         private var baseOffsets: [Int64] = []
         private var position = RealLeaderTests.position(0)
 
         init(
-            _ id: TopicPartition, _ topicID: UUID, _ loop: Shard,
+            _ id: TopicPartition, _ topicID: UUID, _ loop: EventLoop,
             stored: @escaping @Sendable (_ partition: Int32, _ baseOffsets: [Int64]) -> Void
         ) {
             (self.id, self.topicID, self.loop, self.stored) = (id, topicID, loop, stored)
@@ -73,7 +73,7 @@ import Testing
                 var follower = BrokerRegistration(
                     brokerId: 9, incarnationId: UUID(high: 9, low: 9), endpoints: [], logDirectories: [])
                 follower.isFenced = true
-                (decisions as? Decider)?.register(follower) { _ in registered.put(true) }
+                (decisions as? ControllerEventManager)?.register(follower) { _ in registered.put(true) }
             })
         #expect(registered.wait() == true)
         try client.createTopic("t", partitions: 2, replicas: [1, 9])
@@ -87,13 +87,13 @@ import Testing
         let image = try FollowerDeskTests.image(at: [BrokerAddress(host: "127.0.0.1", port: port)])
         let pool = try BlockingPool(name: "resolver", threads: 1)
         let (before, after, other) = (try Rendezvous<[Int64]>(), try Rendezvous<[Int64]>(), try Rendezvous<[Int64]>())
-        let (follower, partitions) = try Shard.start(name: "follower", receiving: Int32.self) { loop, inbox in
+        let (follower, partitions) = try EventLoop.start(name: "follower", receiving: Int32.self) { loop, inbox in
             var plan = FetchPlan.Settings()
             // The leader answers a fetch without records only if something else comes.
             plan.maximumWait = .seconds(3_600)
-            let desk = FollowerDesk(
+            let desk = ReplicaFetcherManager(
                 ReplicaFetcher.Environment(
-                    loop: ShardLoop(shard: loop, resolvers: pool, security: .plaintext), node: 9, plan: plan,
+                    loop: SocketClientLoop(eventLoop: loop, resolvers: pool, security: .plaintext), node: 9, plan: plan,
                     requestTimeout: .seconds(20)),
                 InterBrokerListeners(chosen: nil, own: ["BROKERS"]))
             desk.update(image)

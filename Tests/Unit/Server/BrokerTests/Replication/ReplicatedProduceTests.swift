@@ -1,9 +1,9 @@
-import KafkaConnections
 import Bytes
-import MartletConfiguration
 import Files
-import KafkaProtocol
+import KafkaConnections
 import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
 import Metadata
 import Runtime
 import Simulator
@@ -102,8 +102,8 @@ import Testing
         let client = simulation.makeProcess("client", address: try #require(SocketAddress("10.0.1.\(broker)", port: 0)))
         _ = try simulation.run(in: client) {
             let pool = try BlockingPool(name: "resolver", threads: 1)
-            return try Shard.start(name: "client") { shard in
-                let loop = ShardLoop(shard: shard, resolvers: pool, security: .plaintext)
+            return try EventLoop.start(name: "client") { shard in
+                let loop = SocketClientLoop(eventLoop: shard, resolvers: pool, security: .plaintext)
                 let connection = BrokerConnection(
                     endpoint: BrokerAddress(host: "10.0.0.\(broker)", port: 9092), loop: loop,
                     configuration: .init(clientId: "producer"), seed: 1)

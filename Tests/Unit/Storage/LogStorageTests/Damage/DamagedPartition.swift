@@ -131,13 +131,13 @@ struct DamageOutcome {
     /// Ranges that readers are told to be corrupt.
     var corrupt: [Range<Int64>] = []
 
-    enum Verdict { case right, mended, corrupt, wrong }
+    enum Verdict { case right, repaired, corrupt, wrong }
 
-    /// `right` where nothing shows, `mended` where all is there and something was said, `corrupt` where records are said to
+    /// `right` where nothing shows, `repaired` where all is there and something was said, `corrupt` where records are said to
     /// be lost.
     var verdict: Verdict {
         if !faults.isEmpty { return .wrong }
-        return isNamedAsLoss ? .corrupt : isNamed ? .mended : .right
+        return isNamedAsLoss ? .corrupt : isNamed ? .repaired : .right
     }
 
     var isNamed: Bool { !corrupt.isEmpty || events.contains { $0.level != .info } }

@@ -1,7 +1,7 @@
 import Foundation
-import TestSupport
 import KafkaProtocol
 import MessageCodecs
+import TestSupport
 
 @testable import MessageGenerator
 

@@ -1,8 +1,8 @@
 import Bytes
-import MartletCollections
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 import Metadata
 
 /// Members of a consumer group that use the classic protocol. The broker acts as their leader: JoinGroup returns the

@@ -1,8 +1,8 @@
 import Bytes
-import MartletCollections
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 import Metadata
 
 /// A consumer group becomes a classic one when its last member of the consumer protocol leaves.

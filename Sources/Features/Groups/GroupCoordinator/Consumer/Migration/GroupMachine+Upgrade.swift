@@ -1,8 +1,8 @@
 import Bytes
-import MartletCollections
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 import Metadata
 
 /// A classic group becomes a consumer group when a member of the consumer protocol joins. The other members go on with

@@ -2,7 +2,7 @@ import KafkaProtocol
 import Testing
 import Transcripts
 
-/// The stories show every state, and every answer that Kafka gives in it.
+/// The stories show every state, and every response that Kafka gives in it.
 @Suite struct CoverageTests {
     private static let verbs = [
         "join", "sync", "heartbeat", "leave", "commit", "fetch", "delete-offsets", "describe", "list", "delete",

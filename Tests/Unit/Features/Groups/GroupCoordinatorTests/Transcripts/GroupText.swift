@@ -1,11 +1,11 @@
 import Bytes
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Transcripts
 
 @testable import GroupCoordinator
 
-/// The answers and the records of groups as text.
+/// The responses and the records of groups as text.
 enum GroupText {
     private static let text = FieldText(
         defaults: [

@@ -1,7 +1,7 @@
 import Bytes
 import Coordination
-import KafkaProtocol
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 import Transcripts
 
@@ -31,7 +31,7 @@ struct GroupTranscripts: TranscriptAdapter {
 
     func makeMachine() -> GroupMachine { GroupMachine(image: image, rules: rules, patterns: PrefixPatterns()) }
 
-    mutating func command(_ line: inout TranscriptLine) throws(TranscriptError) -> GroupCommand {
+    mutating func command(_ line: inout TranscriptLine) throws(TranscriptError) -> GroupOperation {
         switch line.verb {
         case "rules": return .rulesChanged(try rules(&line))
         case "topics": return try topics(&line)
@@ -43,7 +43,7 @@ struct GroupTranscripts: TranscriptAdapter {
 
     private mutating func command(
         _ line: inout TranscriptLine, of asker: String
-    ) throws(TranscriptError) -> GroupCommand {
+    ) throws(TranscriptError) -> GroupOperation {
         var client = clients[asker] ?? Client()
         defer { clients[asker] = client }
         let group = line.text("group") ?? "g"
@@ -118,7 +118,7 @@ struct GroupTranscripts: TranscriptAdapter {
     }
 
     /// `topics create orders 4`, with four partitions; `topics delete orders`.
-    private mutating func topics(_ line: inout TranscriptLine) throws(TranscriptError) -> GroupCommand {
+    private mutating func topics(_ line: inout TranscriptLine) throws(TranscriptError) -> GroupOperation {
         let words = line.takeWords()
         guard words.count >= 2 else { throw TranscriptError("which topic?") }
         var records: [MetadataRecord] = []

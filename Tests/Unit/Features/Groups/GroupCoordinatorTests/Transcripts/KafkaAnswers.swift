@@ -1,6 +1,6 @@
 import KafkaProtocol
 
-/// An answer of Apache Kafka about groups and offsets, and the story that shows it.
+/// A response of Apache Kafka about groups and offsets, and the story that shows it.
 struct KafkaAnswer: Sendable {
     /// The name of the request in the stories.
     let verb: String
@@ -41,7 +41,7 @@ struct KafkaAnswer: Sendable {
 
     private static let join = [
         KafkaAnswer("join", .none, "a generation begins", .chapter("Two members")),
-        KafkaAnswer("join", .none, "the answer is given again", .chapter("Joining again while the leader assigns")),
+        KafkaAnswer("join", .none, "the response is given again", .chapter("Joining again while the leader assigns")),
         KafkaAnswer("join", .none, "a follower with nothing new", .chapter("Joining again in a stable group")),
         KafkaAnswer(
             "join", .none, "a static member comes back", .chapter("It comes back to a stable group, version 9")),
@@ -78,7 +78,7 @@ struct KafkaAnswer: Sendable {
         KafkaAnswer(
             "join", .fencedInstanceId, "the old self waits", .chapter("It comes back while members are gathered")),
         KafkaAnswer(
-            "join", .rebalanceInProgress, "asked twice, where Kafka leaves the first one without an answer",
+            "join", .rebalanceInProgress, "asked twice, where Kafka leaves the first one without a response",
             .chapter("Joining again while members are gathered")),
         KafkaAnswer(
             "join", .coordinatorNotAvailable, "the write failed",
@@ -158,7 +158,7 @@ struct KafkaAnswer: Sendable {
             KafkaAnswer(
                 "consume", .coordinatorNotAvailable, "the write failed", .chapter("A consumer cannot be stored")),
             KafkaAnswer(
-                "consume", .topicAuthorizationFailed, "a topic is not allowed", .elsewhere("the session's answer")),
+                "consume", .topicAuthorizationFailed, "a topic is not allowed", .elsewhere("the session's response")),
             KafkaAnswer(
                 "join", .inconsistentGroupProtocol, "no consumer", .chapter("Classic members that do not come in")),
             KafkaAnswer("join", .memberIdRequired, "among consumers", .chapter("Classic members that do not come in")),
@@ -241,16 +241,16 @@ struct KafkaAnswer: Sendable {
         ["join", "sync", "heartbeat", "leave", "consume", "commit", "fetch", "describe", "delete"].flatMap {
             verb in
             [
-                KafkaAnswer(verb, .coordinatorLoadInProgress, "the log is read", .elsewhere("the session's answer")),
+                KafkaAnswer(verb, .coordinatorLoadInProgress, "the log is read", .elsewhere("the session's response")),
                 KafkaAnswer(
-                    verb, .notCoordinator, "the partition is led elsewhere", .elsewhere("the session's answer")),
-                KafkaAnswer(verb, .groupAuthorizationFailed, "not allowed", .elsewhere("the session's answer")),
+                    verb, .notCoordinator, "the partition is led elsewhere", .elsewhere("the session's response")),
+                KafkaAnswer(verb, .groupAuthorizationFailed, "not allowed", .elsewhere("the session's response")),
             ]
         } + [
-            KafkaAnswer("commit", .unknownTopicOrPartition, "no such partition", .elsewhere("the session's answer")),
-            KafkaAnswer("commit", .unknownTopicId, "no such topic", .elsewhere("the session's answer")),
-            KafkaAnswer("fetch", .unknownTopicId, "no such topic", .elsewhere("the session's answer")),
+            KafkaAnswer("commit", .unknownTopicOrPartition, "no such partition", .elsewhere("the session's response")),
+            KafkaAnswer("commit", .unknownTopicId, "no such topic", .elsewhere("the session's response")),
+            KafkaAnswer("fetch", .unknownTopicId, "no such topic", .elsewhere("the session's response")),
             KafkaAnswer(
-                "delete-offsets", .unknownTopicOrPartition, "no such partition", .elsewhere("the session's answer")),
+                "delete-offsets", .unknownTopicOrPartition, "no such partition", .elsewhere("the session's response")),
         ]
 }

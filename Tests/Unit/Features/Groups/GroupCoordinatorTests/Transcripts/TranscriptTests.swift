@@ -2,7 +2,7 @@ import Foundation
 import Testing
 import Transcripts
 
-/// Playing the stories in Stories/ gives the answers that are written there.
+/// Playing the stories in Stories/ gives the responses that are written there.
 @Suite struct TranscriptTests {
     @Test(arguments: try GroupStories.files())
     func storiesComeOutAsWritten(_ story: StoryFile) throws {

@@ -1,0 +1,181 @@
+import Bytes
+import Runtime
+
+/// An event loop as the event loop of clients.
+public final class SocketClientLoop: ClientLoop {
+    private let eventLoop: EventLoop
+    private let resolvers: BlockingPool
+    private let securer: LinkSecurer
+    private var timers: [ClientTimer: DeadlineToken] = [:]
+    private var nextTimer = 0
+    private var endOfTick: [() -> Void] = []
+
+    /// - Parameter resolvers: threads on which names are resolved, and passwords salted.
+    public init(eventLoop: EventLoop, resolvers: BlockingPool, security: LinkSecurity) {
+        self.eventLoop = eventLoop
+        self.resolvers = resolvers
+        securer = LinkSecurer(security, on: eventLoop, pool: resolvers)
+        eventLoop.onEndOfTick { [unowned self] in runEndOfTick() }
+    }
+
+    public var now: MonotonicTime { eventLoop.now }
+    public var wallClockMs: Int64 { eventLoop.wallClockMs }
+
+    public func schedule(after delay: Interval, _ action: @escaping () -> Void) -> ClientTimer {
+        let timer = ClientTimer(id: nextTimer)
+        nextTimer += 1
+        timers[timer] = eventLoop.schedule(after: delay) { [unowned self] in
+            timers[timer] = nil
+            action()
+        }
+        return timer
+    }
+
+    public func cancel(_ timer: ClientTimer) {
+        if let token = timers.removeValue(forKey: timer) { eventLoop.cancel(token) }
+    }
+
+    public func atEndOfTick(_ action: @escaping () -> Void) {
+        endOfTick.append(action)
+        // The participants of this tick may have run already.
+        eventLoop.requestTick()
+    }
+
+    private func runEndOfTick() {
+        let actions = endOfTick
+        endOfTick.removeAll(keepingCapacity: true)
+        for action in actions { action() }
+    }
+
+    public func connect(
+        to endpoint: BrokerAddress, timeout: Interval, maximumFrameSize: Int, handler: any ClientLinkHandler
+    ) -> any ClientLink {
+        connect(to: endpoint, by: securer, timeout, maximumFrameSize, handler)
+    }
+
+    /// This loop, for connections with other settings of security. Unlike this loop, it may be dropped while the event loop runs.
+    public func secured(by security: LinkSecurity) -> any ClientLoop {
+        SecuredLoop(base: self, securer: LinkSecurer(security, on: eventLoop, pool: resolvers))
+    }
+
+    fileprivate func connect(
+        to endpoint: BrokerAddress, by securer: LinkSecurer, _ timeout: Interval, _ maximumFrameSize: Int,
+        _ handler: any ClientLinkHandler
+    ) -> any ClientLink {
+        let link = SocketLink(
+            eventLoop: eventLoop, securer, endpoint: endpoint, timeout: timeout, maximumFrameSize: maximumFrameSize,
+            handler: handler)
+        link.start(resolvers)
+        return link
+    }
+}
+
+private final class SecuredLoop: ClientLoop {
+    private let base: SocketClientLoop
+    private let securer: LinkSecurer
+
+    init(base: SocketClientLoop, securer: LinkSecurer) { (self.base, self.securer) = (base, securer) }
+
+    var now: MonotonicTime { base.now }
+    var wallClockMs: Int64 { base.wallClockMs }
+
+    func schedule(after delay: Interval, _ action: @escaping () -> Void) -> ClientTimer {
+        base.schedule(after: delay, action)
+    }
+    func cancel(_ timer: ClientTimer) { base.cancel(timer) }
+    func atEndOfTick(_ action: @escaping () -> Void) { base.atEndOfTick(action) }
+
+    func connect(
+        to endpoint: BrokerAddress, timeout: Interval, maximumFrameSize: Int, handler: any ClientLinkHandler
+    ) -> any ClientLink {
+        base.connect(to: endpoint, by: securer, timeout, maximumFrameSize, handler)
+    }
+}
+
+/// A connection of a client on an event loop: resolves the name, tries its addresses one after another.
+private final class SocketLink: ClientLink {
+    private let eventLoop: EventLoop
+    private let securer: LinkSecurer
+    private let endpoint: BrokerAddress
+    private let timeout: Interval
+    private var options: ConnectionOptions
+    private weak var handler: (any ClientLinkHandler)?
+    private var addresses: ArraySlice<SocketAddress> = []
+    private var attempt: ConnectionAttempt?
+    private var connection: SecuredLink?
+
+    init(
+        eventLoop: EventLoop, _ securer: LinkSecurer, endpoint: BrokerAddress, timeout: Interval, maximumFrameSize: Int,
+        handler: any ClientLinkHandler
+    ) {
+        self.eventLoop = eventLoop
+        self.endpoint = endpoint
+        self.timeout = timeout
+        self.handler = handler
+        self.securer = securer
+        options = securer.options(for: endpoint.host)
+        options.maximumFrameSize = maximumFrameSize
+        // The client has deadlines of its own for what it waits for.
+        options.idleTimeout = .seconds(540)
+        options.frameProgressTimeout = nil
+    }
+
+    func start(_ resolvers: BlockingPool) {
+        if let numeric = SocketAddress(endpoint.host, port: endpoint.port) {
+            addresses = [numeric]
+            return tryNext(nil)
+        }
+        let host = HostPort(host: endpoint.host, port: endpoint.port)
+        do throws(BlockingPool.Refused) {
+            try eventLoop.run(on: resolvers, job: { Result { () throws(ResolutionError) in try host.resolve() } }) {
+                found in
+                switch found {
+                case .success(let addresses):
+                    self.addresses = addresses[...]
+                    self.tryNext(nil)
+                case .failure(let error): self.fail("\(error)")
+                }
+            }
+        } catch {
+            let reason = "\(error)"
+            eventLoop.perform { self.fail(reason) }
+        }
+    }
+
+    private func tryNext(_ lastError: SystemError?) {
+        guard handler != nil else { return }
+        guard let address = addresses.popFirst() else {
+            return fail(lastError.map { SystemError.text(of: $0.code) } ?? "no address")
+        }
+        attempt = eventLoop.connect(to: address, timeout: timeout, options: options) { result in
+            self.attempt = nil
+            switch result {
+            case .failure(let error):
+                self.tryNext(error)
+                return nil
+            case .success(let connection):
+                guard let handler = self.handler else { return nil }
+                self.connection = SecuredLink(connection, self.securer, handler: handler)
+                return self.connection
+            }
+        }
+    }
+
+    private func fail(_ reason: String) {
+        let handler = handler
+        self.handler = nil
+        handler?.linkClosed(reason)
+    }
+
+    func send(_ frames: consuming ByteWriter) {
+        connection?.send(frames)
+    }
+
+    func close() {
+        handler = nil
+        attempt?.cancel()
+        attempt = nil
+        connection?.close()
+        connection = nil
+    }
+}

@@ -1,0 +1,121 @@
+import EtcdStore
+import HTTPClient
+import TextFormats
+
+/// Why the gateway has not done what was asked.
+enum GatewayError: Error, Equatable {
+    /// The token is missing, has expired or was revoked. Another one helps.
+    case token(String)
+    case other(EtcdError)
+
+    var etcdError: EtcdError {
+        switch self {
+        case .token(let reason): .refused(reason)
+        case .other(let error): error
+        }
+    }
+}
+
+/// The responses of etcd's HTTP gateway. 64-bit numbers are strings, and fields with the value 0, false or "" are missing.
+enum GatewayResponse {
+    /// Reads a response with a JSON object.
+    static func json(_ answer: HTTPClientResponse) throws(GatewayError) -> JSON {
+        let json: JSON
+        do throws(JSONError) {
+            json = try JSON(answer.body)
+        } catch {
+            throw .other(.noResponse("HTTP status \(answer.status) without JSON: \(error)"))
+        }
+        guard answer.status == 200 else { throw self.error(json, status: answer.status) }
+        return json
+    }
+
+    static func response(_ json: JSON) throws(GatewayError) -> EtcdResponse {
+        guard let revision = json["header"]?["revision"]?.integer else { throw unreadable("it has no revision") }
+        var reads: [[EtcdValue]] = []
+        for response in json["responses"]?.elements ?? [] {
+            guard let range = response["response_range"] else { continue }
+            var values: [EtcdValue] = []
+            for value in range["kvs"]?.elements ?? [] { values.append(try self.value(value)) }
+            reads.append(values)
+        }
+        return EtcdResponse(revision: revision, conditionsHeld: json["succeeded"] == .bool(true), reads: reads)
+    }
+
+    /// etcd 3.4 does not tell its quota; it is 2 GiB unless it is set.
+    static func usage(_ json: JSON) throws(GatewayError) -> EtcdUsage {
+        guard let size = json["dbSize"]?.integer else { throw unreadable("it has no size") }
+        let alarms = (json["errors"]?.elements ?? []).compactMap(\.stringValue).flatMap { $0.split(separator: " ") }
+        return EtcdUsage(
+            size: size, quota: json["dbSizeQuota"]?.integer ?? 2 << 30, isFull: alarms.contains("alarm:NOSPACE"))
+    }
+
+    static func lease(_ json: JSON) throws(GatewayError) -> Int64 {
+        guard let id = json["ID"]?.integer else { throw unreadable("it has no id") }
+        return id
+    }
+
+    /// The response to a renewal is a stream with one object. A lease that is over has no time in it.
+    static func leaseTime(_ json: JSON) throws(GatewayError) -> Int {
+        if json["error"] != nil { throw error(json, status: 200) }
+        guard let result = json["result"] else { throw unreadable("it has no result") }
+        return Int(clamping: result["TTL"]?.integer ?? 0)
+    }
+
+    /// A line of a watch; nil if it reports nothing.
+    static func report(_ line: [UInt8]) -> EtcdWatchReport? {
+        do {
+            let json = try JSON(line)
+            if json["error"] != nil { return .ended(self.error(json, status: 200).etcdError.description) }
+            guard let result = json["result"] else { return .ended("a line without a result") }
+            if result["canceled"] == .bool(true) {
+                if let revision = result["compact_revision"]?.integer { return .ended("compacted up to \(revision)") }
+                return .ended(result["cancel_reason"]?.stringValue ?? "cancelled by etcd")
+            }
+            let values = try (result["events"]?.elements ?? []).compactMap { try $0["kv"].map(value) }
+            return values.isEmpty ? nil : .puts(values)
+        } catch {
+            return .ended("a line that cannot be read: \(error)")
+        }
+    }
+
+    private static func value(_ json: JSON) throws(GatewayError) -> EtcdValue {
+        guard let key = json["key"]?.stringValue.flatMap(Base64.decode),
+            let value = Base64.decode(json["value"]?.stringValue ?? "")
+        else { throw unreadable("a value is not in base64") }
+        return EtcdValue(key: String(decoding: key, as: UTF8.self), value: value)
+    }
+
+    // MARK: Errors
+
+    /// HTTP statuses differ between the versions of etcd, the codes of gRPC do not.
+    static func error(_ json: JSON, status: Int) -> GatewayError {
+        // In a stream the error is an object, and etcd 3.4 calls the code `grpc_code`.
+        let details = json["error"]?["message"] == nil ? json : json["error"] ?? json
+        let reason = details["message"]?.stringValue ?? json["error"]?.stringValue ?? "HTTP status \(status)"
+        switch (details["code"] ?? details["grpc_code"])?.integer {
+        case 16: return .token(reason)
+        case 3 where reason.contains("user name is empty") || reason.contains("auth store is old"):
+            return .token(reason)
+        case 3 where reason.contains("too large"): return .other(.tooLarge(reason))
+        case 8 where reason.contains("space exceeded"): return .other(.full(reason))
+        case 8 where reason.contains("larger than max"): return .other(.tooLarge(reason))
+        case 3, 5, 6, 7, 9, 11, 12: return .other(.refused(reason))
+        default: return .other(.noResponse(reason))
+        }
+    }
+
+    private static func unreadable(_ reason: String) -> GatewayError {
+        .other(.noResponse("the response cannot be read: \(reason)"))
+    }
+}
+
+extension JSON {
+    /// A number, which the gateway writes as a string if it has 64 bits.
+    var integer: Int64? {
+        switch self {
+        case .number(let text), .string(let text): Int64(text)
+        default: nil
+        }
+    }
+}

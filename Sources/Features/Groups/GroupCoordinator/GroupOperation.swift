@@ -1,0 +1,77 @@
+public import Bytes
+public import Coordination
+public import KafkaMessages
+public import KafkaProtocol
+public import Metadata
+
+/// The client that sends a request, as groups remember it.
+public struct GroupClient: Sendable {
+    /// The version of the request.
+    public var version: Int16
+    /// Empty if the client sends none.
+    public var clientID: String
+    /// As Kafka shows it: a slash, then the address.
+    public var host: String
+    /// Whether the client may know of a topic. A pattern that is evaluated for it matches no other one.
+    public var seesTopic: @Sendable (String) -> Bool
+
+    public init(
+        version: Int16, clientID: String, host: String, seesTopic: @escaping @Sendable (String) -> Bool = { _ in true }
+    ) {
+        self.seesTopic = seesTopic
+        self.version = version
+        self.clientID = clientID
+        self.host = host
+    }
+}
+
+/// A command to the groups of one partition of `__consumer_offsets`.
+public enum GroupOperation: Sendable {
+    case joinGroup(JoinGroupRequest, GroupClient)
+    case syncGroup(SyncGroupRequest, GroupClient)
+    case heartbeat(HeartbeatRequest, GroupClient)
+    case leaveGroup(LeaveGroupRequest, GroupClient)
+    case consumerGroupHeartbeat(ConsumerGroupHeartbeatRequest, GroupClient)
+
+    /// The sender has checked that the topics and partitions exist.
+    case commitOffsets(OffsetCommitRequest, GroupClient)
+    /// The same within a transaction, of which the sender has checked that this partition is a part (TxnOffsetCommit).
+    case commitPendingOffsets(OffsetCommitRequest, of: ProducerIDAndEpoch)
+    /// Writes the marker that ends a producer's transaction.
+    case endTransaction(TransactionMarker)
+    /// With `requiresStable`, a partition for which a transaction has an offset is answered UNSTABLE_OFFSET_COMMIT (KIP-447).
+    case fetchOffsets(OffsetFetchRequest.OffsetFetchRequestGroup, requiresStable: Bool)
+    case deleteOffsets(OffsetDeleteRequest)
+
+    /// One group, as DescribeGroups shows it.
+    case describeGroup(String, GroupClient)
+    case describeConsumerGroup(String)
+    case listGroups(ListGroupsRequest)
+    case deleteGroup(String)
+    /// Asks for the recent events of a group, and for the members that it waits for.
+    case explainGroup(String)
+    /// A request that was refused without a look at its group. The group remembers the refusal, and its reply is sent.
+    case refused(GroupRefusal)
+
+    /// New metadata, in order. It gets no reply.
+    case metadataChanged(ClusterImage, removedTopics: Set<Name>)
+    case rulesChanged(GroupRules)
+}
+
+/// The reply to a command.
+public enum GroupReply: Sendable {
+    case joinGroup(JoinGroupResponse)
+    case syncGroup(SyncGroupResponse)
+    case heartbeat(HeartbeatResponse)
+    case leaveGroup(LeaveGroupResponse)
+    case consumerGroupHeartbeat(ConsumerGroupHeartbeatResponse)
+    case commitOffsets(OffsetCommitResponse)
+    case endTransaction
+    case fetchOffsets(OffsetFetchResponse.OffsetFetchResponseGroup)
+    case deleteOffsets(OffsetDeleteResponse)
+    case describeGroup(DescribeGroupsResponse.DescribedGroup)
+    case describeConsumerGroup(ConsumerGroupDescribeResponse.DescribedGroup)
+    case listGroups([ListGroupsResponse.ListedGroup])
+    case deleteGroup(ErrorCode)
+    case explainGroup(GroupExplanation?)
+}

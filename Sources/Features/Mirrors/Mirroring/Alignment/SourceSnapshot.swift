@@ -1,0 +1,77 @@
+import Bytes
+import MartletConfiguration
+import Metadata
+
+/// What a mirror has found at its source in one round.
+public struct SourceSnapshot: Sendable {
+    public var sourceCluster: String
+    public var targetCluster: String
+    /// The selected topics.
+    public var topics: [SourceTopic] = []
+    /// The groups whose offsets are copied.
+    public var groups: [String] = []
+    /// nil if they are not known: those that were copied stay then.
+    public var acls: [AclBinding]?
+    /// nil if they are not known.
+    public var quotas: [ClientQuotaEntity: [String: Double]]?
+    /// For the ACLs and quotas that are copies at the source too.
+    public var origins: [MirroredRule: Origins] = [:]
+
+    public init(sourceCluster: String, targetCluster: String) {
+        (self.sourceCluster, self.targetCluster) = (sourceCluster, targetCluster)
+    }
+}
+
+public struct SourceTopic: Sendable {
+    /// Settings about how records are stored and replicated. They belong to a cluster's machines, and are not copied.
+    private static let ofMachines: Set<TopicKey> = [
+        .flushMessages, .flushMs, .preallocate, .fileDeleteDelayMs, .uncleanLeaderElectionEnable,
+        .leaderReplicationThrottledReplicas, .followerReplicationThrottledReplicas, .localRetentionBytes,
+        .localRetentionMs, .remoteStorageEnable, .remoteLogCopyDisable, .remoteLogDeleteOnDisable, .mirrorOrigins,
+    ]
+
+    /// The settings that decide which records are kept and accepted. A copy has the source's values also where these are defaults.
+    private static let ofRecords: Set<TopicKey> = [
+        .cleanupPolicy, .retentionMs, .retentionBytes, .deleteRetentionMs, .minCompactionLagMs, .maxCompactionLagMs,
+        .messageTimestampType, .compressionType, .maxMessageBytes, .minInSyncReplicas,
+    ]
+
+    /// The keys that a mirror sets and unsets in its copies.
+    public static let copiedKeys = TopicKey.allCases.filter { !ofMachines.contains($0) }
+
+    public let name: String
+    /// Zero if the source has no ids of topics.
+    public let id: UUID
+    public let partitionCount: Int32
+    public let replicationFactor: Int16
+    /// The values that apply, defaults included.
+    public var settings: [String: String] = [:]
+    /// The keys that are set for this topic itself.
+    public var ownKeys: Set<String> = []
+
+    public init(name: String, id: UUID, partitionCount: Int32, replicationFactor: Int16) {
+        (self.name, self.id) = (name, id)
+        (self.partitionCount, self.replicationFactor) = (partitionCount, replicationFactor)
+    }
+
+    /// The settings of its own that a copy needs in order to behave as this topic.
+    ///
+    /// - Parameter defaults: gives the value that a topic of the target has without a setting of its own; nil if that is not known.
+    public func settingsOfCopy(replicationFactor: Int16, defaults: (TopicKey) -> String?) -> [String: String] {
+        var copied: [String: String] = [:]
+        for key in SourceTopic.copiedKeys {
+            guard let value = settings[key.name] else { continue }
+            // With fewer replicas than the source has, its minimum could keep the copy from taking anything.
+            if key == .minInSyncReplicas, replicationFactor < self.replicationFactor { continue }
+            let differs = SourceTopic.ofRecords.contains(key) && value != defaults(key)
+            let isWeaker = key == .minInSyncReplicas && Int(value) ?? 0 < defaults(key).flatMap { Int($0) } ?? 0
+            if ownKeys.contains(key.name) || differs && !isWeaker { copied[key.name] = value }
+        }
+        return copied
+    }
+
+    /// The topic's own settings that mean nothing here, or belong to the source's machines.
+    public var keysNotCopied: [String] {
+        ownKeys.subtracting(SourceTopic.copiedKeys.map(\.name) + [TopicKey.mirrorOrigins.name]).sorted()
+    }
+}

@@ -1,0 +1,51 @@
+import KafkaMessages
+
+/// How far the copy of a partition is behind its source. Times are milliseconds of a monotonic clock.
+public struct MirrorProgress {
+    /// nil until the source has answered.
+    public private(set) var sourceEnd: Int64?
+    /// The batches before this offset were read back from the disk; nil until it is known where to begin with that.
+    public private(set) var verified: Int64?
+    /// The time of the newest copied record, in milliseconds since 1970.
+    public var newestTimestamp: Int64 = -1
+    public var copiedBytes: Int64 = 0
+    private var answeredAt: Int64?
+    private var movedAt: Int64?
+    /// When the source last had nothing that is not verified by now.
+    private var completeAt: Int64?
+    /// An end of the source that the copy has not reached yet.
+    private var goal: (offset: Int64, at: Int64)?
+
+    public init() {}
+
+    public mutating func sourceAnswered(end: Int64, now: Int64) {
+        if end != sourceEnd { movedAt = now }
+        (sourceEnd, answeredAt) = (end, now)
+        if goal == nil { goal = (end, now) }
+        settle()
+    }
+
+    public mutating func verified(upTo offset: Int64) {
+        verified = offset
+        settle()
+    }
+
+    private mutating func settle() {
+        guard let verified, let sourceEnd, let answeredAt, let reached = goal, verified >= reached.offset else {
+            return
+        }
+        completeAt = verified >= sourceEnd ? answeredAt : reached.at
+        goal = verified >= sourceEnd ? nil : (sourceEnd, answeredAt)
+    }
+
+    /// Fills in the offsets and the ages.
+    public func describe(into status: inout MirroredPartitionStatus, now: Int64, wallClockMs: Int64) {
+        (status.sourceEndOffset, status.verifiedOffset) = (sourceEnd ?? -1, verified ?? -1)
+        status.copiedBytes = copiedBytes
+        status.answerAgeMs = answeredAt.map { now - $0 } ?? -1
+        status.quietMs = answeredAt.flatMap { answered in movedAt.map { answered - $0 } } ?? -1
+        // While a backlog is copied, the records' own times show the progress.
+        let byRecords = newestTimestamp < 0 ? nil : max(wallClockMs - newestTimestamp, 0)
+        status.behindMs = [completeAt.map { now - $0 }, byRecords].compactMap { $0 }.min() ?? -1
+    }
+}

@@ -1,0 +1,243 @@
+import KafkaProtocol
+import Metadata
+import Records
+
+/// Decides what the leader of a copied partition asks the source, and what the responses mean.
+///
+/// It trusts the source only while it reads from one leader epoch without an error. After anything else it asks where the source's
+/// log starts and ends, fetches the copy's last batch once more, and compares. So it needs nothing but the log to go on after a
+/// crash, and works with sources that know neither topic ids nor diverging epochs.
+///
+///     unchecked → reading → comparing → following      the source has the copy's last offset
+///     unchecked → skipping → following                 the source starts behind the copy's end
+///     unchecked → following                            nothing can be compared
+///     following → probing → following                  a response has a gap while an old transaction is open
+///
+/// Compaction keeps a marker only while its transaction has a batch, and then for `delete.retention.ms`. Without that marker the
+/// producer's next one would decide the transaction in the copy. So before a gap is copied, *probing* asks for the first batch of each
+/// old transaction that is open there. If the source has that batch after it has shown the gap, the marker was not in the gap.
+public struct PartitionMirror {
+    /// What the copy needs next.
+    public enum Need: Equatable {
+        /// The offsets at which the source's log starts and ends.
+        case bounds
+        /// The last batch of the copy.
+        case lastBatch
+        case records(from: Int64)
+    }
+
+    public enum Verdict: Equatable {
+        case goOn
+        /// Append the batches of the response that lie behind the copy's end.
+        case append
+        /// Let the empty log begin at this offset.
+        case begin(at: Int64)
+        /// Note that the source has deleted these offsets, and let the log end behind them.
+        case skip(Range<Int64>)
+        case retry(String)
+        case halt(String)
+    }
+
+    /// A transaction that is open at the end of the copy.
+    public struct OpenTransaction {
+        let producerID: Int64
+        let firstOffset: Int64
+        /// Whether the source may have removed its marker by now.
+        let isOld: Bool
+
+        /// All times are milliseconds; `lastTimestamp` and `now` since 1970.
+        ///
+        /// - Parameters:
+        ///   - lastTimestamp: that of its last batch. A producer's clock has made it, so half of the retention is a margin.
+        ///   - deleteRetentionMs: the source's `delete.retention.ms`; 0 if that is not known.
+        public init(producerID: Int64, firstOffset: Int64, lastTimestamp: Int64, deleteRetentionMs: Int64, now: Int64) {
+            (self.producerID, self.firstOffset) = (producerID, firstOffset)
+            isOld = lastTimestamp <= now - deleteRetentionMs / 2 || lastTimestamp > now
+        }
+    }
+
+    /// The copy's log.
+    public struct Position {
+        let start: Int64
+        let end: Int64
+        /// The oldest first.
+        let open: [OpenTransaction]
+
+        public init(start: Int64, end: Int64, open: [OpenTransaction] = []) {
+            (self.start, self.end, self.open) = (start, end, open)
+        }
+    }
+
+    private enum Phase {
+        case unchecked, reading
+        /// The source must still have a batch at the offset, and then at the rest.
+        case probing(Int64, rest: ArraySlice<Int64>)
+        case comparing(BatchFingerprint)
+        case skipping(to: Int64)
+        case following
+    }
+
+    /// Before Kafka 2.2 a new leader may tell an old end for a moment (KIP-207).
+    private static let shortnessMs: Int64 = 3_000
+
+    private var phase = Phase.unchecked
+    private var shortSinceMs: Int64?
+    /// The gaps behind the copy's end for which the source is probed, or was.
+    private var probedGaps: Set<Range<Int64>> = []
+
+    public init() {}
+
+    public var isFollowing: Bool { if case .following = phase { true } else { false } }
+
+    public func need(at log: Position) -> Need {
+        switch phase {
+        case .unchecked: .bounds
+        case .reading: .lastBatch
+        case .probing(let offset, _): .records(from: offset)
+        case .comparing: .records(from: log.end - 1)
+        case .skipping(let start): .records(from: start)
+        case .following: .records(from: log.end)
+        }
+    }
+
+    /// The source's log, or the copy's, may have changed unseen.
+    public mutating func distrust() { (phase, probedGaps) = (.unchecked, []) }
+
+    /// - Parameter now: milliseconds of a monotonic clock.
+    public mutating func take(sourceStart start: Int64, end: Int64, at log: Position, now: Int64) -> Verdict {
+        guard start >= 0, max(start, end) < MirrorEnd.offsetLimit else {
+            return .retry("the source tells impossible offsets")
+        }
+        guard end >= log.end else {
+            let since = shortSinceMs ?? now
+            shortSinceMs = since
+            let finding = "the source ends at offset \(end), and the copy at \(log.end)"
+            return now - since < PartitionMirror.shortnessMs
+                ? .retry(finding) : .halt("\(finding): the source has lost records")
+        }
+        shortSinceMs = nil
+        if start > log.end {
+            phase = .skipping(to: start)
+        } else if max(start, log.start) < log.end {
+            phase = .reading
+        } else {
+            phase = .following
+        }
+        return .goOn
+    }
+
+    private mutating func probe(_ offsets: ArraySlice<Int64>) {
+        phase = offsets.first.map { .probing($0, rest: offsets.dropFirst()) } ?? .following
+    }
+
+    public mutating func take(lastBatch: BatchFingerprint) { phase = .comparing(lastBatch) }
+
+    /// Judges a response without an error.
+    ///
+    /// - Parameter records: its batches, all of format 2.
+    public mutating func judge(
+        _ answer: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position, scratch: CodecScratch
+    ) -> Verdict {
+        let verdict = judgeFirstBatch(answer, records, at: log, scratch: scratch)
+        return verdict == .append ? judgeGaps(answer, records, at: log) : verdict
+    }
+
+    /// Looks for the places in a response where the marker of an open transaction may have been.
+    private mutating func judgeGaps(
+        _ answer: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position
+    ) -> Verdict {
+        var (batches, open, next) = (RecordBatches(records), log.open, log.end)
+        var doubted: Set<Int64> = []
+        while !open.isEmpty, let batch = try? batches.next() {
+            let header = batch.header
+            guard header.lastOffset >= next else { continue }
+            if header.baseOffset > next, probedGaps.insert(next..<header.baseOffset).inserted {
+                doubted.formUnion(open.filter(\.isOld).map(\.firstOffset))
+            }
+            next = header.nextOffset
+            guard header.attributes.isControl, batch.isChecksumValid,
+                let ended = open.firstIndex(where: { $0.producerID == header.producerId })
+            else { continue }
+            // Compaction leaves the header of a producer's last marker, which does not tell the outcome.
+            guard header.recordCount > 0 else {
+                return PartitionMirror.lostEnd(ofTransactionAt: open[ended].firstOffset)
+            }
+            open.remove(at: ended)
+        }
+        guard let oldest = doubted.min() else {
+            probedGaps = []
+            return .append
+        }
+        guard oldest >= answer.logStartOffset else { return PartitionMirror.lostEnd(ofTransactionAt: oldest) }
+        probe(doubted.sorted()[...])
+        return .goOn
+    }
+
+    private mutating func judgeFirstBatch(
+        _ answer: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position, scratch: CodecScratch
+    ) -> Verdict {
+        var batches = RecordBatches(records)
+        let first: RecordBatchView?
+        do { first = try batches.next() } catch { return .retry("the source sends records that cannot be read") }
+        switch phase {
+        case .unchecked, .reading: return .goOn
+        case .skipping(let start): return skip(to: start, first?.header, answer, log)
+        case .probing(let offset, let rest):
+            guard let first else {
+                return answer.highWatermark < log.end ? .retry("the source has become shorter") : .goOn
+            }
+            guard first.header.baseOffset <= offset else { return PartitionMirror.lostEnd(ofTransactionAt: offset) }
+            probe(rest)
+            return .goOn
+        case .following: return follow(first?.header, answer, log)
+        case .comparing(let own):
+            // A broker leaves a partition out when its response is full.
+            guard let first else {
+                return answer.highWatermark < log.end ? .retry("the source has become shorter") : .goOn
+            }
+            if first.header.baseOffset < log.end {
+                guard let theirs = BatchFingerprint(first, scratch: scratch) else {
+                    return .retry("the source sends a damaged batch at offset \(first.header.baseOffset)")
+                }
+                guard own.agrees(with: theirs) else { return PartitionMirror.diverged(before: log.end) }
+            }
+            phase = .following
+            return .append
+        }
+    }
+
+    /// The source's log may start inside a batch, which is copied whole.
+    private mutating func skip(
+        to start: Int64, _ first: RecordBatchHeader?, _ answer: FetchResponsePartition, _ log: Position
+    ) -> Verdict {
+        guard first != nil || answer.highWatermark <= start else { return .goOn }
+        let resumption = min(start, first?.baseOffset ?? start)
+        // Each open transaction is aborted at an offset of the gap.
+        if resumption > log.end, resumption - log.end < log.open.count {
+            return PartitionMirror.lostEnd(ofTransactionAt: log.open[0].firstOffset)
+        }
+        if resumption > log.end { return log.end == 0 ? .begin(at: resumption) : .skip(log.end..<resumption) }
+        phase = .following
+        return follow(first, answer, log)
+    }
+
+    private func follow(_ first: RecordBatchHeader?, _ answer: FetchResponsePartition, _ log: Position) -> Verdict {
+        if let first { return first.baseOffset < log.end ? PartitionMirror.diverged(before: log.end) : .append }
+        // The source has ended a transaction, and everything was copied without a marker for it.
+        if let open = log.open.first?.firstOffset, answer.highWatermark == log.end,
+            answer.lastStableOffset > max(open, answer.logStartOffset)
+        {
+            return PartitionMirror.lostEnd(ofTransactionAt: open)
+        }
+        return .goOn
+    }
+
+    private static func lostEnd(ofTransactionAt offset: Int64) -> Verdict {
+        .halt("the source may have removed the end of the transaction at offset \(offset) before it was copied")
+    }
+
+    private static func diverged(before end: Int64) -> Verdict {
+        .halt(
+            "the source has other records before offset \(end) than were copied: it has lost records, or was made anew")
+    }
+}

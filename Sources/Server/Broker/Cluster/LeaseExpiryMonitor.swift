@@ -1,0 +1,50 @@
+import Bytes
+
+/// Decides which brokers are dead because their leases have ended.
+///
+/// The broker with the lowest id acts first. If it does not, the others follow one after the other: two that act at the same time do
+/// no harm, but one of them has worked in vain.
+struct LeaseExpiryMonitor {
+    /// How much later each broker acts than the one before it, in milliseconds.
+    static let step: Int64 = 200
+
+    private struct Absence {
+        let epoch: BrokerEpoch
+        let since: Int64
+    }
+
+    private let nodeID: NodeID
+    /// How long a lease lasts, in milliseconds.
+    private let lease: Int64
+    /// When etcd has answered last.
+    private var lastAnswer: Int64?
+    /// Before this time a missing key proves nothing: etcd, or this broker, was away, and others may not have been able to
+    /// keep their leases.
+    private var trustedFrom: Int64 = 0
+    private var absences: [NodeID: Absence] = [:]
+
+    init(nodeID: NodeID, lease: Int64) {
+        self.nodeID = nodeID
+        self.lease = lease
+    }
+
+    /// Notes which brokers have a lease.
+    ///
+    /// - Parameters:
+    ///   - unfenced: the brokers that are expected to have one.
+    ///   - now: when etcd has answered, in milliseconds.
+    /// - Returns: the brokers that this one has to fence now.
+    mutating func take(alive: Set<NodeID>, unfenced: [NodeID: BrokerEpoch], now: Int64) -> [NodeID: BrokerEpoch] {
+        if lastAnswer.map({ now - $0 > lease / 3 }) ?? true { trustedFrom = now + lease }
+        lastAnswer = now
+        absences = unfenced.reduce(into: [:]) { found, broker in
+            let (id, epoch) = broker
+            guard !alive.contains(id) else { return }
+            let earlier = absences[id].flatMap { $0.epoch == epoch ? $0 : nil }
+            found[id] = earlier ?? Absence(epoch: epoch, since: now)
+        }
+        guard now >= trustedFrom, unfenced[nodeID] != nil else { return [:] }
+        let patience = LeaseExpiryMonitor.step * Int64(unfenced.keys.count { $0 < nodeID && alive.contains($0) })
+        return absences.filter { $0.key != nodeID && now - $0.value.since >= patience }.mapValues(\.epoch)
+    }
+}

@@ -1,0 +1,35 @@
+import Bytes
+
+/// Decides when this broker does the work that nobody has asked for: preferred leaders, steps of reassignments and the like.
+///
+/// It is the work of the unfenced broker with the lowest id. Each other broker steps in when the work has been undone for
+/// longer.
+struct MaintenanceScheduler {
+    /// How much longer each broker waits than the one before it, in milliseconds.
+    static let step: Int64 = 1_000
+
+    private let nodeID: NodeID
+    private var undoneSince: Int64?
+
+    init(nodeID: NodeID) { self.nodeID = nodeID }
+
+    /// - Parameters:
+    ///   - isUndone: whether there is work to do.
+    ///   - active: the brokers that may do it.
+    /// - Returns: whether this broker has to do the work now.
+    mutating func isDue(isUndone: Bool, active: some Sequence<NodeID>, now: Int64) -> Bool {
+        guard isUndone else {
+            undoneSince = nil
+            return false
+        }
+        let since = undoneSince ?? now
+        undoneSince = since
+        var isActive = false
+        var before: Int64 = 0
+        for id in active {
+            if id == nodeID { isActive = true }
+            if id < nodeID { before += 1 }
+        }
+        return isActive && now - since >= before * MaintenanceScheduler.step
+    }
+}

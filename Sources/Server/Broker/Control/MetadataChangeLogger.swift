@@ -1,0 +1,139 @@
+import Bytes
+import MartletConfiguration
+import MartletLogging
+import Metadata
+
+/// Logs what each change of the metadata did to topics, settings and quotas, and elections that may lose records.
+struct MetadataChangeLogger {
+    /// How many bytes of a name or value are logged. Clients may send values as long as a request.
+    private static let textLimit = 256
+    /// How many partitions one line names.
+    private static let partitionLimit = 100
+
+    private var log: LimitedLogger
+
+    init(_ logger: Logger) { log = LimitedLogger(logger) }
+
+    /// - Parameter now: milliseconds of a monotonic clock.
+    mutating func tell(_ delta: ClusterDelta, at now: Int64) {
+        tellUncleanElections(delta, at: now)
+        guard log.logger.isEnabled(.info) else { return }
+        for (id, name) in delta.removedTopics.sorted(by: { $0.value < $1.value }) {
+            log.info(
+                "deleted topic", at: now,
+                metadata: [
+                    "topic": "\(name)", "partitions": LogValue(delta.base.topics[id]?.partitions.count ?? 0),
+                ])
+        }
+        for id in delta.changedTopics {
+            guard let topic = delta.image.topics[id] else { continue }
+            tell(topic, before: delta.base.topics[id], delta, at: now)
+        }
+        for resource in delta.changedConfigurations { tell(resource, delta, at: now) }
+        if delta.clientQuotasChanged { tellQuotas(delta, at: now) }
+    }
+
+    /// Logs how many lines the rate limit dropped in the last second. To be called at regular intervals.
+    mutating func settle(at now: Int64) { log.settle(at: now) }
+
+    private mutating func tellUncleanElections(_ delta: ClusterDelta, at now: Int64) {
+        var names: [String] = []
+        for id in delta.changedTopics {
+            guard let old = delta.base.topics[id], let new = delta.image.topics[id] else { continue }
+            for (index, (before, after)) in zip(old.partitions, new.partitions).enumerated()
+            where after.isElectedUncleanly(after: before) {
+                names.append("\(new.name)-\(index)")
+            }
+        }
+        guard !names.isEmpty else { return }
+        let shown = names.sorted().prefix(MetadataChangeLogger.partitionLimit).joined(separator: ",")
+        log.error(
+            "replicas that were not in sync have become leaders: acknowledged records may be lost", at: now,
+            metadata: ["count": LogValue(names.count), "partitions": "\(shown)"])
+    }
+
+    private mutating func tell(_ topic: TopicImage, before: TopicImage?, _ delta: ClusterDelta, at now: Int64) {
+        let count = topic.partitions.count
+        guard let before else {
+            return log.info(
+                "created topic", at: now,
+                metadata: MetadataChangeLogger.creation(of: topic, delta.image.configuration(of: .topic(topic.name))))
+        }
+        guard count > before.partitions.count else { return }
+        log.info(
+            "added partitions", at: now,
+            metadata: [
+                "topic": "\(topic.name)", "partitions": LogValue(count), "before": LogValue(before.partitions.count),
+            ])
+    }
+
+    private static func creation(of topic: TopicImage, _ settings: [String: String]) -> LogMetadata {
+        var metadata: LogMetadata = [
+            "topic": "\(topic.name)", "id": "\(topic.id)", "partitions": LogValue(topic.partitions.count),
+        ]
+        if !settings.isEmpty { metadata["settings"] = "\(changes(from: [:], to: settings, in: .topic))" }
+        return metadata
+    }
+
+    /// Settings that were created or deleted together with their topic are not logged again.
+    private mutating func tell(_ resource: ConfigurationResource, _ delta: ClusterDelta, at now: Int64) {
+        if resource.kind == .topic {
+            let name = resource.name.text
+            guard let id = delta.image.topics[name]?.id, delta.base.topics[id] != nil else { return }
+        }
+        let (old, new) = (delta.base.configuration(of: resource), delta.image.configuration(of: resource))
+        guard old != new else { return }
+        log.info(
+            "changed configuration", at: now,
+            metadata: [
+                "resource": "\(resource.kind.name)",
+                "name": "\(resource.name.text.isEmpty ? "(default)" : MetadataChangeLogger.clip(resource.name.text))",
+                "settings": "\(MetadataChangeLogger.changes(from: old, to: new, in: resource.kind))",
+            ])
+    }
+
+    /// `retention.ms=1000, segment.bytes removed`, with secret values hidden.
+    private static func changes(
+        from old: [String: String], to new: [String: String], in kind: ConfigurationResource.Kind
+    ) -> String {
+        Set(old.keys).union(new.keys).sorted().filter { old[$0] != new[$0] }.map { key in
+            guard let value = new[key] else { return "\(clip(key)) removed" }
+            let isSecret = kind == .broker && BrokerKeys.isSensitive(key)
+            return "\(clip(key))=\(isSecret ? "[hidden]" : clip(value))"
+        }.joined(separator: ", ")
+    }
+
+    private mutating func tellQuotas(_ delta: ClusterDelta, at now: Int64) {
+        let (old, new) = (delta.base, delta.image)
+        let entities = Set(old.allClientQuotas.map(\.entity)).union(new.allClientQuotas.map(\.entity))
+        for entity in entities where old.quotas(of: entity) != new.quotas(of: entity) {
+            let (before, after) = (old.quotas(of: entity), new.quotas(of: entity))
+            let whose = entity.parts.map {
+                "\($0.kind.name)=\($0.name.map { MetadataChangeLogger.clip($0.text) } ?? "(default)")"
+            }
+            let changed = Set(before.keys).union(after.keys).sorted().filter { before[$0] != after[$0] }
+            let quotas = changed.map { key in after[key].map { "\(key)=\($0)" } ?? "\(key) removed" }
+            log.info(
+                "changed quotas", at: now,
+                metadata: [
+                    "entity": "\(whose.joined(separator: ", "))", "quotas": "\(quotas.joined(separator: ", "))",
+                ])
+        }
+    }
+
+    private static func clip(_ text: String) -> String {
+        text.utf8.count <= textLimit ? text : String(decoding: text.utf8.prefix(textLimit), as: UTF8.self) + "…"
+    }
+}
+
+extension ConfigurationResource.Kind {
+    /// The name in log lines.
+    fileprivate var name: String {
+        switch self {
+        case .topic: "topic"
+        case .broker: "broker"
+        case .clientMetrics: "client-metrics"
+        case .group: "group"
+        }
+    }
+}

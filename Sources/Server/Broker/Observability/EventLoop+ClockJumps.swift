@@ -1,0 +1,21 @@
+import MartletLogging
+import Runtime
+
+extension EventLoop {
+    /// Logs from now on when the wall clock jumps, and when it is believed again.
+    func logClockJumps() {
+        let log = Logger(label: "broker")
+        var hasJumped = false
+        self.repeat(every: .seconds(1)) { [unowned self] in
+            let jump = clockJumpMs
+            guard hasJumped != (jump != 0) else { return }
+            hasJumped.toggle()
+            guard hasJumped else { return log.info("the clock is believed again") }
+            log.warning(
+                jump > 0
+                    ? "the clock has jumped forward: nothing expires sooner for it, until a day has passed or the broker restarts"
+                    : "the clock has jumped back: records may be refused for timestamps that seem to lie in the future",
+                metadata: ["seconds": .init(jump / 1_000)])
+        }
+    }
+}

@@ -1,0 +1,126 @@
+import Bytes
+import KafkaConnections
+import KafkaProtocol
+import LogStorage
+import MartletCollections
+import MartletLogging
+import Metadata
+import Partitions
+import Replication
+import Runtime
+
+/// Asks other replicas for the records that are damaged in the logs of one shard, for one partition at a time.
+///
+/// It asks as a consumer does, which followers answer too: so a leader is repaired like any replica, and gets only committed
+/// records. In a *round* each other replica is asked once.
+final class RepairManager {
+    /// After so many rounds in vain, readers are told that the records are corrupt. The rounds go on, less often.
+    private static let hopefulRounds = 10
+    private static let pauses = (hopeful: Interval.seconds(1), later: Interval.seconds(10))
+    private static let timeout = Interval.seconds(5)
+    private static let fetchBytes: Int32 = 1 << 20
+
+    var image = ClusterImage.empty
+    private let loop: any ClientLoop
+    private let node: NodeID
+    private let listeners: InterBrokerListeners
+    /// The damaged partitions, and how many rounds in a row were in vain.
+    private var failedRounds: [ObjectIdentifier: Int] = [:]
+    /// The partitions whose next round is due. That of the first one is under way.
+    private var due: Deque<HostedPartition> = []
+    private var connection: BrokerConnection?
+    private var hasEnded = false
+
+    init(_ loop: any ClientLoop, node: NodeID, _ listeners: InterBrokerListeners) {
+        (self.loop, self.node, self.listeners) = (loop, node, listeners)
+    }
+
+    /// Repairs all known damage of a partition, if it has other replicas.
+    func add(_ partition: HostedPartition) {
+        guard failedRounds[ObjectIdentifier(partition)] == nil, !others(of: partition).isEmpty else { return }
+        failedRounds[ObjectIdentifier(partition)] = 0
+        partition.repair.setExpected(true)
+        schedule(partition, after: .zero)
+    }
+
+    /// The broker stops.
+    func end() {
+        hasEnded = true
+        connection?.shut()
+    }
+
+    private func others(of partition: HostedPartition) -> [NodeID] {
+        let states = image.topics[partition.topicID]?.partitions.dropFirst(Int(partition.id.partition))
+        return states?.first?.replicas.filter { $0 != node } ?? []
+    }
+
+    // MARK: Rounds
+
+    private func schedule(_ partition: HostedPartition, after pause: Interval) {
+        _ = loop.schedule(after: pause) { [weak self] in
+            guard let self else { return }
+            due.append(partition)
+            if due.count == 1 { beginRound() }
+        }
+    }
+
+    private func beginRound() {
+        guard let partition = due.first else { return }
+        let brokers = others(of: partition).compactMap { image.brokers[$0] }.filter { !$0.isFenced }
+        ask(brokers.compactMap(listeners.address)[...], for: partition) { [self] isRepaired in
+            endRound(of: partition, isRepaired: isRepaired)
+            _ = due.popFirst()
+            beginRound()
+        }
+    }
+
+    private func endRound(of partition: HostedPartition, isRepaired: Bool) {
+        let key = ObjectIdentifier(partition)
+        guard !partition.replica.isClosed, !partition.log.corruptOffsets.isEmpty else {
+            failedRounds[key] = nil
+            return partition.repair.setExpected(false)
+        }
+        let failed = isRepaired ? 0 : failedRounds[key, default: 0] + 1
+        failedRounds[key] = failed
+        let isHopeful = failed < RepairManager.hopefulRounds
+        partition.repair.setExpected(isHopeful)
+        if failed == RepairManager.hopefulRounds {
+            Logger(label: "replication").error(
+                "corrupt records cannot be repaired yet: no other replica that answers has them, or the disk has no room",
+                metadata: ["topic": "\(partition.id.topic)", "partition": .init(partition.id.partition)])
+        }
+        schedule(
+            partition, after: isRepaired ? .zero : isHopeful ? RepairManager.pauses.hopeful : RepairManager.pauses.later
+        )
+    }
+
+    // MARK: Copying
+
+    /// Asks one broker after the other for the first damaged range, until the log has it.
+    private func ask(
+        _ brokers: ArraySlice<BrokerAddress>, for partition: HostedPartition, then: @escaping (Bool) -> Void
+    ) {
+        guard !partition.replica.isClosed, !hasEnded, let broker = brokers.first,
+            let repair = SegmentRepair(partition.log)
+        else { return then(false) }
+        connection = BrokerConnection(
+            endpoint: broker, loop: loop, configuration: .init(clientId: "broker-\(node)-repair"), seed: 0)
+        copy(repair, of: partition) { [self] isRepaired in
+            connection.take()?.shut()
+            if isRepaired { then(true) } else { ask(brokers.dropFirst(), for: partition, then: then) }
+        }
+    }
+
+    private func copy(_ repair: SegmentRepair, of partition: HostedPartition, then: @escaping (Bool) -> Void) {
+        let wanted = FetchPartition(
+            index: partition.id.partition, fetchOffset: repair.nextOffset, partitionMaxBytes: RepairManager.fetchBytes)
+        connection?.fetch(partition.follower.key, wanted, deadline: loop.now + RepairManager.timeout) {
+            [self] _, records in
+            guard !hasEnded else { return }
+            partition.repair.take(records, into: repair) { [self] next in
+                guard let next, !next.isComplete else { return then(next != nil) }
+                copy(next, of: partition, then: then)
+            }
+        }
+    }
+}

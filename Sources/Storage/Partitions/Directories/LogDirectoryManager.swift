@@ -1,0 +1,63 @@
+public import Bytes
+public import Files
+public import Runtime
+
+/// A partition that is to have a directory of its name.
+public struct NameClaim: Sendable {
+    public let id: TopicPartition
+    public let topicID: UUID
+}
+
+/// What became of claims. One that is delayed is granted later.
+enum ClaimResult: Sendable {
+    /// The names are free: directories can be made.
+    case granted([NameClaim])
+    /// Another topic's partition still has the name, and the checkpoint files, which have to forget it, cannot be written now.
+    case delayed([NameClaim])
+}
+
+enum LogDirectoryMessage: Sendable {
+    /// These partitions have a directory there, and belong to these topics. Comes first.
+    case hold([TopicPartition: UUID])
+    case claim([NameClaim], reply: Mailbox<ClaimResult>)
+    /// Takes a name for a partition that moves here, if it is free now; tells whether it was.
+    case claimNow(NameClaim, reply: @Sendable (Bool) -> Void)
+    /// These partitions have no directory here any more, or do not want one.
+    case release([NameClaim])
+    case note([LogCheckpoint])
+    /// The same for one log, at once: tells whether a restart would find it.
+    case keep(LogCheckpoint, reply: @Sendable (Bool) -> Void)
+    case removeLater(Interval, DeletedFiles.Removal)
+    case makeRoom
+    case close(reply: @Sendable () -> Void)
+}
+
+/// The owner of what all shards share in one log directory: the names of partitions, the checkpoint files, and the deleted files.
+/// It has a thread of its own, which may wait for the disk; the syncs of logs have another one, so that no acknowledgement waits
+/// for a checkpoint.
+public struct LogDirectoryManager: Sendable {
+    let mailbox: Mailbox<LogDirectoryMessage>
+    private let handle: EventLoopHandle
+
+    /// Starts the thread. Before anything else the manager has to be told what the directory holds.
+    public init(
+        _ index: DirectoryIndex, of directory: BrokerDirectory, _ fileSystem: any FileSystem, pool: BlockingPool
+    ) throws(SystemError) {
+        (handle, mailbox) = try EventLoop.start(name: "log-dir-\(index)", receiving: LogDirectoryMessage.self) {
+            loop, inbox in
+            let work = LogDirectoryWorker(loop, directory, fileSystem, pool)
+            inbox.open { work.receive($0) }
+        }
+    }
+
+    /// - Parameter holders: the partitions that have a directory there, by the topics that they belong to.
+    public func hold(_ holders: [TopicPartition: UUID]) { mailbox.post(.hold(holders)) }
+
+    /// Writes what the next start has to find, durably. Nothing may be asked of the manager afterwards.
+    public func close(_ then: @escaping @Sendable () -> Void) { mailbox.post(.close(reply: then)) }
+
+    public func stop() {
+        handle.stop()
+        handle.join()
+    }
+}

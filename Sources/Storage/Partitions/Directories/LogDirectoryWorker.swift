@@ -1,0 +1,166 @@
+import Bytes
+import Files
+import MartletCollections
+import MartletLogging
+import Runtime
+
+/// What a log directory's manager does, on its thread.
+final class LogDirectoryWorker {
+    /// While something moves the checkpoint files are written so often.
+    private static let writeInterval = Interval.seconds(1)
+    /// Checkpoint files that could not be written are tried again so often while a name waits for them.
+    private static let retryInterval = Interval.seconds(1)
+
+    private let loop: EventLoop
+    private let path: String
+    private let fileSystem: any FileSystem
+    private let pool: BlockingPool
+    private var checkpoints: CheckpointFiles
+    private var names = DirectoryNames(holders: [:])
+    private var deleted = DeletedFiles()
+    private var isWriteScheduled = false
+    private var isForgettingScheduled = false
+    /// Deleted files that are to be removed, the oldest first.
+    private var removals = Deque<DeletedFiles.Removal>()
+    private var isRemoving = false
+    /// Wait for what was noted in this tick to be durable, with one write for all of them.
+    private var keeping: [@Sendable (Bool) -> Void] = []
+
+    init(_ loop: EventLoop, _ directory: BrokerDirectory, _ fileSystem: any FileSystem, _ pool: BlockingPool) {
+        self.loop = loop
+        self.fileSystem = fileSystem
+        self.pool = pool
+        path = directory.path
+        checkpoints = CheckpointFiles(of: directory, fileSystem)
+        // The shard holds this closure, as its mailbox holds the manager.
+        loop.onEndOfTick { [unowned self] in
+            keepNoted()
+            if !isForgettingScheduled { forgetReleased() }
+        }
+    }
+
+    private func hold(_ holders: [TopicPartition: UUID]) {
+        names = DirectoryNames(holders: holders)
+        // Lines of deleted topics, which a crash has left, would open the logs of new ones by the offsets of the old.
+        for stray in checkpoints.partitions where holders[stray] == nil {
+            checkpoints.forget(stray)
+            names.release(stray: stray)
+        }
+    }
+
+    func receive(_ message: LogDirectoryMessage) {
+        switch message {
+        case .hold(let holders): hold(holders)
+        case .claim(let claims, let reply): claim(claims, reply)
+        case .claimNow(let name, let reply):
+            if !isForgettingScheduled { forgetReleased() }
+            reply(names.takeNow(name))
+        case .release(let claims):
+            for claim in claims {
+                checkpoints.forget(claim.id)
+                names.release(claim.id, of: claim.topicID)
+            }
+        case .note(let entries):
+            for entry in entries { checkpoints.note(entry) }
+            writeSoon()
+        case .keep(let entry, let reply):
+            checkpoints.note(entry)
+            keeping.append(reply)
+        case .removeLater(let delay, let removal): removeLater(after: delay, removal)
+        case .makeRoom: makeRoom()
+        case .close(let reply):
+            checkpoints.write()
+            reply()
+        }
+    }
+
+    // MARK: Checkpoints
+
+    private func keepNoted() {
+        guard !keeping.isEmpty else { return }
+        checkpoints.write()
+        let replies = keeping
+        keeping.removeAll(keepingCapacity: true)
+        for reply in replies { reply(!checkpoints.isDirty) }
+    }
+
+    private func writeSoon() {
+        guard !isWriteScheduled else { return }
+        isWriteScheduled = true
+        loop.schedule(after: LogDirectoryWorker.writeInterval) { [unowned self] in
+            isWriteScheduled = false
+            checkpoints.write()
+            // What could not be written is tried again.
+            if checkpoints.isDirty { writeSoon() }
+        }
+    }
+
+    // MARK: Names
+
+    private func claim(_ claims: [NameClaim], _ claimant: Mailbox<ClaimResult>) {
+        var (granted, waiting): ([NameClaim], [NameClaim]) = ([], [])
+        for claim in claims {
+            let isFree = names.take(.init(name: claim, claimant: claimant))
+            if isFree { granted.append(claim) } else { waiting.append(claim) }
+        }
+        if !granted.isEmpty { claimant.post(.granted(granted)) }
+        if !waiting.isEmpty, checkpoints.failure != nil { claimant.post(.delayed(waiting)) }
+    }
+
+    /// Writes the files once for all names that were released in a tick. Until then these names stay unused: a disk that is full or
+    /// broken is tried again.
+    private func forgetReleased() {
+        guard names.isReleasing else { return }
+        checkpoints.write()
+        if !checkpoints.isDirty {
+            for claim in names.forgotten() { claim.claimant.post(.granted([claim.name])) }
+            return
+        }
+        if checkpoints.failure?.isOutOfSpace == true { makeRoom() }
+        for claim in names.waitingClaims { claim.claimant.post(.delayed([claim.name])) }
+        isForgettingScheduled = true
+        loop.schedule(after: LogDirectoryWorker.retryInterval) { [unowned self] in isForgettingScheduled = false }
+    }
+
+    // MARK: Deleted files
+
+    private func removeLater(after delay: Interval, _ removal: @escaping DeletedFiles.Removal) {
+        if deleted.isShort(now: loop.now) { return remove(removal) }
+        let number = deleted.add(removal)
+        loop.schedule(after: delay) { [unowned self] in
+            if let removal = deleted.take(number) { remove(removal) }
+        }
+        if fileSystem.isShortOfRoom(path) { makeRoom() }
+    }
+
+    /// Removes all deleted files now, since something could not be written.
+    private func makeRoom() {
+        for removal in deleted.takeAll(now: loop.now) { remove(removal) }
+    }
+
+    private func remove(_ removal: @escaping DeletedFiles.Removal) {
+        removals.append(removal)
+        removeNext()
+    }
+
+    /// Removes one after the other, so that logs which are to be opened do not wait for all of them.
+    private func removeNext() {
+        guard !isRemoving, let removal = removals.popFirst() else { return }
+        isRemoving = true
+        loop.run(patientlyOn: pool, job: removal) { [unowned self] error in
+            if let error {
+                Logger(label: "log").warning("deleted files could not be removed", metadata: ["error": "\(error)"])
+            }
+            isRemoving = false
+            removeNext()
+        }
+    }
+}
+
+extension FileSystem {
+    /// Whether a log directory has so little room left that writing to it may fail at any time.
+    func isShortOfRoom(_ path: String) -> Bool {
+        guard let space = try? space(path) else { return false }
+        return space.usable < min(space.total / 100, 64 << 20)
+    }
+}

@@ -1,0 +1,47 @@
+import Runtime
+import Synchronization
+
+/// What the shards share so that together they copy no more bytes in a second than a limit allows.
+public final class ReplicationPace: Sendable {
+    /// When what was copied so far is paid for: nanoseconds of the monotonic clock.
+    private let paid = Atomic<Int64>(0)
+    private let credit: Interval
+    private let maximumPause: Interval
+
+    /// - Parameters:
+    ///   - credit: how much of the time without copies allows for more of them later.
+    ///   - maximumPause: the longest pause, whatever was copied. So a change of the limit takes effect after that time at the latest.
+    init(credit: Interval = .zero, maximumPause: Interval = .forever) {
+        self.credit = credit
+        self.maximumPause = maximumPause
+    }
+
+    /// Notes that so much was copied.
+    ///
+    /// - Returns: how long to wait before more is.
+    @discardableResult
+    func copied(_ bytes: Int64, bytesPerSecond: Int64, now: MonotonicTime) -> Interval {
+        let price = Interval.nanoseconds(Int64(min(Double(bytes) / Double(bytesPerSecond) * 1e9, 1e18)))
+        let (earliest, latest) = (now.nanoseconds - credit.nanoseconds, (now + maximumPause).nanoseconds)
+        var before = paid.load(ordering: .relaxed)
+        while true {
+            let after = min(max(before, earliest) + price.nanoseconds, latest)
+            let (exchanged, original) = paid.compareExchange(expected: before, desired: after, ordering: .relaxed)
+            if exchanged { return .nanoseconds(max(after - now.nanoseconds, 0)) }
+            before = original
+        }
+    }
+
+    /// How long to wait before more is copied.
+    func pause(at now: MonotonicTime) -> Interval {
+        .nanoseconds(max(paid.load(ordering: .relaxed) - now.nanoseconds, 0))
+    }
+}
+
+/// The paces of replicas under a throttle (KIP-73): `leader.replication.throttled.rate` and `follower.replication.throttled.rate`.
+public struct ReplicationPaces: Sendable {
+    /// What this broker sends as a leader.
+    let leader = ReplicationPace(credit: .seconds(1), maximumPause: .seconds(10))
+    /// What this broker fetches as a follower.
+    let follower = ReplicationPace(credit: .seconds(1), maximumPause: .seconds(10))
+}

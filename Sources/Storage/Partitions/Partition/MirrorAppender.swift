@@ -1,0 +1,165 @@
+public import Bytes
+import DiskScheduler
+import Files
+import KafkaProtocol
+import LogStorage
+import Metadata
+import Records
+public import Replication
+import Runtime
+
+extension HostedPartition {
+    public var copier: MirrorAppender { MirrorAppender(hosted: self) }
+
+    /// Whether this is a copy from another cluster that takes no records of this one yet.
+    public var isReadOnly: Bool { interruptions.mirrorFence.map { log.logEndOffset < $0.firstOwnOffset } ?? false }
+}
+
+/// Brings the batches of another cluster into a leader's log, at their offsets. Like every append, its calls have to come before the
+/// writes of a tick.
+public struct MirrorAppender {
+    /// A segment's indexes cannot express much more between two batches.
+    private static let longestStep = Int64(Int32.max)
+    /// Each step begins a segment, so a source that lies about its offsets must not cause any number of them.
+    private static let mostSteps: Int64 = 1_024
+
+    let hosted: HostedPartition
+
+    private var log: Log { hosted.log }
+    private var resources: PartitionResources { hosted.resources }
+
+    /// Why nothing can be appended now.
+    public var obstacle: ErrorCode? { hosted.appender.refusal ?? (log.isTruncating ? .notLeaderOrFollower : nil) }
+
+    /// Takes over from the metadata where the copy ends; nil for a partition that was never a copy.
+    func take(_ terms: MirrorWriteFence.Terms?) {
+        guard let terms else { return }
+        if hosted.interruptions.mirrorFence == nil { hosted.interruptions.mirrorFence = MirrorWriteFence(terms) }
+        hosted.interruptions.mirrorFence?.terms = terms
+    }
+
+    /// What a producer is told whose batch may not be appended yet. Every client sends it again after this error.
+    public func refusal(of records: UnsafeRawBufferPointer) -> ProducedPartition? {
+        let header = try? RecordBatchHeader(records)
+        let isAdmitted = hosted.interruptions.mirrorFence?.admits(
+            producer: header?.producerId ?? -1, epoch: header?.producerEpoch ?? -1,
+            sequence: header?.baseSequence ?? -1,
+            logEndOffset: log.logEndOffset, now: resources.nowMs)
+        guard isAdmitted == false else { return nil }
+        var refusal = ProducedPartition(index: hosted.id.partition, error: .notEnoughReplicas)
+        refusal.details = hosted.interruptions.mirrorFence?.terms.refusal
+        return refusal
+    }
+
+    /// A copy of the bytes that is valid until the end of the tick.
+    public func keep(_ buffer: Buffer) -> UnsafeMutableRawBufferPointer {
+        let memory = resources.outcomes.allocate(buffer.count)
+        buffer.withUnsafeBytes { memory.copyMemory(from: $0) }
+        return memory
+    }
+
+    /// Appends the whole batches among `records` that lie behind the end of the log, as far as their checksums are right.
+    ///
+    /// - Parameters:
+    ///   - records: are stamped in place, and must stay valid until the end of the tick.
+    ///   - willStore: is called if there were any, with their size and the time of the last. The tokens that it returns are acknowledged for all of them.
+    public func append(
+        _ records: UnsafeMutableRawBufferPointer,
+        willStore: (_ bytes: Int, _ newestTimestamp: Int64) -> [(AcknowledgementToken, CommitLevel)]
+    ) throws(FollowRefusal) {
+        guard obstacle == nil else { throw .unavailable }
+        var (batches, bytes, timestamp) = (FetchedBatches(records, leaderEpoch: LeaderEpoch(.max)), 0, Int64(-1))
+        defer {
+            if bytes > 0 {
+                for (token, level) in willStore(bytes, timestamp) {
+                    hosted.replica.wait(for: log.logEndOffset, token: token, level: level)
+                }
+                // Only now, because a write that is made at once may fail, and take the batches back.
+                resources.disk.stage(hosted, bytes: bytes)
+            }
+        }
+        while let batch = try PartitionFollower.next(&batches) {
+            guard batch.header.lastOffset >= log.logEndOffset else { continue }
+            guard batch.header.lastOffset < MirrorEnd.offsetLimit else { throw .corrupt }
+            try stage(batch, &bytes)
+            timestamp = batch.header.maxTimestamp
+            hosted.metrics.appended(messages: Int64(max(batch.header.recordCount, 0)), bytes: batch.bytes.count)
+        }
+    }
+
+    /// Lets the log end at `offset`, as the source has deleted the records before it. Open transactions are aborted, because their
+    /// markers may be among those.
+    public func skip(to offset: Int64) throws(FollowRefusal) {
+        try abortTransactions(before: offset) { bytes throws(FollowRefusal) in
+            if log.logEndOffset < offset { try stage(emptyBatch(at: offset - 1), &bytes) }
+        }
+    }
+
+    /// Aborts the open transactions and writes the `MirrorEndMarker`, as far as the log does not have these yet. From then on the
+    /// partition takes this cluster's records.
+    public func finish() throws(FollowRefusal) {
+        guard hosted.isReadOnly, let first = hosted.interruptions.mirrorFence?.firstOwnOffset, first < .max else {
+            return
+        }
+        try abortTransactions(before: first - 1) { bytes throws(FollowRefusal) in
+            try stage(own(MirrorEndMarker.batch(timestamp: resources.loop.wallClockMs), at: first - 1), &bytes)
+        }
+    }
+
+    /// Lets an empty log begin at `offset`. Followers do the same when they find that they cannot fetch.
+    public func begin(at offset: Int64, then: @escaping (Bool) -> Void) {
+        precondition(log.logStartOffset == log.logEndOffset, "no record of a leader is taken back")
+        PartitionTruncation(hosted, .beginning(offset), resources, then).begin()
+    }
+
+    /// Deletes the records before `offset`, as far as they are committed.
+    public func deleteRecords(before offset: Int64) {
+        let start = min(offset, hosted.replica.highWatermark)
+        if start > log.logStartOffset { hosted.retention.raiseStart(to: start) { _ in } }
+    }
+
+    private func abortTransactions(
+        before limit: Int64, then rest: (inout Int) throws(FollowRefusal) -> Void
+    ) throws(FollowRefusal) {
+        guard obstacle == nil else { throw .unavailable }
+        var bytes = 0
+        defer { if bytes > 0 { resources.disk.stage(hosted, bytes: bytes) } }
+        for producer in log.openTransactions where log.logEndOffset < limit {
+            let marker = EndTransactionMarker(.abort, coordinatorEpoch: max(producer.coordinatorEpoch, 0)).batch(
+                producerId: producer.id, producerEpoch: producer.epoch, timestamp: resources.loop.wallClockMs)
+            try stage(own(marker, at: log.logEndOffset), &bytes)
+        }
+        try rest(&bytes)
+    }
+
+    private func stage(_ batch: StorableBatch, _ bytes: inout Int) throws(FollowRefusal) {
+        let (header, step) = (batch.header, MirrorAppender.longestStep)
+        guard header.baseOffset >= log.logEndOffset,
+            (header.baseOffset - log.logEndOffset) / step < MirrorAppender.mostSteps
+        else { throw .corrupt }
+        while header.baseOffset - log.logEndOffset > step { try stage(emptyBatch(at: log.logEndOffset + step), &bytes) }
+        switch log.append(
+            batch, leaderEpoch: hosted.replica.leaderEpoch, now: resources.loop.wallClockMs, origin: .mirror)
+        {
+        case .appended:
+            hosted.replica.appended(endOffset: log.logEndOffset, bytes: batch.bytes.count, token: nil)
+            bytes += batch.bytes.count
+        case .rejected(.storage): throw .unavailable
+        case .rejected, .duplicate: throw .corrupt
+        }
+    }
+
+    private func emptyBatch(at offset: Int64) -> StorableBatch {
+        let memory = resources.outcomes.allocate(RecordBatchHeader.size)
+        RecordBatchHeader(emptyAt: offset, leaderEpoch: -1).store(in: memory)
+        return placed(memory, at: offset)
+    }
+
+    private func own(_ batch: Buffer, at offset: Int64) -> StorableBatch { placed(keep(batch), at: offset) }
+
+    private func placed(_ memory: UnsafeMutableRawBufferPointer, at offset: Int64) -> StorableBatch {
+        guard var batch = try? StorableBatch(memory) else { preconditionFailure("a batch that was made here is whole") }
+        batch.assign(baseOffset: offset, partitionLeaderEpoch: -1)
+        return batch
+    }
+}

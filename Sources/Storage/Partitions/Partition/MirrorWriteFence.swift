@@ -1,0 +1,39 @@
+/// Keeps this cluster's producers out of a partition until the copy from another cluster has ended, and lets them in in order.
+struct MirrorWriteFence {
+    /// For how long after a refusal a producer is expected to send the batch again. Clients wait for a second at most.
+    private static let patienceMs: Int64 = 10_000
+    private static let capacity = 10_000
+
+    /// What the metadata says about the copy.
+    struct Terms {
+        /// From which offset on it takes this cluster's records; `max` while the partition is being copied.
+        let firstOwnOffset: Int64
+        /// What producers are told until then.
+        let refusal: ProduceErrorDetails
+    }
+
+    var terms: Terms
+    var firstOwnOffset: Int64 { terms.firstOwnOffset }
+    /// The earliest refused batch of each producer. A log takes any sequence from a producer that it does not know, so a later
+    /// batch could overtake that one, which its client would then take for a duplicate.
+    private var awaited: [Int64: (epoch: Int16, sequence: Int32, untilMs: Int64)] = [:]
+
+    init(_ terms: Terms) { self.terms = terms }
+
+    /// Whether a client's batch may be appended to a log that ends at `logEndOffset`.
+    ///
+    /// - Parameter now: milliseconds of a monotonic clock.
+    mutating func admits(producer: Int64, epoch: Int16, sequence: Int32, logEndOffset: Int64, now: Int64) -> Bool {
+        let earlier = awaited[producer].flatMap { $0.epoch == epoch && now < $0.untilMs ? $0 : nil }
+        if logEndOffset >= firstOwnOffset {
+            if let earlier, sequence > earlier.sequence { return false }
+            awaited[producer] = nil
+            return true
+        }
+        if awaited.count >= MirrorWriteFence.capacity { awaited.removeAll() }
+        if producer >= 0 {
+            awaited[producer] = (epoch, min(sequence, earlier?.sequence ?? .max), now + MirrorWriteFence.patienceMs)
+        }
+        return false
+    }
+}

@@ -1,0 +1,38 @@
+/// What keeps a partition from its ordinary work for a while.
+struct PartitionStatus {
+    var move = MovePhase.none
+    var repair = RepairPhase.none
+    /// Whether this leader hears neither from etcd nor from any other in-sync replica. Another broker may lead by now.
+    var isIsolated = false
+    /// Set if the topic is, or was, a copy from another cluster.
+    var mirrorFence: MirrorWriteFence?
+    /// Whether the log is being emptied because it may have missed deletions. It follows no leader meanwhile.
+    var isBeingEmptied = false
+    /// How many truncations of the log have begun.
+    var truncations = 0
+    /// Questions to the log that wait for the end of its truncation.
+    var postponedQuestions: [() -> Void] = []
+
+    /// Whether the log takes no batches, so that its files come to rest.
+    var isDraining: Bool { move == .draining || repair == .replacing }
+}
+
+/// How far a partition is on its way to another log directory.
+enum MovePhase {
+    /// It stays where it is.
+    case none
+    /// Its segments are copied while it serves as ever; none of them is compacted.
+    case copying
+    /// It takes no more batches, until all that it has is durable and copied.
+    case draining
+}
+
+/// How far the repair of a partition's damaged records is.
+enum RepairPhase {
+    /// No damage is known, or no other replica is expected to have the records.
+    case none
+    /// Other replicas are asked for the records, while the partition serves all others.
+    case copying
+    /// The log takes no batches until the repaired segment is a part of it.
+    case replacing
+}

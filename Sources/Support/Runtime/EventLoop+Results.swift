@@ -1,0 +1,37 @@
+extension EventLoop {
+    /// Runs `action` after each such time, as long as the event loop does.
+    public func `repeat`(every interval: Interval, _ action: @escaping () -> Void) {
+        schedule(after: interval) { [unowned self] in
+            action()
+            `repeat`(every: interval, action)
+        }
+    }
+
+    /// Runs `job` on the pool and `completion` here with its result. A pool whose queue is full is asked again soon.
+    public func run<Result: Sendable>(
+        patientlyOn pool: BlockingPool, job: @escaping @Sendable () -> Result,
+        then completion: @escaping (Result) -> Void
+    ) {
+        do {
+            try run(on: pool, job: job, then: completion)
+        } catch {
+            schedule(after: .milliseconds(5)) { [unowned self] in
+                run(patientlyOn: pool, job: job, then: completion)
+            }
+        }
+    }
+
+    /// Makes what another thread calls, once, with a response for this event loop: `then` runs here with it, in the input phase of a tick.
+    /// If the event loop has ended by then, the response is dropped.
+    public func expect<Answer: Sendable>(_ then: @escaping (Answer) -> Void) -> @Sendable (Answer) -> Void {
+        let result = JobResult<Answer>()
+        let token = nextJob
+        let answers = jobCompletions
+        nextJob += 1
+        waitingJobs[token] = { if let answer = result.take() { then(answer) } }
+        return { answer in
+            result.put(answer)
+            answers.post(token)
+        }
+    }
+}

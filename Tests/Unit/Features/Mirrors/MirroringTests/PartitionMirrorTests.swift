@@ -1,0 +1,209 @@
+import Bytes
+import KafkaProtocol
+import Mirroring
+import Records
+import Testing
+
+/// A batch with a record for each value, from `offset` on.
+private func batch(at offset: Int64, _ values: [String]) -> [UInt8] {
+    var bytes = BatchBuilder.batch(of: values.map { ([1], Array($0.utf8)) }, timestamp: 5)?.all.bytes ?? []
+    bytes.withUnsafeMutableBytes { $0.storeBytes(of: offset.bigEndian, as: Int64.self) }
+    return bytes
+}
+
+/// The abort marker of a producer. An emptied one has only its header.
+private func marker(at offset: Int64, of producer: Int64, isEmptied: Bool = false) -> [UInt8] {
+    var bytes = EndTransactionMarker(.abort, coordinatorEpoch: 0).batch(
+        producerId: producer, producerEpoch: 0, timestamp: 5
+    ).all.bytes
+    if isEmptied { bytes.removeLast(bytes.count - RecordBatchHeader.size) }
+    bytes.withUnsafeMutableBytes { memory in
+        memory.storeBytes(of: offset.bigEndian, as: Int64.self)
+        guard isEmptied else { return }
+        memory.storeBytes(of: Int32(49).bigEndian, toByteOffset: 8, as: Int32.self)
+        memory.storeBytes(of: 0, toByteOffset: 57, as: Int32.self)
+        let checksum = CRC32C.of(UnsafeRawBufferPointer(rebasing: memory[21...]))
+        memory.storeBytes(of: checksum.bigEndian, toByteOffset: 17, as: UInt32.self)
+    }
+    return bytes
+}
+
+/// A copy and its log.
+private struct Copy {
+    var machine = PartitionMirror()
+    var log: PartitionMirror.Position
+
+    /// - Parameters:
+    ///   - open: the first offsets of the open transactions, which are their producers' ids too.
+    ///   - age: of their last records, in milliseconds. Markers are kept for 1,000.
+    init(_ offsets: Range<Int64>, open: [Int64] = [], age: Int64 = 1_000) {
+        let transactions = open.map {
+            PartitionMirror.OpenTransaction(
+                producerID: $0, firstOffset: $0, lastTimestamp: 9_000 - age, deleteRetentionMs: 1_000, now: 9_000)
+        }
+        log = .init(start: offsets.lowerBound, end: offsets.upperBound, open: transactions)
+    }
+
+    /// A copy of the offsets 0 to 9 that follows its source.
+    static func following(open: [Int64], age: Int64 = 1_000) throws -> Copy {
+        var copy = Copy(0..<10, open: open, age: age)
+        copy.bounds(0..<10)
+        try copy.read(last: batch(at: 9, ["a"]))
+        #expect(copy.answer(batch(at: 9, ["a"]), of: 0..<10) == .append)
+        return copy
+    }
+
+    var need: PartitionMirror.Need { machine.need(at: log) }
+
+    @discardableResult
+    mutating func bounds(_ source: Range<Int64>, now: Int64 = 0) -> PartitionMirror.Verdict {
+        machine.take(sourceStart: source.lowerBound, end: source.upperBound, at: log, now: now)
+    }
+
+    mutating func read(last bytes: [UInt8]) throws {
+        let found = try bytes.withUnsafeBytes { BatchFingerprint(try RecordBatchView($0), scratch: CodecScratch()) }
+        machine.take(lastBatch: try #require(found))
+    }
+
+    mutating func answer(_ bytes: [UInt8], of source: Range<Int64>, stable: Int64? = nil) -> PartitionMirror.Verdict {
+        var header = FetchResponsePartition(index: 0)
+        (header.logStartOffset, header.highWatermark) = (source.lowerBound, source.upperBound)
+        header.lastStableOffset = stable ?? source.upperBound
+        return bytes.withUnsafeBytes { machine.judge(header, $0, at: log, scratch: CodecScratch()) }
+    }
+}
+
+extension PartitionMirror.Verdict {
+    fileprivate var isHalt: Bool { if case .halt = self { true } else { false } }
+}
+
+struct PartitionCopyTests {
+    @Test func goesOnOnlyAfterTheLastBatchWasCompared() throws {
+        var copy = Copy(0..<10)
+        #expect(copy.need == .bounds)
+        copy.bounds(0..<12)
+        #expect(copy.need == .lastBatch)
+        try copy.read(last: batch(at: 8, ["a", "b"]))
+        #expect(copy.need == .records(from: 9))
+        #expect(copy.answer([], of: 0..<12) == .goOn)
+        #expect(copy.need == .records(from: 9), "a full answer without the partition proves nothing")
+        #expect(copy.answer(batch(at: 8, ["a", "b"]) + batch(at: 10, ["c"]), of: 0..<12) == .append)
+        #expect(copy.need == .records(from: 10))
+        copy.machine.distrust()
+        #expect(copy.need == .bounds)
+    }
+
+    @Test(arguments: [batch(at: 8, ["a", "other"]), batch(at: 8, ["a", "b", "longer"])])
+    func otherRecordsHalt(theirs: [UInt8]) throws {
+        var copy = Copy(0..<10)
+        copy.bounds(0..<20)
+        try copy.read(last: batch(at: 8, ["a", "b"]))
+        #expect(copy.answer(theirs, of: 0..<20).isHalt)
+    }
+
+    @Test(arguments: [batch(at: 9, ["b"]), batch(at: 15, ["later"])])
+    func whatCompactionLeavesAgrees(theirs: [UInt8]) throws {
+        var copy = Copy(0..<10)
+        copy.bounds(0..<20)
+        try copy.read(last: batch(at: 8, ["a", "b"]))
+        #expect(copy.answer(theirs, of: 0..<20) == .append)
+    }
+
+    @Test func aShorterSourceHaltsOnlyIfItStaysShorter() {
+        var copy = Copy(0..<10)
+        #expect(!copy.bounds(0..<9, now: 0).isHalt)
+        #expect(copy.bounds(0..<10, now: 1_000) == .goOn)
+        #expect(!copy.bounds(0..<9, now: 5_000).isHalt)
+        #expect(copy.bounds(0..<9, now: 9_000).isHalt)
+    }
+
+    @Test func beginsWithTheBatchInWhichTheSourceStarts() {
+        var copy = Copy(0..<0)
+        copy.bounds(101..<200)
+        #expect(copy.need == .records(from: 101))
+        #expect(copy.answer([], of: 101..<200) == .goOn)
+        #expect(copy.answer(batch(at: 100, ["a", "b"]), of: 101..<200) == .begin(at: 100))
+        copy.log = .init(start: 100, end: 100)
+        #expect(copy.need == .records(from: 101))
+        #expect(copy.answer(batch(at: 100, ["a", "b"]), of: 101..<200) == .append)
+    }
+
+    @Test func deletedRecordsAreAGapUnlessTheirBatchIsLeft() {
+        var (behind, emptied, within) = (Copy(0..<10), Copy(0..<10), Copy(0..<10))
+        behind.bounds(50..<60)
+        #expect(behind.answer(batch(at: 55, ["a"]), of: 50..<60) == .skip(10..<50))
+        emptied.bounds(50..<50)
+        #expect(emptied.answer([], of: 50..<50) == .skip(10..<50))
+        within.bounds(11..<12)
+        #expect(within.answer(batch(at: 10, ["a", "b"]), of: 11..<12) == .append)
+    }
+
+    /// A negative age is a producer's clock that is ahead.
+    @Test(arguments: [batch(at: 15, ["later"]), batch(at: 10, ["next"]) + batch(at: 15, ["later"])], [Int64(500), -1])
+    func anOldTransactionMustStillHaveABatchBeforeAGapIsCopied(answer: [UInt8], age: Int64) throws {
+        var copy = try Copy.following(open: [2, 4], age: age)
+        #expect(copy.answer(answer, of: 0..<20) == .goOn)
+        #expect(copy.need == .records(from: 2))
+        #expect(copy.answer(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
+        #expect(copy.need == .records(from: 4))
+        #expect(copy.answer(answer, of: 0..<20).isHalt)
+    }
+
+    @Test func alsoAfterAnInterruption() throws {
+        var copy = Copy(0..<10, open: [9])
+        copy.bounds(0..<20)
+        try copy.read(last: batch(at: 9, ["a"]))
+        #expect(copy.answer(batch(at: 15, ["later"]), of: 0..<20) == .goOn)
+        #expect(copy.need == .records(from: 9))
+        #expect(copy.answer(batch(at: 15, ["later"]), of: 0..<20).isHalt)
+    }
+
+    @Test func aProbeCountsOnlyForTheGapsThatWereSeenBeforeIt() throws {
+        var copy = try Copy.following(open: [2])
+        let later = batch(at: 13, ["later"])
+        for answer in [marker(at: 12, of: 2) + later, later] {
+            #expect(copy.answer(answer, of: 0..<20) == .goOn)
+            #expect(copy.need == .records(from: 2))
+            #expect(copy.answer(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
+            #expect(copy.need == .records(from: 10))
+        }
+        #expect(copy.answer(later, of: 0..<20) == .append)
+    }
+
+    @Test func nothingIsProbedWhereNoMarkerCanBeMissing() throws {
+        var (young, ended) = try (Copy.following(open: [2], age: 499), Copy.following(open: [2]))
+        #expect(young.answer(batch(at: 15, ["later"]), of: 0..<20) == .append)
+        #expect(ended.answer(marker(at: 10, of: 2) + batch(at: 15, ["later"]), of: 0..<20) == .append)
+    }
+
+    @Test func aGapHaltsIfRetentionHasTakenTheTransactionsBeginning() throws {
+        var copy = try Copy.following(open: [2])
+        #expect(copy.answer(batch(at: 15, ["later"]), of: 5..<20).isHalt)
+    }
+
+    @Test func aMarkerWithoutItsOutcomeHalts() throws {
+        var copy = try Copy.following(open: [2], age: 0)
+        #expect(copy.answer(marker(at: 10, of: 7, isEmptied: true), of: 0..<20) == .append)
+        #expect(copy.answer(marker(at: 10, of: 2, isEmptied: true), of: 0..<20).isHalt)
+    }
+
+    @Test func aGapWithoutRoomForTheAbortsHalts() {
+        var copy = Copy(0..<10, open: [2, 4])
+        copy.bounds(11..<11)
+        #expect(copy.answer([], of: 11..<11).isHalt)
+    }
+
+    @Test func impossibleOffsetsAreNotFollowed() {
+        var copy = Copy(0..<0)
+        copy.bounds(Int64.max..<Int64.max)
+        #expect(copy.need == .bounds)
+    }
+
+    @Test func aTransactionWhoseMarkerIsGoneHalts() {
+        var copy = Copy(4..<10, open: [4])
+        copy.bounds(10..<10)
+        #expect(copy.answer([], of: 0..<10, stable: 4) == .goOn)
+        #expect(copy.answer([], of: 6..<10, stable: 6) == .goOn, "retention has moved the last stable offset")
+        #expect(copy.answer([], of: 0..<10, stable: 10).isHalt)
+    }
+}
