@@ -7,6 +7,7 @@ It shows progress, goes on after a failed test, and ends with the skipped tests,
 `N passed, N failed, N skipped`. The logs and each test's duration are left in .build/test-results/TIER.
 """
 import argparse
+import contextlib
 import dataclasses
 import itertools
 import os
@@ -48,46 +49,69 @@ def run_tier(tier, parts, folder):
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     print(f"MARTLET_SEED={os.environ['MARTLET_SEED']}; the logs are in {folder}")
-    finished = []
-    for part in parts:
-        print(f"== {time.strftime('%X')} {part.name}")
-        start = time.monotonic()
-        results = run_part(part, folder)
-        finished.append((part.name, results, time.monotonic() - start))
+    finished, background = [], []
+
+    def end(run, waiting_since):
+        results = run.wait()
+        finished.append((run.part.name, results, time.monotonic() - waiting_since))
         write_durations(folder / "durations.tsv", finished)
-        print(f"   {part.name}: {summary(results)} in {clock(finished[-1][2])}")
-        if part.is_precondition and count(results, Outcome.FAILED):
-            print(f"The other parts do not run without {part.name}.")
-            break
+        print(f"   {run.part.name}: {summary(results)} in {clock(time.monotonic() - run.started)}")
+        return results
+
+    with contextlib.ExitStack() as runs:
+        for part in parts:
+            print(f"== {time.strftime('%X')} {part.name}")
+            run = PartRun(part, folder)
+            runs.callback(run.interrupt)
+            run.start_steps()
+            if part.is_background:
+                background.append(run)
+            elif count(end(run, run.started), Outcome.FAILED) and part.is_precondition:
+                print(f"The other parts do not run without {part.name}.")
+                break
+        # The table has only the time by which these have lengthened the tier.
+        for run in background:
+            end(run, time.monotonic())
     return report(tier, finished)
 
 
-def run_part(part, folder):
-    try:
-        waiting = list(part.steps())
-        if not waiting:
-            raise tiers.NotBuilt("it has no steps")
-    except tiers.NotBuilt as error:
-        print(f"FAILED {part.name}: {error}")
-        return [Result(part.name, Outcome.FAILED, 0, str(error))]
-    running, results, shown = [], [], time.monotonic()
-    try:
-        while waiting or running:
-            while waiting and len(running) < part.width:
-                waiting[0].start(folder)
-                running.append(waiting.pop(0))
+class PartRun:
+    """The steps of one part, while they run."""
+
+    def __init__(self, part, folder):
+        self.part, self.folder, self.started = part, folder, time.monotonic()
+        self.waiting, self.running, self.results = [], [], []
+        try:
+            self.waiting = list(part.steps())
+            if not self.waiting:
+                raise tiers.NotBuilt("it has no steps")
+        except tiers.NotBuilt as error:
+            print(f"FAILED {part.name}: {error}")
+            self.results.append(Result(part.name, Outcome.FAILED, 0, str(error)))
+
+    def start_steps(self):
+        while self.waiting and len(self.running) < self.part.width:
+            self.waiting[0].start(self.folder)
+            self.running.append(self.waiting.pop(0))
+
+    def wait(self):
+        """Runs the remaining steps, and returns the results of all."""
+        shown = time.monotonic()
+        while self.running:
             time.sleep(0.1)
-            for step in [step for step in running if step.has_ended()]:
-                running.remove(step)
-                results += finish(step)
-            if running and time.monotonic() - shown > PROGRESS_SECONDS:
+            for step in [step for step in self.running if step.has_ended()]:
+                self.running.remove(step)
+                self.results += finish(step)
+            self.start_steps()
+            if self.running and time.monotonic() - shown > PROGRESS_SECONDS:
                 shown = time.monotonic()
-                states = [f"{step.name} {clock(step.seconds)} {step.progress()[:60]}" for step in running]
-                print("   " + "; ".join([summary(results), *states] if results else states))
-    finally:
-        for step in running:
+                states = [f"{step.name} {clock(step.seconds)} {step.progress()[:60]}" for step in self.running]
+                print("   " + "; ".join([summary(self.results), *states] if self.results else states))
+        return self.results
+
+    def interrupt(self):
+        for step in self.running:
             step.interrupt()
-    return results
 
 
 def finish(step):

@@ -1,4 +1,5 @@
 """The runner reports every way in which a step can fail."""
+import dataclasses
 import json
 import subprocess
 import sys
@@ -72,6 +73,12 @@ def test_hidden(): "HIDDEN_HOME" in os.environ or pytest.skip("HIDDEN_HOME is no
 """, HIDDEN_HOME=None))
     assert (status, lines[-1]) == (1, "1 passed, 2 failed, 1 skipped")
     assert {"what the broker logged", "SKIPPED: ABSENT_HOME is not set"} <= set(lines)
+
+
+def test_a_background_part_runs_beside_the_later_ones_and_its_failure_counts(run_parts, tmp_path):
+    waiting = shell("waiting", f"until [ -e {tmp_path}/later ]; do sleep 0.05; done; echo has waited; exit 1", timeout=60)
+    status, lines = run_parts(dataclasses.replace(waiting, is_background=True), shell("later", f"touch {tmp_path}/later"))
+    assert (status, lines[-1]) == (1, "1 passed, 1 failed, 0 skipped") and "    has waited" in lines
 
 
 def test_a_selection_without_tests_fails(run_parts, tmp_path):

@@ -1,7 +1,7 @@
 """What each tier runs, in which order. CONTRIBUTING.md says which test belongs where.
 
 Parts run one after the other, so tests with real processes and timeouts never compete with a build. Within a part, as many
-processes run at a time as keep the processors busy without a queue.
+processes run at a time as keep the processors busy without a queue. Only `mixed`, which mostly waits, runs beside the parts after it.
 """
 import os
 import random
@@ -29,11 +29,11 @@ ADDRESS_SANITIZER = {"ASAN_OPTIONS": "detect_leaks=0"}
 # The nightly acceptance tests by part. The part `acceptance` has those of all other files.
 ACCEPTANCE_FILES = {
     "kills": ["test_*kill*.py", "test_cluster_losses.py"],
-    "mixed": ["test_mixed.py"],
     "ecosystem": ["test_*ecosystem.py"],
     "migration": ["test_migration.py", "test_import.py", "test_mirrors_export.py", "test_mirrors_sources.py"],
     "bounds": ["test_*bounds.py", "test_fuzz.py"],
     "packaging": ["test_installed.py"],
+    "mixed": ["test_mixed.py"],
 }
 
 
@@ -51,6 +51,8 @@ class Part:
     width: int = 1
     # After a failure of this part the tier ends.
     is_precondition: bool = False
+    # The later parts do not wait for it.
+    is_background: bool = False
 
 
 @dataclass(frozen=True)
@@ -123,7 +125,11 @@ def nightly_acceptance(name):
         own, workers = files(["test_*.py"]) - files(sum(ACCEPTANCE_FILES.values(), [])), MUCH_WAITING
     # Clusters are killed over Debian's etcd 3.4, which `make cluster` uses. The other parts have version 3.6.
     variables = {"SERVERS_HOME": None} if name == "kills" else {}
-    return Part(name, lambda: [Pytest(name, sorted(own), "nightly", workers, **variables)], ("build",))
+    if name == "mixed":
+        variables["MIXED_MINUTES"] = str(minutes := setting("MIXED_MINUTES", 30))
+        variables["timeout"] = 3600 + 60 * minutes
+    return Part(
+        name, lambda: [Pytest(name, sorted(own), "nightly", workers, **variables)], ("build",), is_background=name == "mixed")
 
 
 def address_sanitizer():
