@@ -30,34 +30,34 @@ public struct MeasuredGroup: Sendable {
 }
 
 extension GroupMachine {
-    public var groupCount: Int { groups.current.count }
+    public var groupCount: Int { store.groups.current.count }
 
-    public var groupNames: some Sequence<Name> { groups.current.keys }
+    public var groupNames: some Sequence<Name> { store.groups.current.keys }
 
-    public func has(_ group: Name) -> Bool { groups[group] != nil }
+    public func has(_ group: Name) -> Bool { store.groups[group] != nil }
 
     public var counts: GroupCounts {
-        var counts = groups.stateCounts
-        counts.offsets = offsets.count
+        var counts = store.groups.stateCounts
+        counts.offsets = store.offsets.count
         return counts
     }
 
     /// For how many partitions a group has an offset.
     public func offsetCount(of group: Name) -> Int {
-        offsets.groups[group]?.values.reduce(0) { $0 + $1.count } ?? 0
+        store.offsets.groups[group]?.values.reduce(0) { $0 + $1.count } ?? 0
     }
 
     /// Returns nil if the group does not exist.
     public func measure(_ name: Name) -> MeasuredGroup? {
-        guard let group = groups[name] else { return nil }
+        guard let group = store.groups[name] else { return nil }
         var measured = MeasuredGroup(name: name, members: group.memberCount, partitions: [])
-        let committed = offsets.groups[name] ?? [:]
+        let committed = store.offsets.groups[name] ?? [:]
         for (topic, partitions) in committed {
             for (partition, offset) in partitions {
                 measured.partitions.append(.init(topic: topic, partition: partition, committed: offset.offset))
             }
         }
-        for (topic, partitions) in group.assignedPartitions(image.topics) {
+        for (topic, partitions) in group.assignedPartitions(store.image.topics) {
             for partition in partitions where committed[topic]?[partition] == nil {
                 measured.partitions.append(.init(topic: topic, partition: partition))
             }

@@ -1,10 +1,12 @@
 public import Bytes
 public import Coordination
-import Files
-import KafkaMessages
+public import KafkaMessages
+import KafkaProtocol
+import MartletCollections
 public import Metadata
 
-/// The groups of one partition of `__consumer_offsets`, and their offsets.
+/// The groups of one partition of `__consumer_offsets`, and their offsets. It routes each command and deadline to the
+/// part that handles it. The parts share one `GroupStore`, so a copy of a machine is not a snapshot.
 public struct GroupMachine: CoordinatorMachine {
     public typealias Command = GroupOperation
     public typealias Reply = GroupReply
@@ -12,40 +14,50 @@ public struct GroupMachine: CoordinatorMachine {
     public typealias Timer = GroupTimer
     public typealias Note = GroupNote
 
-    var groups = GroupTable()
-    var offsets = OffsetsTable()
+    let store: GroupStore
+    private let history: GroupEventRecorder
+    private let offsets: OffsetManager
+    private let classicRebalancer: ClassicRebalancer
+    private let classicMembers: ClassicMembership
+    private let classicJoins: ClassicJoinHandler
+    private let consumerReconciler: ConsumerReconciler
+    private let consumerMembers: ConsumerMembership
+    private let consumerHeartbeats: ConsumerHeartbeatHandler
+    private let migration: GroupMigration
+    private let adapter: ClassicMemberAdapter
     /// Classic groups that a revert has removed, until `reverted` answers the requests that wait in them.
     private var displaced: [ClassicGroup] = []
     /// Groups that a revert has changed back, until `reverted` sets their missing deadlines.
     private var restored: Set<Name> = []
-    var histories = GroupHistories()
-    var image: ClusterImage
-    var rules: GroupRules
-    let patterns: any TopicPatternCompiler
-    private let observer: ((GroupNotice) -> Void)?
-
-    // Soft state of consumer groups:
-
-    /// The hashes of topics, kept until the metadata changes.
-    var topicHashes: [Name: Int64] = [:]
-    /// The last comparison of each group's topics with the metadata.
-    var refreshes: [Name: MetadataRefresh] = [:]
-    /// The offset of the metadata at which a topic was last created or deleted.
-    var topicsVersion: Int64
-    /// The deadlines by which members of the classic protocol in consumer groups have to join or to sync.
-    var awaited: Set<GroupTimer> = []
 
     /// - Parameter observer: called with each event of a group as soon as it is decided, before it is stored.
     public init(
         image: ClusterImage, rules: GroupRules, patterns: any TopicPatternCompiler,
         observer: ((GroupNotice) -> Void)? = nil
     ) {
-        self.observer = observer
-        self.image = image
-        self.rules = rules
-        self.patterns = patterns
-        topicsVersion = image.position.offset
+        store = GroupStore(image: image, rules: rules)
+        history = GroupEventRecorder(store: store, observer: observer)
+        offsets = OffsetManager(store: store)
+        classicRebalancer = ClassicRebalancer(store: store, history: history)
+        classicMembers = ClassicMembership(store: store, history: history, rebalancer: classicRebalancer)
+        classicJoins = ClassicJoinHandler(
+            store: store, history: history, rebalancer: classicRebalancer, membership: classicMembers)
+        let patterns = PatternResolver(store: store, compiler: patterns)
+        migration = GroupMigration(store: store, history: history, rebalancer: classicRebalancer)
+        consumerReconciler = ConsumerReconciler(store: store, history: history)
+        consumerMembers = ConsumerMembership(
+            store: store, history: history, patterns: patterns, reconciler: consumerReconciler, migration: migration)
+        consumerHeartbeats = ConsumerHeartbeatHandler(
+            store: store, history: history, patterns: patterns, reconciler: consumerReconciler, migration: migration,
+            membership: consumerMembers)
+        adapter = ClassicMemberAdapter(
+            store: store, history: history, reconciler: consumerReconciler, migration: migration,
+            membership: consumerMembers)
     }
+
+    private var admin: GroupAdministration { GroupAdministration(store: store, history: history, offsets: offsets) }
+
+    public func list(_ request: ListGroupsRequest) -> [ListGroupsResponse.ListedGroup] { admin.list(request) }
 
     // MARK: Deciding
 
@@ -53,49 +65,53 @@ public struct GroupMachine: CoordinatorMachine {
         _ command: GroupOperation, from token: ReplyToken, _ effects: inout Effects<GroupMachine>
     ) {
         // The shard that received the request has checked it already, but perhaps by older rules.
-        switch command.refusal(by: rules).map(GroupOperation.refused) ?? command {
+        switch command.refusal(by: store.rules).map(GroupOperation.refused) ?? command {
         case .joinGroup(let request, let client): join(request, client, token, &effects)
         case .syncGroup(let request, let client): sync(request, client, token, &effects)
         case .heartbeat(let request, let client): heartbeat(request, client, token, &effects)
         case .leaveGroup(let request, let client): leave(request, client, token, &effects)
-        case .consumerGroupHeartbeat(let request, let client): consumerHeartbeat(request, client, token, &effects)
+        case .consumerGroupHeartbeat(let request, let client):
+            consumerHeartbeats.heartbeat(request, client, token, &effects)
         case .commitOffsets(let request, let client):
-            commit(request, by: .consumer(version: client.version), token, &effects)
+            offsets.commit(request, by: .consumer(version: client.version), token, &effects)
         case .commitPendingOffsets(let request, let producer):
             effects.transaction = .records(of: producer)
-            commit(request, by: .producer, token, &effects)
+            offsets.commit(request, by: .producer, token, &effects)
         case .endTransaction(let marker):
             effects.transaction = .marker(marker)
             apply(marker, in: effects.version)
             effects.reply(token, .endTransaction)
         case .fetchOffsets(let request, let requiresStable):
-            effects.reply(token, .fetchOffsets(fetch(request, requiresStable: requiresStable)))
-        case .deleteOffsets(let request): deleteOffsets(request, token, &effects)
-        case .describeGroup(let group, let client): effects.reply(token, .describeGroup(describe(Name(group), client)))
+            effects.reply(token, .fetchOffsets(offsets.fetch(request, requiresStable: requiresStable)))
+        case .deleteOffsets(let request): offsets.deleteOffsets(request, token, &effects)
+        case .describeGroup(let group, let client):
+            effects.reply(token, .describeGroup(admin.describe(Name(group), client)))
         case .describeConsumerGroup(let group):
-            effects.reply(token, .describeConsumerGroup(describeConsumer(Name(group))))
+            effects.reply(token, .describeConsumerGroup(admin.describeConsumer(Name(group))))
         case .listGroups(let request): effects.reply(token, .listGroups(list(request)))
-        case .deleteGroup(let group): delete(Name(group), token, &effects)
-        case .explainGroup(let group): effects.reply(token, .explainGroup(explain(Name(group), effects)))
+        case .deleteGroup(let group): admin.delete(Name(group), token, &effects)
+        case .explainGroup(let group):
+            let explanation = GroupExplainer(store: store, history: history).explain(Name(group), effects)
+            effects.reply(token, .explainGroup(explanation))
         case .refused(let refusal):
-            remember(refusal, effects.now)
+            history.remember(refusal, effects.now)
             effects.reply(token, refusal.reply)
         case .metadataChanged(let image, let removedTopics):
-            metadataChanged(to: image, removedTopics)
-            forgetOffsets(of: removedTopics, &effects)
-        case .rulesChanged(let rules): self.rules = rules
+            store.metadataChanged(to: image, removedTopics)
+            offsets.deleteOffsets(of: removedTopics, &effects)
+        case .rulesChanged(let rules): store.rules = rules
         }
     }
 
     public mutating func expired(_ timer: GroupTimer, _ effects: inout Effects<GroupMachine>) {
         switch timer {
-        case .classicJoin(let group): joinPhaseEnded(group, &effects)
-        case .classicSync(let group): syncPhaseEnded(group, &effects)
-        case .classicMember(let group, let member): classicMemberExpired(group, member, &effects)
-        case .consumerSession(let group, let member): consumerSessionEnded(group, member, &effects)
-        case .consumerRebalance(let group, let member): consumerRebalanceEnded(group, member, &effects)
-        case .consumerAssignment(let group): assignmentDue(group, &effects)
-        case .offsetExpiry: expireOffsets(&effects)
+        case .classicJoin(let group): classicRebalancer.joinPhaseEnded(group, &effects)
+        case .classicSync(let group): classicRebalancer.syncPhaseEnded(group, &effects)
+        case .classicMember(let group, let member): classicMembers.memberExpired(group, member, &effects)
+        case .consumerSession(let group, let member): consumerMembers.sessionEnded(group, member, &effects)
+        case .consumerRebalance(let group, let member): consumerMembers.rebalanceTimedOut(group, member, &effects)
+        case .consumerAssignment(let group): consumerReconciler.assignmentDue(group, &effects)
+        case .offsetExpiry: offsets.expireOffsets(&effects)
         }
     }
 
@@ -103,82 +119,95 @@ public struct GroupMachine: CoordinatorMachine {
         _ note: GroupNote, failure: CoordinatorFailure?, _ effects: inout Effects<GroupMachine>
     ) {
         switch note {
-        case .classicGroup(let group, let written): classicWriteEnded(group, written, failure, &effects)
+        case .classicGroup(let group, let written): classicRebalancer.writeEnded(group, written, failure, &effects)
         }
     }
 
     public mutating func loaded(_ effects: inout Effects<GroupMachine>) {
-        histories.since = effects.now.wall
-        effects.schedule(.offsetExpiry, after: rules.offsetExpiryInterval)
+        history.histories.since = effects.now.wall
+        effects.schedule(.offsetExpiry, after: store.rules.offsetExpiryInterval)
         // When an empty group changes its protocol, its old records are deleted and no new ones are written. Its
         // offsets still belong to a group.
-        for name in offsets.groups.keys where groups[name] == nil { groups.found(name, in: .loaded) }
-        for (name, group) in groups.current {
+        for name in store.offsets.groups.keys where store.groups[name] == nil { store.groups.found(name, in: .loaded) }
+        for (name, group) in store.groups.current {
             switch group {
-            case .classic(let group): classicLoaded(name, group, &effects)
-            case .consumer(let group): consumerLoaded(name, group, &effects)
+            case .classic(let group): classicMembers.loaded(name, group, &effects)
+            case .consumer(let group): consumerMembers.loaded(name, group, &effects)
             }
         }
     }
 
-    // MARK: History
+    // MARK: Requests of the classic protocol, by the kind of their group
 
-    /// Adds an event to the history of a group, and passes it to the observer.
-    mutating func note(_ event: GroupEvent, of name: Name) {
-        histories.note(event, of: name)
-        tell(event, of: name)
+    private func join(
+        _ request: JoinGroupRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+    ) {
+        switch store.groups[request.group] {
+        case nil: classicJoins.create(request, client, token, &effects)
+        case .classic(let group): classicJoins.join(group, request, client, token, &effects)
+        case .consumer(let group):
+            guard group.members.isEmpty else { return adapter.join(group, request, client, token, &effects) }
+            guard request.member.isEmpty else { return classicJoins.refuseUnknown(request, client, token, &effects) }
+            let classic = migration.convertEmptyToClassic(request.group, group, &effects)
+            classicJoins.join(classic, request, client, token, &effects)
+        }
     }
 
-    func tell(_ event: GroupEvent, of name: Name) {
-        guard let observer else { return }
-        let cause = event.kind == .rebalanceEnded ? histories.lastReason(for: .rebalanceStarted, of: name) : nil
-        observer(GroupNotice(group: name, event: event, members: groups[name]?.memberCount ?? 0, cause: cause))
+    private func sync(
+        _ request: SyncGroupRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+    ) {
+        switch store.groups[request.group] {
+        case nil: effects.reply(token, .syncGroup(.refusal(.unknownMemberId)))
+        case .classic(let group): classicRebalancer.sync(group, request, client, token, &effects)
+        case .consumer(let group): adapter.sync(group, request, client, token, &effects)
+        }
+    }
+
+    private func heartbeat(
+        _ request: HeartbeatRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+    ) {
+        switch store.groups[request.group] {
+        case nil: effects.reply(token, .heartbeat(HeartbeatResponse(.unknownMemberId)))
+        case .classic(let group): classicMembers.heartbeat(group, request, token, &effects)
+        case .consumer(let group): adapter.heartbeat(group, request, client, token, &effects)
+        }
+    }
+
+    private func leave(
+        _ request: LeaveGroupRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+    ) {
+        switch store.groups[request.group] {
+        case nil:
+            var response = LeaveGroupResponse()
+            response.members = request.leaving(client.version).map { $0.left(.unknownMemberId) }
+            effects.reply(token, .leaveGroup(response.flattened(for: client.version)))
+        case .classic(let group): classicMembers.leave(group, request, client, token, &effects)
+        case .consumer(let group): adapter.leave(group, request, client, token, &effects)
+        }
     }
 
     // MARK: Hard state
 
-    /// Writes a record and applies it.
-    mutating func write(_ record: GroupRecord, _ effects: inout Effects<GroupMachine>) {
-        effects.write(record)
-        guard case .records(let producer) = effects.transaction else { return apply(record, in: effects.version) }
-        apply(record, pendingFor: producer.id, in: effects.version)
-    }
-
-    public mutating func apply(_ record: GroupRecord, in version: StateVersion) {
-        switch record {
-        case .offset(let key, let value):
-            let group = Name(key.group)
-            // The first offset creates the group, if there is none.
-            if value != nil, groups[group] == nil { groups.found(group, in: version) }
-            offsets.apply(key, value, in: version)
-        case .classicGroup(let group, let value): applyClassic(group, value, in: version)
-        case .consumerGroup, .consumerPartitions, .consumerMember, .consumerTarget, .consumerTargetMember,
-            .consumerCurrent, .consumerPattern:
-            applyConsumer(record, in: version)
-        }
-    }
+    public mutating func apply(_ record: GroupRecord, in version: StateVersion) { store.apply(record, in: version) }
 
     public mutating func apply(_ record: GroupRecord, pendingFor producerID: Int64, in version: StateVersion) {
-        if PlantedBug.offsetsAppliedBeforeMarker.isOn { return apply(record, in: version) }
-        guard case .offset(let key, let value?) = record else { return }
-        if groups[Name(key.group)] == nil { groups.found(Name(key.group), in: version) }
-        offsets.pending.add(value, for: .init(key), of: producerID, in: version)
+        store.apply(record, pendingFor: producerID, in: version)
     }
 
     public mutating func apply(_ marker: TransactionMarker, in version: StateVersion) {
-        for group in offsets.apply(marker, in: version) where groups[group] == nil { groups.found(group, in: version) }
+        store.apply(marker, in: version)
     }
 
     public mutating func commit(upTo version: StateVersion) {
-        groups.commit(upTo: version)
-        offsets.commit(upTo: version)
+        store.groups.commit(upTo: version)
+        store.offsets.commit(upTo: version)
     }
 
     public mutating func revert(to version: StateVersion) {
-        let (restored, displaced) = groups.revert(to: version)
+        let (restored, displaced) = store.groups.revert(to: version)
         self.restored.formUnion(restored)
         self.displaced += displaced
-        offsets.revert(to: version)
+        store.offsets.revert(to: version)
     }
 
     /// Answers the requests that wait in removed groups, and sets the missing deadlines of groups that were changed
@@ -191,19 +220,13 @@ public struct GroupMachine: CoordinatorMachine {
     }
 
     /// Sets the deadlines of a group that are missing.
-    mutating func startDeadlines(of name: Name, _ effects: inout Effects<GroupMachine>) {
-        switch groups[name] {
+    private func startDeadlines(of name: Name, _ effects: inout Effects<GroupMachine>) {
+        switch store.groups[name] {
         case nil: break
-        case .classic(let group)?: startDeadlines(of: name, group, &effects)
-        case .consumer(let group)?: startDeadlines(of: name, group, &effects)
+        case .classic(let group)?: classicMembers.startDeadlines(of: name, group, &effects)
+        case .consumer(let group)?: consumerMembers.startDeadlines(of: name, group, &effects)
         }
     }
-}
-
-/// A group, by the protocol that it uses now.
-enum Group {
-    case classic(ClassicGroup)
-    case consumer(ConsumerGroup)
 }
 
 public enum GroupTimer: Hashable, Sendable {
@@ -224,22 +247,4 @@ public enum GroupTimer: Hashable, Sendable {
 
 public enum GroupNote {
     case classicGroup(Name, ClassicWrite)
-}
-
-/// A regular expression in RE2's syntax, which KIP-848 has the broker evaluate.
-public protocol TopicPattern: Sendable {
-    /// Whether it matches the whole name.
-    func matches(_ topic: String) -> Bool
-}
-
-public protocol TopicPatternCompiler: Sendable {
-    func compile(_ expression: String) throws(TopicPatternError) -> any TopicPattern
-}
-
-/// The expression is not valid, or would need too much memory.
-public struct TopicPatternError: Error, Equatable {
-    /// In Kafka's words: "missing closing ]".
-    public var reason: String
-
-    public init(_ reason: String) { self.reason = reason }
 }

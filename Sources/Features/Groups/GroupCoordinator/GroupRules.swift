@@ -84,3 +84,13 @@ public struct GroupRules: Sendable {
         }
     }
 }
+
+extension GroupRules {
+    /// The shortest pause before another attempt at something that may stay impossible (a static member is away, the
+    /// log accepts no records), in milliseconds. Rebalance timeouts of members may be 0.
+    static let minimumRetryDelay: Int64 = 1_000
+
+    func sessionTimeout(of member: ConsumerMember, in name: Name) -> Int64 {
+        member.metadata.classic.map { Int64($0.sessionTimeout) } ?? consumerTimes(of: name).sessionTimeout
+    }
+}

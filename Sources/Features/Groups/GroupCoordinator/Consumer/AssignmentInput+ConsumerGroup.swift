@@ -23,7 +23,7 @@ extension AssignmentInput {
             last = (subscription, topics)
             return Member(
                 id: member.id, instanceID: member.metadata.instanceID, topics: topics,
-                last: group.targets[member.id] ?? [:])
+                last: group.assignment.targets[member.id] ?? [:])
         }
         self.init(members: members, partitionCounts: counts)
     }

@@ -8,28 +8,7 @@ import Metadata
 ///
 /// All of the group is hard state, which follows from its records. A change makes a new value, which shares all
 /// unchanged parts with the old one.
-///
-/// The group's *epoch* rises when its members, subscriptions or topics change. A *target* assignment is computed for an
-/// epoch. Each member then moves to its target at its own pace.
 struct ConsumerGroup: Sendable, Equatable {
-    /// *assigning*: the group's epoch has no target yet; *reconciling*: at least one member does not have its target
-    /// yet.
-    enum State {
-        case empty
-        case assigning
-        case reconciling
-        case stable
-
-        var name: String {
-            switch self {
-            case .empty: "Empty"
-            case .assigning: "Assigning"
-            case .reconciling: "Reconciling"
-            case .stable: "Stable"
-            }
-        }
-    }
-
     /// The topics that a pattern matched when it was last evaluated.
     struct ResolvedPattern: Sendable, Equatable {
         var topics: Set<Name> = []
@@ -39,21 +18,11 @@ struct ConsumerGroup: Sendable, Equatable {
         var time: Int64 = 0
     }
 
-    private(set) var epoch: Int32 = 1
-    /// The hash of the subscribed topics, with their partitions and racks.
-    private(set) var metadataHash: Int64 = 0
+    private(set) var assignment = GroupAssignment()
     private(set) var members: PersistentMap<Name, ConsumerMember> = [:]
-    /// How many members have their target.
-    private var settledCount = 0
     /// Member ids by the instance ids of static members.
     private(set) var instances: PersistentMap<Name, Name> = [:]
-    private(set) var targetEpoch: Int32 = 1
-    /// When the target was computed, in milliseconds since 1970; 0 before the first.
-    private(set) var targetTime: Int64 = 0
-    private(set) var targets: PersistentMap<Name, PartitionSet> = [:]
     private(set) var patterns: PersistentMap<Name, ResolvedPattern> = [:]
-    /// The member that holds each partition, also if the member has to give it up.
-    private(set) var holders: PersistentMap<TopicIDPartition, Name> = [:]
     /// How many members subscribe to each topic by name, and how many use each pattern.
     private var topicReaders: PersistentMap<Name, Int> = [:]
     private var patternUsers: PersistentMap<Name, Int> = [:]
@@ -67,31 +36,23 @@ struct ConsumerGroup: Sendable, Equatable {
     ///
     /// - Precondition: each member has the group's epoch, and all of its target.
     init(epoch: Int32, metadataHash: Int64, members: [ConsumerMember]) {
-        self.epoch = epoch
-        self.metadataHash = metadataHash
-        targetEpoch = epoch
+        assignment.setEpoch(epoch, metadataHash: metadataHash)
+        assignment.setTargetEpoch(epoch, at: 0, members: [])
         for member in members {
             set(member, of: member.id)
-            targets[member.id] = member.current.assigned.withoutEpochs
+            assignment.targets[member.id] = member.current.assigned.withoutEpochs
         }
     }
 
-    // MARK: Looking
+    // MARK: Reading
 
-    var state: State {
-        if members.isEmpty { return .empty }
-        if epoch > targetEpoch { return .assigning }
-        return settledCount == members.count ? .stable : .reconciling
-    }
+    var epoch: Int32 { assignment.epoch }
+
+    var state: GroupAssignment.State { assignment.state }
 
     var orderedMembers: [ConsumerMember] { members.values.sorted { $0.id < $1.id } }
 
     func staticMember(_ instance: Name) -> ConsumerMember? { instances[instance].flatMap { members[$0] } }
-
-    func isFree(_ partition: TopicIDPartition, for member: Name) -> Bool {
-        guard let holder = holders[partition] else { return true }
-        return holder == member
-    }
 
     /// The topics that a member reads: those that it names, and those that its pattern matches.
     func topics(of member: ConsumerMember) -> Set<Name> {
@@ -120,17 +81,6 @@ struct ConsumerGroup: Sendable, Equatable {
             || patternUsers.contains { pattern, _ in patterns[pattern]?.topics.contains(topic) ?? false }
     }
 
-    /// Whether the member waits for a partition that another member still holds.
-    func isWaiting(_ member: ConsumerMember) -> Bool {
-        guard member.current.state == .unreleased else { return false }
-        return (targets[member.id] ?? [:]).contains { topic, partitions in
-            partitions.contains { partition in
-                !member.current.assigned.contains(topic, partition)
-                    && holders[TopicIDPartition(topic: topic, partition: partition)] != nil
-            }
-        }
-    }
-
     /// The assignor that most members ask for. In a tie, or if no member asks for one, the first of those given.
     func preferredAssignor(of assignors: [Name]) -> Name {
         var votes: [Name: Int] = [:]
@@ -145,22 +95,12 @@ struct ConsumerGroup: Sendable, Equatable {
 
     private mutating func set(_ member: ConsumerMember?, of id: Name) {
         let old = members[id]
-        if let old {
-            for partition in old.held where holders[partition] == id { holders[partition] = nil }
-            if let instance = old.metadata.instanceID, instances[instance] == id { instances[instance] = nil }
-        }
+        if let instance = old?.metadata.instanceID, instances[instance] == id { instances[instance] = nil }
         members[id] = member
-        settledCount += (isSettled(member) ? 1 : 0) - (isSettled(old) ? 1 : 0)
-        if let member {
-            for partition in member.held { holders[partition] = id }
-            if let instance = member.metadata.instanceID { instances[instance] = id }
-        }
+        assignment.memberChanged(id, from: old?.current, to: member?.current)
+        if let instance = member?.metadata.instanceID { instances[instance] = id }
         count(old?.metadata, -1, unless: member?.metadata)
         count(member?.metadata, 1, unless: old?.metadata)
-    }
-
-    private func isSettled(_ member: ConsumerMember?) -> Bool {
-        member?.current.isReconciled(to: targetEpoch) ?? false
     }
 
     private mutating func count(
@@ -177,8 +117,7 @@ struct ConsumerGroup: Sendable, Equatable {
     mutating func apply(_ record: GroupRecord) {
         switch record {
         case .consumerGroup(_, let value?):
-            epoch = value.epoch
-            metadataHash = value.metadataHash
+            assignment.setEpoch(value.epoch, metadataHash: value.metadataHash)
         case .consumerMember(_, let id, let value):
             guard let value else { return set(nil, of: id) }
             var member = members[id] ?? ConsumerMember(id: id)
@@ -194,11 +133,11 @@ struct ConsumerGroup: Sendable, Equatable {
             member.current = value.map(CurrentAssignment.init) ?? CurrentAssignment()
             set(member, of: id)
         case .consumerTarget(_, let value):
-            targetEpoch = value?.assignmentEpoch ?? 1
-            targetTime = value?.assignmentTimestamp ?? 0
-            settledCount = members.reduce(0) { $0 + (isSettled($1.value) ? 1 : 0) }
+            assignment.setTargetEpoch(
+                value?.assignmentEpoch ?? 1, at: value?.assignmentTimestamp ?? 0,
+                members: members.map(\.value.current))
         case .consumerTargetMember(_, let id, let value):
-            targets[id] = value.map { stored in
+            assignment.targets[id] = value.map { stored in
                 let rows = stored.topicPartitions.filter { !$0.partitions.isEmpty }
                 return PartitionSet(rows.map { ($0.topicId, Set($0.partitions)) }) { $0.union($1) }
             }

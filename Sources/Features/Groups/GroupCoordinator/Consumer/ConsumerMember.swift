@@ -39,9 +39,6 @@ struct ConsumerMember: Sendable, Equatable {
     /// Whether the member has to give up partitions within its rebalance timeout. A member of the classic protocol has
     /// to join instead.
     var mustRevoke: Bool { !isClassic && current.state == .unrevoked }
-
-    /// The partitions that no other member may get: the assigned ones, and those that the member has to give up.
-    var held: [TopicIDPartition] { current.assigned.each + current.revoking.each }
 }
 
 extension ConsumerMember.Metadata {
@@ -160,5 +157,21 @@ extension CurrentAssignment {
             row.assignmentEpochs = ordered.map(\.value)
             return row
         }
+    }
+}
+
+extension PartitionSet {
+    var targetValue: ConsumerGroupTargetAssignmentMemberValue {
+        var value = ConsumerGroupTargetAssignmentMemberValue()
+        value.topicPartitions = ordered.map { topic, partitions in
+            var row = ConsumerGroupTargetAssignmentMemberValue.TopicPartition()
+            (row.topicId, row.partitions) = (topic, partitions)
+            return row
+        }
+        return value
+    }
+
+    init(_ rows: [ConsumerGroupHeartbeatRequest.TopicPartitions]) {
+        self.init(rows.map { ($0.topicId, Set($0.partitions)) }) { $0.union($1) }
     }
 }

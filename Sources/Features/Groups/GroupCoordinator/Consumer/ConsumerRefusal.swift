@@ -76,20 +76,9 @@ extension ConsumerGroupHeartbeatRequest {
 extension ConsumerMember {
     /// Checks the member epoch of a request.
     func checkEpoch(_ received: Int32, owned: PartitionSet?) throws(ConsumerRefusal) {
-        let known = current.epoch
-        if received == 0 || received == known { return }
-        if received > known { throw fenced(received, is: "greater") }
-        // The member may have missed the response with the newer epoch. So the previous epoch is accepted, if the member
-        // owns nothing but partitions that are still assigned to it.
-        let hasOnlyItsOwn =
-            owned?.allSatisfy { topic, partitions in
-                partitions.allSatisfy { current.assigned.contains(topic, $0) }
-            } ?? false
-        guard received == current.previousEpoch, hasOnlyItsOwn else { throw fenced(received, is: "smaller") }
-    }
-
-    private func fenced(_ received: Int32, is relation: String) -> ConsumerRefusal {
-        ConsumerRefusal(
+        if current.accepts(epoch: received, owned: owned) { return }
+        let relation = received > current.epoch ? "greater" : "smaller"
+        throw ConsumerRefusal(
             .fencedMemberEpoch,
             "The consumer group member has a \(relation) member epoch (\(received)) than the one known by the group "
                 + "coordinator (\(current.epoch)). The member must abandon all its partitions and rejoin.")

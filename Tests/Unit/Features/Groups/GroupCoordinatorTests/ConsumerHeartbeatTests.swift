@@ -72,8 +72,8 @@ import Testing
         try bench.pass(1_000)
         try bench.settle([one])
         #expect(one.count == 1)
-        #expect(bench.group("g")?.targets["one"]?[topic] == nil)
-        #expect(bench.group("g")?.holders.count == 1)
+        #expect(bench.group("g")?.assignment.targets["one"]?[topic] == nil)
+        #expect(bench.group("g")?.assignment.holders.count == 1)
         // A topic of the same name is another topic.
         let next = try bench.create("t", partitions: 2, id: 99)
         try bench.pass(1_000)
@@ -86,13 +86,13 @@ import Testing
         try bench.register(1, epoch: 1, rack: "a")
         let one = ConsumerClient(bench, "one")
         try one.join(["t"])
-        let hash = bench.group("g")?.metadataHash
+        let hash = bench.group("g")?.assignment.metadataHash
         try bench.register(2, epoch: 2, rack: "b")
         try one.beat()
-        #expect(bench.group("g")?.metadataHash == hash)
+        #expect(bench.group("g")?.assignment.metadataHash == hash)
         try bench.register(1, epoch: 3, rack: "b")
         try one.beat()
-        #expect(bench.group("g")?.metadataHash != hash)
+        #expect(bench.group("g")?.assignment.metadataHash != hash)
         #expect(bench.group("g")?.epoch == 3)
     }
 
@@ -109,7 +109,7 @@ import Testing
         try bench.pass(1_000)
         try bench.settle([one])
         #expect(try bench.describe("g").groupState == "Stable")
-        #expect(bench.group("g")?.holders.isEmpty == true)
+        #expect(bench.group("g")?.assignment.holders.isEmpty == true)
         #expect(bench.group("g")?.subscribedTopics == ["absent"])
         #expect(bench.group("g")?.isSubscribed(to: "t") == false)
     }
@@ -260,9 +260,9 @@ import Testing
         #expect(try two.join(["t"]).memberEpoch == 2)
         #expect(try bench.describe("g").groupState == "Assigning")
         try bench.pass(499)
-        #expect(bench.group("g")?.targetEpoch == 2)
+        #expect(bench.group("g")?.assignment.targetEpoch == 2)
         try bench.pass(1)
-        #expect(bench.group("g")?.targetEpoch == 3)
+        #expect(bench.group("g")?.assignment.targetEpoch == 3)
         #expect(try bench.describe("g").groupState == "Reconciling")
         try bench.settle([one, two])
         #expect(two.count == 2)

@@ -92,8 +92,8 @@ import Testing
         let one = ConsumerClient(bench, "one")
         try one.join(["t"])
         #expect(one.count == 1)
-        #expect(bench.machine.offsets["g", "t", 0]?.offset == 3)
-        #expect(bench.reloaded().machine.offsets["g", "t", 0]?.offset == 3)
+        #expect(bench.machine.store.offsets["g", "t", 0]?.offset == 3)
+        #expect(bench.reloaded().machine.store.offsets["g", "t", 0]?.offset == 3)
     }
 
     @Test func offsetsOfSubscribedTopicsAreNotDeleted() throws {
@@ -122,9 +122,9 @@ import Testing
         try one.leave()
         guard case .deleteGroup(let done)? = try bench.ask(.deleteGroup("g")) else { throw BenchError.noResponse }
         #expect(done == .none)
-        #expect(bench.machine.groups["g"] == nil)
-        #expect(bench.reloaded().machine.groups.current.isEmpty)
-        #expect(bench.machine.refreshes.isEmpty)
+        #expect(bench.machine.store.groups["g"] == nil)
+        #expect(bench.reloaded().machine.store.groups.current.isEmpty)
+        #expect(bench.machine.store.topics.refreshes.isEmpty)
         // Every key that was ever written ends with a tombstone.
         var last: [[UInt8]: Bool] = [:]
         for record in bench.log {
@@ -140,7 +140,7 @@ import Testing
         try one.join(["t"])
         try one.leave()
         try bench.pass(600_000)
-        #expect(bench.machine.groups["g"] == nil)
+        #expect(bench.machine.store.groups["g"] == nil)
     }
 
     @Test func aGroupIsDescribedWhereItIsOne() throws {

@@ -155,10 +155,12 @@ final class GroupBench {
     private func checkReload() throws {
         let machine = machine
         let reloaded = reloaded().machine
-        #expect(machine.offsets.groups == reloaded.offsets.groups)
-        for name in machine.offsets.groups.keys { #expect(machine.groups[name] != nil, "offsets of no group: \(name)") }
-        let other = reloaded.groups.current
-        for (name, group) in machine.groups.current {
+        #expect(machine.store.offsets.groups == reloaded.store.offsets.groups)
+        for name in machine.store.offsets.groups.keys {
+            #expect(machine.store.groups[name] != nil, "offsets of no group: \(name)")
+        }
+        let other = reloaded.store.groups.current
+        for (name, group) in machine.store.groups.current {
             switch (group, other[name]) {
             case (.consumer(let here), .consumer(let there)?): #expect(here == there, "group \(name)")
             case (.consumer, _): Issue.record("the log has no consumer group \(name)")
@@ -170,7 +172,7 @@ final class GroupBench {
             case (.classic, _): break
             }
         }
-        for (name, group) in other where machine.groups[name] == nil {
+        for (name, group) in other where machine.store.groups[name] == nil {
             if case .consumer = group { Issue.record("the log still has the group \(name)") }
         }
     }
@@ -178,7 +180,7 @@ final class GroupBench {
     /// Whatever was reverted, each member and each rebalance still has a deadline.
     private func checkDeadlines() {
         func expect(_ timer: GroupTimer) { #expect(coordinator.timers.deadline(of: timer) != nil, "\(timer)") }
-        for (name, group) in machine.groups.current {
+        for (name, group) in machine.store.groups.current {
             switch group {
             case .classic(let group):
                 for member in group.members.values where member.isNew || !member.isWaiting {
@@ -200,8 +202,8 @@ final class GroupBench {
 
     private func checkCounts() {
         var counts = GroupCounts()
-        counts.offsets = machine.offsets.groups.values.reduce(0) { $0 + $1.values.reduce(0) { $0 + $1.count } }
-        for group in machine.groups.current.values {
+        counts.offsets = machine.store.offsets.groups.values.reduce(0) { $0 + $1.values.reduce(0) { $0 + $1.count } }
+        for group in machine.store.groups.current.values {
             switch group {
             case .classic(let group): counts.classic[group.state.name, default: 0] += 1
             case .consumer(let group): counts.consumer[group.walkedState.name, default: 0] += 1
@@ -253,11 +255,11 @@ final class GroupBench {
     // MARK: Looking
 
     func group(_ name: String) -> ConsumerGroup? {
-        if case .consumer(let group) = machine.groups[Name(name)] { group } else { nil }
+        if case .consumer(let group) = machine.store.groups[Name(name)] { group } else { nil }
     }
 
     func classicGroup(_ name: String) -> ClassicGroup? {
-        if case .classic(let group) = machine.groups[Name(name)] { group } else { nil }
+        if case .classic(let group) = machine.store.groups[Name(name)] { group } else { nil }
     }
 
     func describe(_ name: String) throws -> ConsumerGroupDescribeResponse.DescribedGroup {
@@ -311,9 +313,9 @@ extension ClassicGroup {
 
 extension ConsumerGroup {
     /// The state of the group, computed from all members.
-    fileprivate var walkedState: State {
+    fileprivate var walkedState: GroupAssignment.State {
         if members.isEmpty { return .empty }
-        if epoch > targetEpoch { return .assigning }
-        return members.allSatisfy { $0.value.current.isReconciled(to: targetEpoch) } ? .stable : .reconciling
+        if epoch > assignment.targetEpoch { return .assigning }
+        return members.allSatisfy { $0.value.current.isReconciled(to: assignment.targetEpoch) } ? .stable : .reconciling
     }
 }

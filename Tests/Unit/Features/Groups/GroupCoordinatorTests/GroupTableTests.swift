@@ -30,13 +30,13 @@ import Testing
             Issue.record("it was stored")
             return
         }
-        #expect(bench.machine.groups["g"] == nil)
+        #expect(bench.machine.store.groups["g"] == nil)
         #expect(bench.machine.counts == GroupCounts())
         try bench.ask(.commitOffsets(commit, client))
         #expect(bench.machine.counts.classic == ["Empty": 1])
         // A group that existed before a failed commit stays.
         _ = try bench.askInVain(.commitOffsets(commit, client))
-        #expect(bench.machine.groups["g"] != nil)
+        #expect(bench.machine.store.groups["g"] != nil)
     }
 
     @Test func aGroupThatSomebodyIsAboutToJoinStays() {

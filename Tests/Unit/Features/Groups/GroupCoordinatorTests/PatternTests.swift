@@ -22,8 +22,8 @@ import Testing
         let row = try bench.describe("g").members.first
         #expect(row?.subscribedTopicNames == [])
         #expect(row?.subscribedTopicRegex == "x.*")
-        #expect(bench.machine.groups["g"]?.isSubscribed(to: "x1") == true)
-        #expect(bench.machine.groups["g"]?.isSubscribed(to: "y1") == false)
+        #expect(bench.machine.store.groups["g"]?.isSubscribed(to: "x1") == true)
+        #expect(bench.machine.store.groups["g"]?.isSubscribed(to: "y1") == false)
     }
 
     @Test func namesAndAPatternAddUp() throws {

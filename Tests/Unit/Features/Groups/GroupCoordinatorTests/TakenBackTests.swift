@@ -27,8 +27,8 @@ import Testing
         try bench.ask(commit())
         let answers = try bench.askInVain([.deleteGroup("g"), commit()])
         #expect(answers.count == 2)
-        #expect(bench.machine.offsets["g", "t", 0]?.offset == 3)
-        #expect(bench.machine.groups["g"] != nil)
+        #expect(bench.machine.store.offsets["g", "t", 0]?.offset == 3)
+        #expect(bench.machine.store.groups["g"] != nil)
     }
 
     @Test func whoJoinsAGroupWhoseDeletionFailsIsAnswered() throws {
@@ -56,7 +56,7 @@ import Testing
             try client.joinAnswer(to: client.sendJoin(client.joinRequest))?.errorCode
                 == ErrorCode.memberIdRequired.rawValue)
         try bench.failOver()
-        #expect(bench.machine.offsets["g", "t", 0]?.offset == 3)
+        #expect(bench.machine.store.offsets["g", "t", 0]?.offset == 3)
         #expect(bench.classicGroup("g") != nil)
     }
 
@@ -110,10 +110,10 @@ import Testing
         bench.batchSize = 300
         try bench.pass(GroupRules().offsetRetention + GroupRules().offsetExpiryInterval)
         try bench.release(committing: 2)
-        let left = bench.machine.offsets.groups.count
+        let left = bench.machine.store.offsets.groups.count
         #expect(left > 0 && left < 10)
         try bench.pass(GroupRules().offsetExpiryInterval)
-        #expect(bench.machine.offsets.groups.isEmpty)
-        #expect(bench.machine.groups.current.isEmpty)
+        #expect(bench.machine.store.offsets.groups.isEmpty)
+        #expect(bench.machine.store.groups.current.isEmpty)
     }
 }

@@ -4,15 +4,14 @@ import KafkaMessages
 import KafkaProtocol
 
 /// The rebalance of a classic group: gather the members, begin a generation, hand out the assignments.
-extension GroupMachine {
-    /// The shortest pause before another attempt at something that may stay impossible (a static member is away, the
-    /// log accepts no records), in milliseconds. Rebalance timeouts of members may be 0.
-    static let absencePause: Int64 = 1_000
+struct ClassicRebalancer {
+    let store: GroupStore
+    let history: GroupEventRecorder
 
     /// Begins a rebalance, unless one is gathering members already.
     ///
     /// - Parameter member: the member that caused the rebalance; nil if no single member did.
-    mutating func rebalance(
+    func rebalance(
         _ name: Name, _ group: ClassicGroup, because reason: String, by member: NotedMember?,
         _ effects: inout Effects<GroupMachine>
     ) {
@@ -20,17 +19,17 @@ extension GroupMachine {
         if group.state == .completing { endSync(group, name, .rebalanceInProgress, &effects) }
         effects.cancel(.classicSync(name))
         if group.state == .empty {
-            let delay = rules.initialRebalanceDelay
+            let delay = store.rules.initialRebalanceDelay
             group.initialJoin = .init(remaining: max(group.rebalanceTimeout - delay, 0))
             effects.schedule(.classicJoin(name), after: delay)
         } else {
             effects.schedule(.classicJoin(name), after: group.rebalanceTimeout)
         }
         group.enter(.preparing, at: effects.now.wall)
-        note(.rebalanceStarted, member, reason, of: name, group, effects.now)
+        history.note(.rebalanceStarted, member, reason, of: name, group, effects.now)
     }
 
-    mutating func completeJoinIfAllAreThere(
+    func completeJoinIfAllJoined(
         _ name: Name, _ group: ClassicGroup, _ effects: inout Effects<GroupMachine>
     ) {
         guard group.state == .preparing, group.initialJoin == nil, group.isAwaitingNobody else { return }
@@ -38,32 +37,33 @@ extension GroupMachine {
     }
 
     /// Ends the time for joining, or prolongs it if new members have joined an empty group meanwhile.
-    mutating func joinPhaseEnded(_ name: Name, _ effects: inout Effects<GroupMachine>) {
-        guard case .classic(let group) = groups[name], group.state == .preparing else { return }
+    func joinPhaseEnded(_ name: Name, _ effects: inout Effects<GroupMachine>) {
+        guard case .classic(let group) = store.groups[name], group.state == .preparing else { return }
         if let initial = group.initialJoin, initial.hasNewMember, initial.remaining > 0 {
-            let delay = min(rules.initialRebalanceDelay, initial.remaining)
-            group.initialJoin = .init(remaining: max(initial.remaining - rules.initialRebalanceDelay, 0))
+            let delay = min(store.rules.initialRebalanceDelay, initial.remaining)
+            group.initialJoin = .init(remaining: max(initial.remaining - store.rules.initialRebalanceDelay, 0))
             return effects.schedule(.classicJoin(name), after: delay)
         }
         completeJoin(name, group, &effects)
     }
 
-    private mutating func completeJoin(
+    private func completeJoin(
         _ name: Name, _ group: ClassicGroup, _ effects: inout Effects<GroupMachine>
     ) {
         group.initialJoin = nil
         for member in group.orderedMembers where !member.isJoining && member.instanceID == nil {
             effects.cancel(.classicMember(name, member: member.id))
             group.remove(member.id)
-            note(.evicted, member.noted, "did not join the rebalance in time", of: name, group, effects.now)
+            history.note(.evicted, member.noted, "did not join the rebalance in time", of: name, group, effects.now)
         }
         // No member has joined, and only static members are left. The group waits for them until their sessions end.
         guard group.members.isEmpty || group.electJoinedLeader() else {
-            return effects.schedule(.classicJoin(name), after: max(group.rebalanceTimeout, GroupMachine.absencePause))
+            return effects.schedule(
+                .classicJoin(name), after: max(group.rebalanceTimeout, GroupRules.minimumRetryDelay))
         }
         effects.cancel(.classicJoin(name))
         group.beginGeneration(at: effects.now.wall)
-        note(
+        history.note(
             .rebalanceEnded, nil,
             "\(counted(group.members.count, "member")), protocol \(group.protocolName ?? "none")", of: name, group,
             effects.now)
@@ -78,24 +78,37 @@ extension GroupMachine {
             member.joining = nil
             member.isNew = false
             group[member.id] = member
-            heardOf(member.id, of: group, named: name, &effects)
+            group.renewSession(of: member.id, in: name, &effects)
         }
         effects.schedule(.classicSync(name), after: group.rebalanceTimeout)
     }
 
     // MARK: Assignments
 
-    mutating func sync(
-        _ request: SyncGroupRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+    func sync(
+        _ group: ClassicGroup, _ request: SyncGroupRequest, _ client: GroupClient, _ token: ReplyToken,
+        _ effects: inout Effects<GroupMachine>
     ) {
-        switch groups[request.group] {
-        case nil: effects.reply(token, .syncGroup(.refusal(.unknownMemberId)))
-        case .consumer(let group): syncConsumer(group, request, client, token, &effects)
-        case .classic(let group):
-            let error = check(request, group)
-            guard error == .none else { return effects.reply(token, .syncGroup(.refusal(error))) }
-            sync(group, request, client, token, &effects)
+        let error = check(request, group)
+        guard error == .none else { return effects.reply(token, .syncGroup(.refusal(error))) }
+        guard var member = group[request.member] else { return }
+        group.pendingSync.remove(member.id)
+        if group.pendingSync.isEmpty { effects.cancel(.classicSync(request.group)) }
+        if group.state == .stable {
+            group.renewSession(of: member.id, in: request.group, &effects)
+            return effects.reply(token, .syncGroup(group.synced(member)))
         }
+        if let earlier = member.syncing {
+            effects.reply(earlier.token, .syncGroup(.refusal(.rebalanceInProgress)))
+        }
+        member.syncing = .init(token: token, version: client.version)
+        group[member.id] = member
+        guard group.leader == member.id else { return }
+        let given = Dictionary(
+            request.assignments.map { (Name($0.memberId), $0.assignment) }, uniquingKeysWith: { _, last in last })
+        effects.write(
+            .classicGroup(request.group, group.record(assignments: given, at: effects.now.wall)))
+        effects.note(.classicGroup(request.group, .assignments(given, generation: group.generation)))
     }
 
     private func check(_ request: SyncGroupRequest, _ group: ClassicGroup) -> ErrorCode {
@@ -114,34 +127,10 @@ extension GroupMachine {
         }
     }
 
-    private mutating func sync(
-        _ group: ClassicGroup, _ request: SyncGroupRequest, _ client: GroupClient, _ token: ReplyToken,
-        _ effects: inout Effects<GroupMachine>
-    ) {
-        guard var member = group[request.member] else { return }
-        group.pendingSync.remove(member.id)
-        if group.pendingSync.isEmpty { effects.cancel(.classicSync(request.group)) }
-        if group.state == .stable {
-            heardOf(member.id, of: group, named: request.group, &effects)
-            return effects.reply(token, .syncGroup(group.synced(member)))
-        }
-        if let earlier = member.syncing {
-            effects.reply(earlier.token, .syncGroup(.refusal(.rebalanceInProgress)))
-        }
-        member.syncing = .init(token: token, version: client.version)
-        group[member.id] = member
-        guard group.leader == member.id else { return }
-        let given = Dictionary(
-            request.assignments.map { (Name($0.memberId), $0.assignment) }, uniquingKeysWith: { _, last in last })
-        effects.write(
-            .classicGroup(request.group, group.record(assignments: given, at: effects.now.wall)))
-        effects.note(.classicGroup(request.group, .assignments(given, generation: group.generation)))
-    }
-
-    mutating func classicWriteEnded(
+    func writeEnded(
         _ name: Name, _ write: ClassicWrite, _ failure: CoordinatorFailure?, _ effects: inout Effects<GroupMachine>
     ) {
-        guard case .classic(let group) = groups[name], case .assignments(let assignments, let generation) = write,
+        guard case .classic(let group) = store.groups[name], case .assignments(let assignments, let generation) = write,
             group.state == .completing, group.generation == generation
         else { return }
         if let failure {
@@ -149,7 +138,7 @@ extension GroupMachine {
             return rebalance(name, group, because: "the assignment could not be stored", by: nil, &effects)
         }
         group.enter(.stable, at: effects.now.wall)
-        note(
+        history.note(
             .assigned, group.leader.flatMap { group[$0] }?.noted, "the leader's assignment is stored", of: name, group,
             effects.now)
         for var member in group.orderedMembers {
@@ -158,7 +147,7 @@ extension GroupMachine {
                 effects.reply(syncing.token, .syncGroup(group.synced(member)))
                 member.syncing = nil
                 group[member.id] = member
-                heardOf(member.id, of: group, named: name, &effects)
+                group.renewSession(of: member.id, in: name, &effects)
             } else {
                 group[member.id] = member
             }
@@ -181,17 +170,17 @@ extension GroupMachine {
     }
 
     /// Ends the time for SyncGroup requests: removes the members that have not sent one, and begins a rebalance.
-    mutating func syncPhaseEnded(_ name: Name, _ effects: inout Effects<GroupMachine>) {
-        guard case .classic(let group) = groups[name], group.isAwaitingSync else { return }
+    func syncPhaseEnded(_ name: Name, _ effects: inout Effects<GroupMachine>) {
+        guard case .classic(let group) = store.groups[name], group.isAwaitingSync else { return }
         let late = group.pendingSync.sorted()
         for id in late {
             effects.cancel(.classicMember(name, member: id))
             let member = group.remove(id)?.noted
-            note(.evicted, member, "did not ask for its assignment in time", of: name, group, effects.now)
+            history.note(.evicted, member, "did not ask for its assignment in time", of: name, group, effects.now)
         }
         rebalance(
             name, group, because: "\(counted(late.count, "member")) did not ask for the assignment", by: nil, &effects)
-        completeJoinIfAllAreThere(name, group, &effects)
+        completeJoinIfAllJoined(name, group, &effects)
     }
 }
 

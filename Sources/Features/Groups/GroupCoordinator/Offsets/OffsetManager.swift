@@ -4,31 +4,33 @@ import KafkaMessages
 import KafkaProtocol
 import Metadata
 
-/// Committing, fetching and deleting offsets.
-extension GroupMachine {
+/// Commits, fetches, deletes and expires offsets.
+struct OffsetManager {
+    let store: GroupStore
+
     // MARK: Commit
 
-    mutating func commit(
+    func commit(
         _ request: OffsetCommitRequest, by committer: Committer, _ token: ReplyToken,
         _ effects: inout Effects<GroupMachine>
     ) {
         let error = checkCommit(request, by: committer, &effects)
-        let late = groups[request.group]?.lateMember(of: request)
+        let late = store.groups[request.group]?.lateMember(of: request)
         var response = OffsetCommitResponse()
         response.topics = request.topics.map { topic in
             var row = OffsetCommitResponse.OffsetCommitResponseTopic()
             row.name = topic.name
             row.topicId = topic.topicId
             row.partitions = topic.partitions.map { partition in
-                var answer = OffsetCommitResponse.OffsetCommitResponsePartition()
-                answer.partitionIndex = partition.partitionIndex
+                var result = OffsetCommitResponse.OffsetCommitResponsePartition()
+                result.partitionIndex = partition.partitionIndex
                 var error = error
                 if error == .none, let late, !mayCommit(partition, of: topic, in: request, by: late) {
                     error = late.isClassic || !committer.knowsMemberEpochs ? .illegalGeneration : .staleMemberEpoch
                 }
                 if error == .none { error = commit(partition, of: topic, in: request, &effects) }
-                answer.errorCode = error.rawValue
-                return answer
+                result.errorCode = error.rawValue
+                return result
             }
             return row
         }
@@ -37,10 +39,10 @@ extension GroupMachine {
 
     /// Checks whether the sender may commit. A sender without a generation may commit to a group that does not exist:
     /// its offsets create the group.
-    private mutating func checkCommit(
+    private func checkCommit(
         _ request: OffsetCommitRequest, by committer: Committer, _ effects: inout Effects<GroupMachine>
     ) -> ErrorCode {
-        guard let group = groups[request.group] else {
+        guard let group = store.groups[request.group] else {
             guard request.generationIdOrMemberEpoch < 0 else {
                 return committer.knowsMemberEpochs ? .groupIdNotFound : .illegalGeneration
             }
@@ -48,7 +50,7 @@ extension GroupMachine {
         }
         let error = group.checkCommit(request, by: committer)
         if error == .none, committer != .producer, case .classic(let group) = group, !request.memberId.isEmpty {
-            heardOf(request.member, of: group, named: request.group, &effects)
+            group.renewSession(of: request.member, in: request.group, &effects)
         }
         return error
     }
@@ -60,19 +62,19 @@ extension GroupMachine {
         of topic: OffsetCommitRequest.OffsetCommitRequestTopic, in request: OffsetCommitRequest,
         by late: ConsumerMember
     ) -> Bool {
-        let id = topic.topicId.isZero ? image.topics.id(of: topic.name) ?? .zero : topic.topicId
+        let id = topic.topicId.isZero ? store.image.topics.id(of: topic.name) ?? .zero : topic.topicId
         let given = late.epoch(of: TopicIDPartition(topic: id, partition: partition.partitionIndex))
         return given.map { $0 <= request.generationIdOrMemberEpoch } ?? false
     }
 
-    private mutating func commit(
+    private func commit(
         _ partition: OffsetCommitRequest.OffsetCommitRequestPartition,
         of topic: OffsetCommitRequest.OffsetCommitRequestTopic, in request: OffsetCommitRequest,
         _ effects: inout Effects<GroupMachine>
     ) -> ErrorCode {
         let metadata = partition.committedMetadata ?? ""
         // Kafka counts UTF-16 units, although the name of the setting says bytes.
-        guard metadata.utf16.count <= rules.maximumMetadataBytes else { return .offsetMetadataTooLarge }
+        guard metadata.utf16.count <= store.rules.maximumMetadataBytes else { return .offsetMetadataTooLarge }
         var key = OffsetCommitKey()
         (key.group, key.topic, key.partition) = (request.groupId, topic.name, partition.partitionIndex)
         var value = OffsetCommitValue()
@@ -84,8 +86,8 @@ extension GroupMachine {
             let (expiry, overflow) = effects.now.wall.addingReportingOverflow(request.retentionTimeMs)
             value.expireTimestamp = overflow ? .max : expiry
         }
-        value.topicId = image.topics.id(of: topic.name) ?? topic.topicId
-        write(.offset(key, value), &effects)
+        value.topicId = store.image.topics.id(of: topic.name) ?? topic.topicId
+        store.write(.offset(key, value), &effects)
         return .none
     }
 
@@ -99,7 +101,7 @@ extension GroupMachine {
         // A group that does not exist is answered like one without offsets.
         let group = Name(request.groupId)
         let member = request.memberId.map { Name($0) }
-        let error = groups[group]?.checkFetch(member: member, epoch: request.memberEpoch) ?? .none
+        let error = store.groups[group]?.checkFetch(member: member, epoch: request.memberEpoch) ?? .none
         if error != .none {
             response.errorCode = error.rawValue
         } else if let topics = request.topics {
@@ -110,10 +112,10 @@ extension GroupMachine {
                 return row(topic.name, topic.topicId, partitions, of: group, requiresStable)
             }
         } else {
-            let all = offsets.groups[group] ?? [:]
+            let all = store.offsets.groups[group] ?? [:]
             response.topics = all.sorted { $0.key < $1.key }.map { topic, partitions in
                 row(
-                    topic.text, image.topics.id(of: topic.text) ?? .zero, partitions.keys.sorted(), of: group,
+                    topic.text, store.image.topics.id(of: topic.text) ?? .zero, partitions.keys.sorted(), of: group,
                     requiresStable)
             }
         }
@@ -123,37 +125,40 @@ extension GroupMachine {
     private func row(
         _ topic: String, _ id: UUID, _ partitions: [Int32], of group: Name, _ requiresStable: Bool
     ) -> OffsetFetchResponse.OffsetFetchResponseTopics {
-        let current = id.isZero ? image.topics.id(of: topic) ?? .zero : id
+        let current = id.isZero ? store.image.topics.id(of: topic) ?? .zero : id
         var row = OffsetFetchResponse.OffsetFetchResponseTopics()
         row.name = topic
         row.topicId = id
         row.partitions = partitions.map { partition in
-            var answer = OffsetFetchResponse.OffsetFetchResponsePartitions()
-            answer.partitionIndex = partition
-            answer.committedOffset = -1
-            if requiresStable, offsets.pending.contains(.init(group: group, topic: Name(topic), partition: partition)) {
-                answer.errorCode = ErrorCode.unstableOffsetCommit.rawValue
-                return answer
+            var result = OffsetFetchResponse.OffsetFetchResponsePartitions()
+            result.partitionIndex = partition
+            result.committedOffset = -1
+            if requiresStable,
+                store.offsets.pending.contains(.init(group: group, topic: Name(topic), partition: partition))
+            {
+                result.errorCode = ErrorCode.unstableOffsetCommit.rawValue
+                return result
             }
-            guard let committed = offsets[group, Name(topic), partition], !committed.isOfAnother(than: current) else {
-                return answer
+            guard let committed = store.offsets[group, Name(topic), partition], !committed.isOfAnother(than: current)
+            else {
+                return result
             }
-            answer.committedOffset = committed.offset
-            answer.committedLeaderEpoch = committed.leaderEpoch
-            answer.metadata = committed.metadata
-            return answer
+            result.committedOffset = committed.offset
+            result.committedLeaderEpoch = committed.leaderEpoch
+            result.metadata = committed.metadata
+            return result
         }
         return row
     }
 
     // MARK: Delete
 
-    mutating func deleteOffsets(
+    func deleteOffsets(
         _ request: OffsetDeleteRequest, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
     ) {
         var response = OffsetDeleteResponse()
         let name = Name(request.groupId)
-        guard let group = groups[name] else {
+        guard let group = store.groups[name] else {
             response.errorCode = ErrorCode.groupIdNotFound.rawValue
             return effects.reply(token, .deleteOffsets(response))
         }
@@ -166,37 +171,37 @@ extension GroupMachine {
             var row = OffsetDeleteResponse.OffsetDeleteResponseTopic()
             row.name = topic.name
             for partition in topic.partitions {
-                var answer = OffsetDeleteResponse.OffsetDeleteResponsePartition()
-                answer.partitionIndex = partition.partitionIndex
+                var result = OffsetDeleteResponse.OffsetDeleteResponsePartition()
+                result.partitionIndex = partition.partitionIndex
                 if isSubscribed {
-                    answer.errorCode = ErrorCode.groupSubscribedToTopic.rawValue
+                    result.errorCode = ErrorCode.groupSubscribedToTopic.rawValue
                 } else {
                     deleteOffset(name, Name(topic.name), partition.partitionIndex, &effects)
                 }
-                row.partitions.append(answer)
+                row.partitions.append(result)
             }
             response.topics.append(row)
         }
         effects.reply(token, .deleteOffsets(response))
     }
 
-    mutating func deleteOffset(
+    func deleteOffset(
         _ group: Name, _ topic: Name, _ partition: Int32, _ effects: inout Effects<GroupMachine>
     ) {
         let key = PendingOffsets.Key(group: group, topic: topic, partition: partition)
-        guard offsets[group, topic, partition] != nil || offsets.pending.contains(key) else { return }
-        write(.offset(key.stored, nil), &effects)
+        guard store.offsets[group, topic, partition] != nil || store.offsets.pending.contains(key) else { return }
+        store.write(.offset(key.stored, nil), &effects)
     }
 
     /// Deletes the offsets of deleted topics, since they mean nothing for new topics of the same names. Each deletion
     /// is a decision of its own, as when offsets expire.
-    mutating func forgetOffsets(of topics: Set<Name>, _ effects: inout Effects<GroupMachine>) {
+    func deleteOffsets(of topics: Set<Name>, _ effects: inout Effects<GroupMachine>) {
         guard !topics.isEmpty else { return }
-        for key in offsets.pending.keys where topics.contains(key.topic) {
+        for key in store.offsets.pending.keys where topics.contains(key.topic) {
             effects.separate()
-            write(.offset(key.stored, nil), &effects)
+            store.write(.offset(key.stored, nil), &effects)
         }
-        for (group, byTopic) in offsets.groups {
+        for (group, byTopic) in store.offsets.groups {
             for topic in topics {
                 guard let partitions = byTopic[topic] else { continue }
                 for partition in partitions.keys {
@@ -206,6 +211,46 @@ extension GroupMachine {
             }
         }
     }
+
+    // MARK: Expiry
+
+    /// Deletes the expired offsets of all groups, and schedules the next check. Each deletion is a decision of its own,
+    /// since all of them together may be too many for one batch.
+    func expireOffsets(_ effects: inout Effects<GroupMachine>) {
+        effects.schedule(.offsetExpiry, after: store.rules.offsetExpiryInterval)
+        let inTransactions = Set(store.offsets.pending.keys.map(\.group))
+        for (name, group) in store.groups.current {
+            for (topic, partitions) in store.offsets.groups[name] ?? [:] {
+                if group.isSubscribed(to: topic), !group.isEmpty { continue }
+                for (partition, offset) in partitions where isExpired(offset, of: group, at: effects.now.wall) {
+                    if store.offsets.pending.contains(.init(group: name, topic: topic, partition: partition)) {
+                        continue
+                    }
+                    effects.separate()
+                    deleteOffset(name, topic, partition, &effects)
+                }
+            }
+            effects.separate()
+            if group.isEmpty, !store.offsets.has(name), !inTransactions.contains(name), isDisposable(group) {
+                store.remove(name, group, &effects)
+            }
+        }
+    }
+
+    private func isExpired(_ offset: CommittedOffset, of group: Group, at now: Int64) -> Bool {
+        guard let base = group.expiryBase(of: offset) else { return false }
+        if offset.expireTimestamp >= 0 { return now >= offset.expireTimestamp }
+        let (expiry, overflow) = base.addingReportingOverflow(store.rules.offsetRetention)
+        return !overflow && now >= expiry
+    }
+
+    /// Whether an empty group may be removed with its last offset. It may not while a member is about to join.
+    private func isDisposable(_ group: Group) -> Bool {
+        switch group {
+        case .classic(let group): group.pendingMembers.isEmpty
+        case .consumer: true
+        }
+    }
 }
 
 /// A partition of a request. If a request names a partition several times, it is answered once: a few bytes more in the
@@ -213,4 +258,22 @@ extension GroupMachine {
 private struct RequestedPartition: Hashable {
     let topic: Name
     let index: Int32
+}
+
+extension Group {
+    /// The time from which the retention of an offset counts, in milliseconds since 1970; nil while the offset cannot
+    /// expire.
+    ///
+    /// That is the commit, or the time at which the last member of a classic group left, if that is later.
+    func expiryBase(of offset: CommittedOffset) -> Int64? {
+        switch self {
+        case .classic(let group):
+            if group.protocolType == nil { return offset.commitTimestamp }
+            if group.state == .empty {
+                return max(group.stateTimestamp ?? offset.commitTimestamp, offset.commitTimestamp)
+            }
+            return group.protocolType == "consumer" && group.state == .stable ? offset.commitTimestamp : nil
+        case .consumer: return offset.commitTimestamp
+        }
+    }
 }

@@ -4,42 +4,36 @@ public import KafkaMessages
 public import KafkaProtocol
 import MartletCollections
 
-/// Joining a classic group.
-extension GroupMachine {
+/// Handles JoinGroup for classic groups.
+struct ClassicJoinHandler {
+    let store: GroupStore
+    let history: GroupEventRecorder
+    let rebalancer: ClassicRebalancer
+    let membership: ClassicMembership
+
     /// How long the first join of a member may wait for its response, in milliseconds. The member has no id yet, so it
     /// cannot send heartbeats.
     static let newMemberTimeout: Int64 = 300_000
 
-    mutating func join(
+    /// Handles the first join of a group that does not exist.
+    func create(
         _ request: JoinGroupRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
     ) {
-        switch groups[request.group] {
-        case nil:
-            guard request.member.isEmpty else { return refuseUnknown(request, client, token, &effects) }
-            let group = ClassicGroup()
-            // Nothing of the new group is stored yet, so no failed write can revert it.
-            groups.set(request.group, .classic(group), in: .loaded)
-            join(group, request, client, token, &effects)
-        case .classic(let group): join(group, request, client, token, &effects)
-        case .consumer(let group):
-            if group.members.isEmpty, !request.member.isEmpty {
-                return refuseUnknown(request, client, token, &effects)
-            }
-            if group.members.isEmpty, let classic = convertEmptyToClassic(request.group, group, &effects) {
-                return join(classic, request, client, token, &effects)
-            }
-            joinConsumer(group, request, client, token, &effects)
-        }
+        guard request.member.isEmpty else { return refuseUnknown(request, client, token, &effects) }
+        let group = ClassicGroup()
+        // Nothing of the new group is stored yet, so no failed write can revert it.
+        store.groups.set(request.group, .classic(group), in: .loaded)
+        join(group, request, client, token, &effects)
     }
 
-    private mutating func join(
+    func join(
         _ group: ClassicGroup, _ request: JoinGroupRequest, _ client: GroupClient, _ token: ReplyToken,
         _ effects: inout Effects<GroupMachine>
     ) {
-        guard hasRoom(group, for: request.member) else {
-            if !request.member.isEmpty { removeMember(request.member, of: group, request.group, &effects) }
+        guard hasCapacity(group, for: request.member) else {
+            if !request.member.isEmpty { membership.removeMember(request.member, of: group, request.group, &effects) }
             refuseFull(request, client, "has", token, &effects)
-            return completeJoinIfAllAreThere(request.group, group, &effects)
+            return rebalancer.completeJoinIfAllJoined(request.group, group, &effects)
         }
         guard group.accepts(Name(request.protocolType), request.classicProtocols) else {
             return refuse(request, client, .inconsistentGroupProtocol, group.mismatch(request), token, &effects)
@@ -50,46 +44,46 @@ extension GroupMachine {
         } else {
             joinAgain(group, request, client, waiting, &effects)
         }
-        completeJoinIfAllAreThere(request.group, group, &effects)
+        rebalancer.completeJoinIfAllJoined(request.group, group, &effects)
     }
 
-    private func hasRoom(_ group: ClassicGroup, for member: Name) -> Bool {
+    private func hasCapacity(_ group: ClassicGroup, for member: Name) -> Bool {
         switch group.state {
         case .empty: true
-        case .preparing: group[member]?.isJoining == true || group.joiningCount < rules.maximumSize
-        case .completing, .stable: group[member] != nil || group.members.count < rules.maximumSize
+        case .preparing: group[member]?.isJoining == true || group.joiningCount < store.rules.maximumSize
+        case .completing, .stable: group[member] != nil || group.members.count < store.rules.maximumSize
         }
     }
 
     // MARK: Refusing
 
-    private mutating func refuse(
+    private func refuse(
         _ request: JoinGroupRequest, _ client: GroupClient, _ error: ErrorCode, _ reason: String, _ token: ReplyToken,
         _ effects: inout Effects<GroupMachine>
     ) {
-        noteRefusal(error, reason, NotedMember(request, client), of: request.group, effects.now)
+        history.noteRefusal(error, reason, NotedMember(request, client), of: request.group, effects.now)
         effects.reply(token, .joinGroup(.refusal(error, member: request.member, client.version)))
     }
 
-    private mutating func refuseUnknown(
+    func refuseUnknown(
         _ request: JoinGroupRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
     ) {
         refuse(request, client, .unknownMemberId, "the group has no member with this id", token, &effects)
     }
 
     /// - Parameter verb: what the group did for the largest number of members: it "has" them, or "gave ids to" them.
-    private mutating func refuseFull(
+    private func refuseFull(
         _ request: JoinGroupRequest, _ client: GroupClient, _ verb: String, _ token: ReplyToken,
         _ effects: inout Effects<GroupMachine>
     ) {
-        let reason = "the group \(verb) as many members as group.max.size allows, \(rules.maximumSize)"
-        noteRefusal(.groupMaxSizeReached, reason, NotedMember(request, client), of: request.group, effects.now)
+        let reason = "the group \(verb) as many members as group.max.size allows, \(store.rules.maximumSize)"
+        history.noteRefusal(.groupMaxSizeReached, reason, NotedMember(request, client), of: request.group, effects.now)
         effects.reply(token, .joinGroup(.refusal(.groupMaxSizeReached, client.version)))
     }
 
-    // MARK: For the first time
+    // MARK: New members
 
-    private mutating func joinNew(
+    private func joinNew(
         _ group: ClassicGroup, _ request: JoinGroupRequest, _ client: GroupClient, _ waiting: ClassicMember.Waiting,
         _ effects: inout Effects<GroupMachine>
     ) {
@@ -100,7 +94,7 @@ extension GroupMachine {
         // Since version 4 a new member gets its id first and then joins with it. A client that repeats its join does
         // not add a second member then (KIP-394).
         if client.version >= 4, request.groupInstanceId == nil {
-            guard group.pendingMembers.count < rules.maximumSize else {
+            guard group.pendingMembers.count < store.rules.maximumSize else {
                 return refuseFull(request, client, "gave ids to", waiting.token, &effects)
             }
             group.pendingMembers.insert(id)
@@ -111,7 +105,7 @@ extension GroupMachine {
         add(ClassicMember(request, client, id: id), to: group, request, waiting, &effects)
     }
 
-    private mutating func add(
+    private func add(
         _ member: ClassicMember, to group: ClassicGroup, _ request: JoinGroupRequest, _ waiting: ClassicMember.Waiting,
         _ effects: inout Effects<GroupMachine>
     ) {
@@ -119,15 +113,16 @@ extension GroupMachine {
         member.joining = waiting
         group.initialJoin?.hasNewMember = true
         group.add(member)
-        effects.schedule(.classicMember(request.group, member: member.id), after: GroupMachine.newMemberTimeout)
+        effects.schedule(.classicMember(request.group, member: member.id), after: Self.newMemberTimeout)
         let reason = request.reason ?? "a new member joined"
-        note(.joined, member.noted, reason, of: request.group, group, effects.now)
-        rebalance(request.group, group, because: "member \(member.id) joined: \(reason)", by: member.noted, &effects)
+        history.note(.joined, member.noted, reason, of: request.group, group, effects.now)
+        rebalancer.rebalance(
+            request.group, group, because: "member \(member.id) joined: \(reason)", by: member.noted, &effects)
     }
 
-    // MARK: Again
+    // MARK: Known members
 
-    private mutating func joinAgain(
+    private func joinAgain(
         _ group: ClassicGroup, _ request: JoinGroupRequest, _ client: GroupClient, _ waiting: ClassicMember.Waiting,
         _ effects: inout Effects<GroupMachine>
     ) {
@@ -149,7 +144,7 @@ extension GroupMachine {
         case .empty, .preparing: rejoin(group, member, request, client, waiting, because: nil, &effects)
         case .completing where isUnchanged, .stable where isUnchanged && group.leader != id:
             // The member may have missed the response to its last join.
-            heardOf(id, of: group, named: request.group, &effects)
+            group.renewSession(of: id, in: request.group, &effects)
             effects.reply(waiting.token, .joinGroup(group.joined(id, version: client.version)))
         case .completing:
             rejoin(group, member, request, client, waiting, because: "changed its subscription", &effects)
@@ -160,7 +155,7 @@ extension GroupMachine {
     }
 
     /// - Parameter reason: nil if a rebalance is under way already.
-    private mutating func rejoin(
+    private func rejoin(
         _ group: ClassicGroup, _ member: ClassicMember, _ request: JoinGroupRequest, _ client: GroupClient,
         _ waiting: ClassicMember.Waiting, because reason: String?, _ effects: inout Effects<GroupMachine>
     ) {
@@ -174,7 +169,7 @@ extension GroupMachine {
         member.joining = waiting
         group[member.id] = member
         if let reason {
-            rebalance(
+            rebalancer.rebalance(
                 request.group, group, because: "member \(member.id) joined again: \(reason)", by: member.noted, &effects
             )
         }
@@ -182,7 +177,7 @@ extension GroupMachine {
 
     // MARK: A static member that comes back
 
-    private mutating func replace(
+    private func replace(
         _ group: ClassicGroup, _ old: Name, by id: Name, _ request: JoinGroupRequest, _ client: GroupClient,
         _ waiting: ClassicMember.Waiting, _ effects: inout Effects<GroupMachine>
     ) {
@@ -195,14 +190,14 @@ extension GroupMachine {
             effects.reply(syncing.token, .syncGroup(.refusal(.fencedInstanceId)))
         }
         effects.cancel(.classicMember(request.group, member: old))
-        note(
+        history.note(
             .fenced, member.noted, "static member \(request.groupInstanceId ?? "") came back", of: request.group, group,
             effects.now)
         (member.joining, member.syncing) = (nil, nil)
         member.update(request, client)
         group[old] = member
         group.replace(old, by: id)
-        heardOf(id, of: group, named: request.group, &effects)
+        group.renewSession(of: id, in: request.group, &effects)
         switch group.state {
         case .stable where group.selectProtocol() == group.protocolName:
             effects.write(.classicGroup(request.group, group.record(at: effects.now.wall)))
@@ -220,7 +215,7 @@ extension GroupMachine {
             group[id]?.joining = waiting
         case .stable, .completing:
             group[id]?.joining = waiting
-            rebalance(
+            rebalancer.rebalance(
                 request.group, group, because: "static member \(request.groupInstanceId ?? "") came back",
                 by: group[id]?.noted, &effects)
         }

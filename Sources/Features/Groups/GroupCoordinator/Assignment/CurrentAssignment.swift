@@ -47,6 +47,17 @@ struct CurrentAssignment: Sendable, Equatable {
             state: state, epoch: epoch, previousEpoch: epoch, assigned: assigned, revoking: revoking)
     }
 
+    /// The partitions that no other member may get: the assigned ones, and those that the member has to give up.
+    var held: [TopicIDPartition] { assigned.each + revoking.each }
+
+    /// Whether a request may have this member epoch. The member may have missed the response with the newest epoch. So
+    /// the previous one is accepted too, if the member owns nothing but partitions that are still assigned to it.
+    func accepts(epoch received: Int32, owned: PartitionSet?) -> Bool {
+        if received == 0 || received == epoch { return true }
+        guard received < epoch, received == previousEpoch, let owned else { return false }
+        return owned.allSatisfy { topic, partitions in partitions.allSatisfy { assigned.contains(topic, $0) } }
+    }
+
     func isReconciled(to targetEpoch: Int32) -> Bool { state == .stable && epoch == targetEpoch }
 }
 

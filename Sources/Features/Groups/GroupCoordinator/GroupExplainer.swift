@@ -5,16 +5,20 @@ import KafkaProtocol
 import MartletCollections
 
 /// Explains what happened to a group, and which members it waits for.
-extension GroupMachine {
+struct GroupExplainer {
+    let store: GroupStore
+    let history: GroupEventRecorder
+
     func explain(_ name: Name, _ effects: Effects<GroupMachine>) -> GroupExplanation? {
-        let events = histories.events(of: name)
-        guard let group = groups[name] else {
+        let events = history.histories.events(of: name)
+        guard let group = store.groups[name] else {
             guard !events.isEmpty else { return nil }
             return GroupExplanation(
-                group: name.text, since: histories.since, type: "", state: "Dead", generation: -1, events: events)
+                group: name.text, since: history.histories.since, type: "", state: "Dead", generation: -1,
+                events: events)
         }
         var explanation = GroupExplanation(
-            group: name.text, since: histories.since, type: group.typeName, state: group.stateName,
+            group: name.text, since: history.histories.since, type: group.typeName, state: group.stateName,
             generation: group.generation, events: events)
         switch group {
         case .classic(let group): addAwaited(of: group, name, effects, to: &explanation)
@@ -74,7 +78,7 @@ extension GroupMachine {
         of group: ConsumerGroup, _ name: Name, _ effects: Effects<GroupMachine>,
         to explanation: inout GroupExplanation
     ) {
-        if group.epoch > group.targetEpoch {
+        if group.assignment.isTargetStale {
             explanation.awaitedUntil = effects.moment(of: .consumerAssignment(name))
         }
         for member in group.orderedMembers {
@@ -87,7 +91,7 @@ extension GroupMachine {
         _ member: ConsumerMember, of group: ConsumerGroup, _ name: Name, _ effects: Effects<GroupMachine>
     ) -> AwaitedMember? {
         let timer = GroupTimer.consumerRebalance(name, member: member.id)
-        let timeout = sessionTimeout(of: member, in: name)
+        let timeout = store.rules.sessionTimeout(of: member, in: name)
         let sessionEnd = effects.moment(of: .consumerSession(name, member: member.id))
         var awaited = AwaitedMember(
             member: member.noted, task: "", lastHeard: sessionEnd.map { $0 - timeout }, sessionEnd: sessionEnd)
@@ -96,7 +100,7 @@ extension GroupMachine {
             awaited.deadline = effects.moment(of: timer)
             awaited.since = awaited.deadline.map { $0 - Int64(member.metadata.rebalanceTimeout) }
         }
-        if self.awaited.contains(timer) {
+        if store.awaited.contains(timer) {
             awaited.task = "to join or to ask for its assignment"
             isTimed()
             return awaited
@@ -110,35 +114,16 @@ extension GroupMachine {
             awaited.task = count == 1 ? "to give up a partition" : "to give up \(count) partitions"
             isTimed()
         case .unreleased:
-            guard !group.isWaiting(member) else { return nil }
+            guard !group.assignment.isWaiting(member.id, member.current) else { return nil }
             awaited.task = "to take partitions that others gave up"
         case .stable:
-            guard member.current.epoch != group.targetEpoch else { return nil }
+            guard member.current.epoch != group.assignment.targetEpoch else { return nil }
             awaited.task = "to hear of its new assignment"
-            awaited.since = group.targetTime > 0 ? group.targetTime : nil
+            awaited.since = group.assignment.targetTime > 0 ? group.assignment.targetTime : nil
         case .unknown:
             awaited.task = "to begin anew"
         }
         return awaited
-    }
-}
-
-extension GroupMachine {
-    mutating func remember(_ refusal: GroupRefusal, _ now: CoordinatorTime) {
-        guard let memory = refusal.memory else { return }
-        noteRefusal(memory.error, memory.reason, memory.member, of: memory.group, now)
-    }
-
-    /// Adds a refused request to the history of its group. Groups that never existed get no history.
-    mutating func noteRefusal(
-        _ error: ErrorCode, _ reason: String, _ member: NotedMember, of name: Name, _ now: CoordinatorTime
-    ) {
-        guard groups[name] != nil || histories.has(name) else { return }
-        let event = GroupEvent(
-            time: now.wall, generation: groups[name]?.generation ?? -1, kind: .refused, member: member,
-            reason: "\(reason) (\(error))")
-        histories.note(event, error, of: name)
-        tell(event, of: name)
     }
 }
 
@@ -148,28 +133,5 @@ extension Effects<GroupMachine> {
         guard let deadline = deadline(of: timer) else { return nil }
         let (moment, overflow) = now.wall.addingReportingOverflow(deadline - now.clock)
         return overflow ? nil : moment
-    }
-}
-
-extension ClassicMember {
-    var noted: NotedMember { NotedMember(id: id, instanceID: instanceID, clientID: Name(clientID), host: host) }
-}
-
-extension ConsumerMember {
-    var noted: NotedMember {
-        NotedMember(
-            id: id, instanceID: metadata.instanceID, clientID: metadata.clientID, host: metadata.host)
-    }
-}
-
-extension NotedMember {
-    init(_ request: JoinGroupRequest, _ client: GroupClient) {
-        self.init(
-            id: request.member, instanceID: request.instance, clientID: Name(client.clientID), host: client.host)
-    }
-
-    init(_ request: ConsumerGroupHeartbeatRequest, _ client: GroupClient) {
-        self.init(
-            id: request.member, instanceID: request.instance, clientID: Name(client.clientID), host: client.host)
     }
 }

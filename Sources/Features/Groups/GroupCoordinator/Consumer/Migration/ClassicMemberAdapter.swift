@@ -5,12 +5,18 @@ import KafkaProtocol
 import MartletCollections
 import Metadata
 
-/// Members of a consumer group that use the classic protocol. The broker acts as their leader: JoinGroup returns the
-/// member's epoch, and SyncGroup its partitions, both without waiting for other members.
-extension GroupMachine {
+/// Handles the requests of members of a consumer group that use the classic protocol. The broker acts as their leader:
+/// JoinGroup returns the member's epoch, and SyncGroup its partitions, both without waiting for other members.
+struct ClassicMemberAdapter {
+    let store: GroupStore
+    let history: GroupEventRecorder
+    let reconciler: ConsumerReconciler
+    let migration: GroupMigration
+    let membership: ConsumerMembership
+
     // MARK: Join
 
-    mutating func joinConsumer(
+    func join(
         _ group: ConsumerGroup, _ request: JoinGroupRequest, _ client: GroupClient, _ token: ReplyToken,
         _ effects: inout Effects<GroupMachine>
     ) {
@@ -22,20 +28,20 @@ extension GroupMachine {
             }
             var change = try find(id, request, in: group)
             change.after.metadata.update(request, subscription, client)
-            let isLast = request.instance.map { downgrades(byTakingOver: $0, in: group) } ?? false
-            let subscriptionChanged = admit(change, to: request.group, client, &effects)
+            let isLast = request.instance.map { migration.downgrades(byTakingOver: $0, in: group) } ?? false
+            let subscriptionChanged = membership.admit(change, to: request.group, client, &effects)
             let owned = ClassicAssignment.partitions(
-                subscription.ownedPartitions.map { ($0.topic, $0.partitions) }, image.topics)
+                subscription.ownedPartitions.map { ($0.topic, $0.partitions) }, store.image.topics)
             if isLast {
                 joinDowngraded(id, request, owned, subscriptionChanged, from: group.epoch, token, &effects)
             } else {
-                retargetIfDue(request.group, &effects)
-                reconcile(request.group, id, owned, subscriptionChanged, &effects)
+                reconciler.retargetIfDue(request.group, &effects)
+                reconciler.reconcile(request.group, id, owned, subscriptionChanged, &effects)
                 joined(id, request, token, &effects)
                 expectMember(id, request, &effects)
             }
         } catch {
-            noteRefusal(error.code, error.message, NotedMember(request, client), of: request.group, effects.now)
+            history.noteRefusal(error.code, error.message, NotedMember(request, client), of: request.group, effects.now)
             effects.reply(token, .joinGroup(.refusal(error.code, client.version)))
         }
     }
@@ -43,10 +49,10 @@ extension GroupMachine {
     private func check(
         _ request: JoinGroupRequest, _ id: Name, _ group: ConsumerGroup
     ) throws(ConsumerRefusal) -> ClassicSubscription {
-        guard rules.migration != .disabled else {
+        guard store.rules.migration != .disabled else {
             throw ConsumerRefusal(.inconsistentGroupProtocol, "the group migration is disabled")
         }
-        try checkRoom(group, for: id)
+        try membership.checkCapacity(group, for: id)
         guard group.accepts(Name(request.protocolType), request.classicProtocols),
             let subscription = request.classicProtocols.first.flatMap({ ClassicSubscription($0.metadata) })
         else { throw ConsumerRefusal(.inconsistentGroupProtocol, "the member's protocols are not supported") }
@@ -70,18 +76,18 @@ extension GroupMachine {
     ) {
         var response = JoinGroupResponse()
         response.memberId = id.text
-        response.generationId = consumer(request.group).members[id]?.current.epoch ?? -1
+        response.generationId = store.consumer(request.group).members[id]?.current.epoch ?? -1
         response.protocolType = "consumer"
         response.protocolName = request.protocols.first?.name
         effects.reply(token, .joinGroup(response))
     }
 
     /// Sets the deadlines by which a member that has joined must send a heartbeat and SyncGroup.
-    private mutating func expectMember(
+    private func expectMember(
         _ id: Name, _ request: JoinGroupRequest, _ effects: inout Effects<GroupMachine>
     ) {
         effects.schedule(.consumerSession(request.group, member: id), after: Int64(request.sessionTimeoutMs))
-        expectAnswer(id, request.group, for: request.timeouts.rebalance, &effects)
+        expectRequest(id, request.group, for: request.timeouts.rebalance, &effects)
     }
 
     /// Handles the join of the last member of the consumer protocol, which now uses the classic one, and turns the
@@ -89,22 +95,22 @@ extension GroupMachine {
     /// rebalances, since a classic group cannot wait for single partitions.
     ///
     /// - Parameter epoch: the group's epoch before the member joined.
-    private mutating func joinDowngraded(
+    private func joinDowngraded(
         _ id: Name, _ request: JoinGroupRequest, _ owned: PartitionSet, _ subscriptionChanged: Bool,
         from epoch: Int32, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
     ) {
         let name = request.group
-        let isStale = consumer(name).epoch > consumer(name).targetEpoch
-        if !isStale { reconcile(name, id, owned, subscriptionChanged, &effects) }
+        let isStale = store.consumer(name).assignment.isTargetStale
+        if !isStale { reconciler.reconcile(name, id, owned, subscriptionChanged, &effects) }
         joined(id, request, token, &effects)
-        downgrade(
-            name, generation: epoch, without: [], rebalances: consumer(name).state != .stable,
+        migration.downgrade(
+            name, generation: epoch, without: [], rebalances: store.consumer(name).state != .stable,
             because: "its last member of the consumer protocol goes on with the classic one", &effects)
     }
 
     // MARK: Sync and heartbeat
 
-    mutating func syncConsumer(
+    func sync(
         _ group: ConsumerGroup, _ request: SyncGroupRequest, _ client: GroupClient, _ token: ReplyToken,
         _ effects: inout Effects<GroupMachine>
     ) {
@@ -120,13 +126,13 @@ extension GroupMachine {
             || request.protocolName.map({ Name($0) }) ?? name != name
         {
             error = .inconsistentGroupProtocol
-        } else if group.targetEpoch > member.current.epoch, member.current.state != .unrevoked {
+        } else if group.assignment.targetEpoch > member.current.epoch, member.current.state != .unrevoked {
             error = .rebalanceInProgress
             awaitJoin(member, request.group, &effects)
         }
         guard error == .none else { return effects.reply(token, .syncGroup(.refusal(error))) }
         let timer = GroupTimer.consumerRebalance(request.group, member: member.id)
-        awaited.remove(timer)
+        store.awaited.remove(timer)
         effects.cancel(timer)
         effects.schedule(
             .consumerSession(request.group, member: member.id), after: Int64(classic.sessionTimeout))
@@ -134,11 +140,11 @@ extension GroupMachine {
         response.protocolType = request.protocolType
         response.protocolName = request.protocolName
         response.assignment = ClassicAssignment.write(
-            member.current.assigned.withoutEpochs, for: classic.protocols.first?.metadata ?? [], image.topics)
+            member.current.assigned.withoutEpochs, for: classic.protocols.first?.metadata ?? [], store.image.topics)
         effects.reply(token, .syncGroup(response))
     }
 
-    mutating func heartbeatConsumer(
+    func heartbeat(
         _ group: ConsumerGroup, _ request: HeartbeatRequest, _ client: GroupClient, _ token: ReplyToken,
         _ effects: inout Effects<GroupMachine>
     ) {
@@ -162,24 +168,24 @@ extension GroupMachine {
 
     /// Sets the deadline by which a member that is told to join must do so. Telling it again does not prolong the
     /// deadline.
-    private mutating func awaitJoin(
+    private func awaitJoin(
         _ member: ConsumerMember, _ name: Name, _ effects: inout Effects<GroupMachine>
     ) {
-        guard !awaited.contains(.consumerRebalance(name, member: member.id)) else { return }
-        expectAnswer(member.id, name, for: Int64(member.metadata.rebalanceTimeout), &effects)
+        guard !store.awaited.contains(.consumerRebalance(name, member: member.id)) else { return }
+        expectRequest(member.id, name, for: Int64(member.metadata.rebalanceTimeout), &effects)
     }
 
-    private mutating func expectAnswer(
+    private func expectRequest(
         _ member: Name, _ name: Name, for wait: Int64, _ effects: inout Effects<GroupMachine>
     ) {
         let timer = GroupTimer.consumerRebalance(name, member: member)
-        awaited.insert(timer)
+        store.awaited.insert(timer)
         effects.schedule(timer, after: wait)
     }
 
     // MARK: Leave
 
-    mutating func leaveConsumer(
+    func leave(
         _ group: ConsumerGroup, _ request: LeaveGroupRequest, _ client: GroupClient, _ token: ReplyToken,
         _ effects: inout Effects<GroupMachine>
     ) {
@@ -195,7 +201,7 @@ extension GroupMachine {
                 response.members.append(identity.left(error.code))
             }
         }
-        removeConsumerMembers(leaving, of: request.group, .left, because: reason ?? "asked to leave", &effects)
+        membership.removeMembers(leaving, of: request.group, .left, because: reason ?? "asked to leave", &effects)
         effects.reply(token, .leaveGroup(response.flattened(for: client.version)))
     }
 }
@@ -227,10 +233,10 @@ extension ConsumerGroup {
 
     /// Whether a member of the classic protocol has to join again, to give up partitions or to get new ones.
     fileprivate func needsJoin(of member: ConsumerMember) -> Bool {
-        if member.current.epoch < targetEpoch { return true }
+        if member.current.epoch < assignment.targetEpoch { return true }
         switch member.current.state {
         case .unrevoked: return true
-        case .unreleased: return !isWaiting(member)
+        case .unreleased: return !assignment.isWaiting(member.id, member.current)
         case .stable, .unknown: return false
         }
     }

@@ -1,0 +1,173 @@
+import Bytes
+import Coordination
+import KafkaMessages
+import KafkaProtocol
+
+/// Heartbeats, sessions and leaving in classic groups.
+struct ClassicMembership {
+    let store: GroupStore
+    let history: GroupEventRecorder
+    let rebalancer: ClassicRebalancer
+
+    func heartbeat(
+        _ group: ClassicGroup, _ request: HeartbeatRequest, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+    ) {
+        var error = group.check(request.member, request.instance)
+        if error == .none, group.state == .empty { error = .unknownMemberId }
+        if error == .none, request.generationId != group.generation { error = .illegalGeneration }
+        if error == .none {
+            group.renewSession(of: request.member, in: request.group, &effects)
+            if group.state == .preparing { error = .rebalanceInProgress }
+        }
+        effects.reply(token, .heartbeat(HeartbeatResponse(error)))
+    }
+
+    // MARK: Leaving
+
+    func leave(
+        _ group: ClassicGroup, _ request: LeaveGroupRequest, _ client: GroupClient, _ token: ReplyToken,
+        _ effects: inout Effects<GroupMachine>
+    ) {
+        var response = LeaveGroupResponse()
+        for identity in request.leaving(client.version) {
+            response.members.append(identity.left(leave(identity, group, request.group, &effects)))
+        }
+        rebalancer.completeJoinIfAllJoined(request.group, group, &effects)
+        effects.reply(token, .leaveGroup(response.flattened(for: client.version)))
+    }
+
+    private func leave(
+        _ identity: LeaveGroupRequest.MemberIdentity, _ group: ClassicGroup, _ name: Name,
+        _ effects: inout Effects<GroupMachine>
+    ) -> ErrorCode {
+        var id = identity.member
+        if id.isEmpty, let instance = identity.instance {
+            guard let current = group.instances[instance] else { return .unknownMemberId }
+            id = current
+        } else if group.pendingMembers.remove(id) != nil {
+            effects.cancel(.classicMember(name, member: id))
+            return .none
+        }
+        let error = group.check(id, identity.instance)
+        guard error == .none else { return error }
+        let (reason, member) = (identity.reason ?? "asked to leave", group[id]?.noted)
+        history.note(.left, member, reason, of: name, group, effects.now)
+        removeMember(id, of: group, name, &effects)
+        rebalancer.rebalance(name, group, because: "member \(id) left: \(reason)", by: member, &effects)
+        return .none
+    }
+
+    /// Removes a member and answers its waiting requests.
+    func removeMember(
+        _ id: Name, of group: ClassicGroup, _ name: Name, _ effects: inout Effects<GroupMachine>
+    ) {
+        effects.cancel(.classicMember(name, member: id))
+        guard let member = group.remove(id) else { return }
+        if let joining = member.joining {
+            effects.reply(joining.token, .joinGroup(.refusal(.unknownMemberId, joining.version)))
+        }
+        if let syncing = member.syncing { effects.reply(syncing.token, .syncGroup(.refusal(.unknownMemberId))) }
+    }
+
+    func memberExpired(_ name: Name, _ id: Name, _ effects: inout Effects<GroupMachine>) {
+        // The group may have become a consumer group since the deadline was set.
+        guard case .classic(let group) = store.groups[name] else { return }
+        if group.pendingMembers.remove(id) != nil {
+            return rebalancer.completeJoinIfAllJoined(name, group, &effects)
+        }
+        guard let member = group[id], member.hasSession else { return }
+        let reason =
+            member.isNew ? "its join was never answered" : "no heartbeat for \(member.sessionTimeout) ms"
+        history.note(.evicted, member.noted, reason, of: name, group, effects.now)
+        removeMember(id, of: group, name, &effects)
+        rebalancer.rebalance(name, group, because: "member \(id) was evicted: \(reason)", by: member.noted, &effects)
+        rebalancer.completeJoinIfAllJoined(name, group, &effects)
+    }
+
+    // MARK: Deadlines
+
+    func loaded(_ name: Name, _ group: ClassicGroup, _ effects: inout Effects<GroupMachine>) {
+        startDeadlines(of: name, group, &effects)
+        if group.members.count > store.rules.maximumSize {
+            rebalancer.rebalance(
+                name, group, because: "the group has more members than group.max.size allows", by: nil, &effects)
+        }
+    }
+
+    /// Sets the deadlines that are missing.
+    func startDeadlines(of name: Name, _ group: ClassicGroup, _ effects: inout Effects<GroupMachine>) {
+        for member in group.members.values where member.hasSession {
+            let timer = GroupTimer.classicMember(name, member: member.id)
+            if effects.deadline(of: timer) == nil { effects.schedule(timer, after: member.sessionTimeout) }
+        }
+        // Deadlines of handed-out ids may have passed while the group was a consumer group. Such ids are dropped.
+        group.pendingMembers = group.pendingMembers.filter {
+            effects.deadline(of: .classicMember(name, member: $0)) != nil
+        }
+        let wait = max(group.rebalanceTimeout, GroupRules.minimumRetryDelay)
+        if group.state == .preparing, effects.deadline(of: .classicJoin(name)) == nil {
+            effects.schedule(
+                .classicJoin(name), after: group.initialJoin == nil ? wait : store.rules.initialRebalanceDelay)
+        }
+        if group.isAwaitingSync, effects.deadline(of: .classicSync(name)) == nil {
+            effects.schedule(.classicSync(name), after: wait)
+        }
+    }
+}
+
+extension ClassicGroup {
+    /// Restarts the session of a member that has shown that it is alive.
+    func renewSession(of id: Name, in name: Name, _ effects: inout Effects<GroupMachine>) {
+        guard let member = self[id] else { return }
+        effects.schedule(.classicMember(name, member: id), after: member.sessionTimeout)
+    }
+
+    /// Answers all waiting JoinGroup and SyncGroup requests with an error.
+    func release(_ error: ErrorCode, _ effects: inout Effects<GroupMachine>) {
+        for var member in orderedMembers where member.isWaiting {
+            if let joining = member.joining {
+                effects.reply(joining.token, .joinGroup(.refusal(error, member: member.id, joining.version)))
+            }
+            if let syncing = member.syncing { effects.reply(syncing.token, .syncGroup(.refusal(error))) }
+            (member.joining, member.syncing) = (nil, nil)
+            self[member.id] = member
+        }
+    }
+}
+
+extension HeartbeatResponse {
+    init(_ error: ErrorCode) {
+        self.init()
+        errorCode = error.rawValue
+    }
+}
+
+extension LeaveGroupRequest {
+    /// The members that are to leave. Up to version 2 a request names one member, without an instance id.
+    func leaving(_ version: Int16) -> [MemberIdentity] {
+        guard version < 3 else { return members }
+        var identity = MemberIdentity()
+        identity.memberId = memberId
+        return [identity]
+    }
+}
+
+extension LeaveGroupRequest.MemberIdentity {
+    func left(_ error: ErrorCode) -> LeaveGroupResponse.MemberResponse {
+        var row = LeaveGroupResponse.MemberResponse()
+        row.memberId = memberId
+        row.groupInstanceId = groupInstanceId
+        row.errorCode = error.rawValue
+        return row
+    }
+}
+
+extension LeaveGroupResponse {
+    /// Up to version 2 the response has one error, that of the one member.
+    func flattened(for version: Int16) -> LeaveGroupResponse {
+        guard version < 3 else { return self }
+        var response = LeaveGroupResponse()
+        response.errorCode = errorCode != 0 ? errorCode : members.first?.errorCode ?? 0
+        return response
+    }
+}
