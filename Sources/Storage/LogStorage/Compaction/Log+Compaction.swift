@@ -111,7 +111,7 @@ extension Log {
         else { preconditionFailure("no segment goes while its log is compacted") }
         let replaced = first..<(first + replacement.replaced.count)
         if segments.segments[replaced].contains(where: { !$0.abortedTransactions.isEmpty }) {
-            areTransactionsDirty = true
+            syncState.dirty.transactionChecksums = true
         }
         segments.segments.replaceSubrange(replaced, with: [replacement.segment])
         segments.hints.removeAll()
@@ -124,7 +124,8 @@ extension Log {
             preconditionFailure("no segment goes while its log is compacted")
         }
         segments.segments[index].isBeingNamed = false
-        areTransactionsDirty = areTransactionsDirty || segments.segments.contains { !$0.abortedTransactions.isEmpty }
+        syncState.dirty.transactionChecksums =
+            syncState.dirty.transactionChecksums || segments.segments.contains { !$0.abortedTransactions.isEmpty }
     }
 
     /// Ends the compaction; `result` is nil if it was ended early.

@@ -150,7 +150,7 @@ extension Log {
 
     /// Whether nothing is staged, being written or synced, and every append was acknowledged: the log may be closed.
     public var isAtRest: Bool {
-        staged.isEmpty && !isWriteInFlight && !isSyncInFlight && !isTruncating
+        staged.isEmpty && !isWriteInFlight && !syncState.isSyncInFlight && !isTruncating
             && (acknowledgeableOffset == logEndOffset || failure != nil)
     }
 }

@@ -89,7 +89,7 @@ extension Log {
         if header.baseOffset > logEndOffset { staged[group].hasGap = true }
         logEndOffset = header.nextOffset
         if epochs.assign(LeaderEpoch(header.partitionLeaderEpoch), startOffset: header.baseOffset) {
-            areEpochsDirty = true
+            syncState.dirty.leaderEpochs = true
         }
         if header.hasProducerId, marker != nil || !header.attributes.isControl {
             staged[group].replacedProducers += producers.makeRoom(for: header.producerId)
@@ -159,8 +159,7 @@ extension Log {
         segments.segments[index].addTimeIndexEntry()
         segments.segments[index].isSealed = true
         segments.segments[index].needsSealing = true
-        waitingSnapshots.append(snapshot)
-        bytesSinceSnapshot = 0
+        snapshots.add(snapshot)
     }
 }
 
@@ -182,7 +181,7 @@ extension Log {
         epochs = oldest.before.epochs
         // The savepoint may be older than the last deletion of records and the last write of the epochs' file.
         epochs.truncate(before: logStartOffset)
-        areEpochsDirty = true
+        syncState.dirty.leaderEpochs = true
         staged.removeSubrange(first...)
         generation += 1
     }

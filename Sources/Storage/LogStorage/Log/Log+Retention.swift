@@ -127,7 +127,7 @@ extension Log {
     }
 
     /// Whether `enforceRetention` has to wait for the end of a sync, a compaction or a truncation.
-    public var postponesRetention: Bool { isSyncInFlight || isCompacting || isTruncating }
+    public var postponesRetention: Bool { syncState.isSyncInFlight || isCompacting || isTruncating }
 
     /// Removes the segments that `cleanup.policy`, `retention.ms`, `retention.bytes` and the log's start allow to
     /// delete: whole segments, the oldest first, with all records below the high watermark. nil if there are none.
@@ -186,13 +186,9 @@ extension Log {
         generation += 1
         logStartOffset = newStart
         epochs.truncate(before: newStart)
-        areEpochsDirty = true
+        syncState.dirty.leaderEpochs = true
         let first = segments.segments[0].baseOffset
-        let obsolete = snapshotOffsets.filter { $0 < first }
-        snapshotOffsets.removeAll { $0 < first }
-        let newSnapshot = waitingSnapshots.first { $0.offset == first }
-        if newSnapshot != nil { snapshotOffsets.append(first) }
-        waitingSnapshots.removeAll { $0.offset <= first }
+        let (newSnapshot, obsolete) = snapshots.segmentsDeleted(before: first)
         return SegmentDeletion(
             segments: deleted, delayMs: configuration.fileDeleteDelayMs, snapshots: obsolete,
             newSnapshot: newSnapshot, firstSegment: first, emptySegment: segments.segments[0].exists ? nil : first,
@@ -209,8 +205,8 @@ extension Log {
         guard offset > logStartOffset, offset <= logEndOffset, !isTruncating else { return false }
         logStartOffset = offset
         epochs.truncate(before: offset)
-        areEpochsDirty = true
-        hasUnnotedStart = true
+        syncState.dirty.leaderEpochs = true
+        syncState.dirty.logStart = true
         return true
     }
 
@@ -226,7 +222,7 @@ extension Log {
 
     /// Closes all files but those with unsynced writes. They are opened again when they are needed.
     public func closeIdleFiles() {
-        guard staged.isEmpty, !isSyncInFlight else { return }
+        guard staged.isEmpty, !syncState.isSyncInFlight else { return }
         for index in segments.segments.indices where segments.segments[index].openFiles > 0 {
             if segments.segments[index].isDirty {
                 segments.segments[index].closeIndexes()

@@ -128,20 +128,17 @@ extension Log {
             preconditionFailure("a staged write has no segment")
         }
         if let indexFlush, indexFlush.abortedTransactions > 0, segments.segments[index].storedAbortedTransactions == 0 {
-            isDirectoryDirty = true
+            syncState.dirty.directory = true
         }
         segments.segments[index].written(upTo: group.end, flushed: indexFlush)
         if !segments.segments[index].exists {
             segments.segments[index].exists = true
-            isDirectoryDirty = true
-            areNamesDurable = false
+            syncState.segmentCreated()
         }
         if let snapshot = group.snapshot { sealed(index - 1, with: snapshot) }
         indexFlush = nil
-        writtenOffset = staged.first?.before.logEndOffset ?? logEndOffset
-        if PlantedBug.recoveryPointAheadOfSync.isOn { recoveryPoint = writtenOffset }
-        bytesSinceSnapshot += group.byteCount
-        if oldestUnsyncedWrite == nil { oldestUnsyncedWrite = now }
+        syncState.writeCompleted(upTo: staged.first?.before.logEndOffset ?? logEndOffset, now: now)
+        snapshots.written(bytes: group.byteCount)
     }
 
     /// The write failed, or `takeWrite` threw: everything staged is reverted. After a full disk or a lack of
@@ -155,7 +152,7 @@ extension Log {
         if let group = staged.first, let index = segments.index(of: group.segment), segments.segments[index].exists {
             segments.segments[index].isDirty = true
         }
-        isDirectoryDirty = true
+        syncState.dirty.directory = true
         revertStaged()
         if !error.isTransient { fence(error) }
         return WriteFailure(error: error, revertedTo: logEndOffset, isFenced: failure != nil)
@@ -203,7 +200,7 @@ extension Log {
         guard !hasGaps, staged.contains(where: \.hasGap) else { return }
         _ = try place.fileSystem.open("\(place.directory)/\(LogFiles.gapMarker)", .readWriteCreate)
         hasGaps = true
-        isDirectoryDirty = true
+        syncState.dirty.directory = true
     }
 
     /// The segment's file. `createdPath` is set if the file was created for this write and must not remain empty.
@@ -218,9 +215,9 @@ extension Log {
         }
         // After a power loss the name of this segment might exist without those of earlier ones, and the log would seem
         // to begin here.
-        if !areNamesDurable {
+        if !syncState.areNamesDurable {
             try place.fileSystem.syncDirectory(place.directory)
-            areNamesDurable = true
+            syncState.areNamesDurable = true
         }
         let log = try place.fileSystem.open(path, .replace)
         let createdPath = index > 0 ? path : nil
@@ -258,7 +255,7 @@ extension Log {
     /// The index entries to write along with a batch: none until enough of them have been collected.
     private func indexWrites(_ index: Int) throws(FileError) -> [(file: any File, write: IndexWrite)] {
         guard
-            segments.segments[index].hasIndexEntriesToStore || isSnapshotDue && configuration.flushMessages <= 1
+            segments.segments[index].hasIndexEntriesToStore || snapshots.isDue && configuration.flushMessages <= 1
         else { return [] }
         let segment = segments.segments[index]
         let writes = segment.indexWrites(place)

@@ -21,12 +21,12 @@ public final class Log {
     /// The offset that the next record gets.
     public internal(set) var logEndOffset: Int64
     /// All records below are in the file, and can be read.
-    public internal(set) var writtenOffset: Int64
+    @inlinable public var writtenOffset: Int64 { syncState.writtenOffset }
     /// All records below survive a power loss.
-    public internal(set) var syncedOffset: Int64
+    @inlinable public var syncedOffset: Int64 { syncState.syncedOffset }
     /// Recovery does not read below this offset: everything there is durable, including the small files about it. It is
     /// lower than `syncedOffset` only after a sync that met a full disk.
-    public internal(set) var recoveryPoint: Int64
+    public var recoveryPoint: Int64 { syncState.recoveryPoint }
     /// Whether `retire` was called.
     public private(set) var isRetired = false
     /// The error after which the log takes no more writes.
@@ -35,27 +35,13 @@ public final class Log {
     var segments: SegmentSet
     var producers: ProducerState
     var epochs: LeaderEpochCache
+    @usableFromInline var syncState: SyncState
+    var snapshots: SnapshotSchedule
 
     var staged: [StagedWrite] = []
     /// Whether a write was taken and its result was not reported yet.
     public internal(set) var isWriteInFlight = false
     var indexFlush: IndexFlush?
-    var isSyncInFlight = false
-    /// Producer snapshots that are written once everything below their offset is synced.
-    var waitingSnapshots: [WaitingSnapshot] = []
-    /// The offsets that name snapshot files, lowest first.
-    var snapshotOffsets: [Int64]
-    var isDirectoryDirty = false
-    /// Whether the names of all segments were synced.
-    var areNamesDurable = true
-    var areEpochsDirty = false
-    /// Whether compaction changed transaction indexes since their checksums were written.
-    var areTransactionsDirty = false
-    /// Whether the log's start has moved since the leader epochs' file was written.
-    var hasUnnotedStart = false
-    var bytesSinceSnapshot: Int64 = 0
-    /// When the oldest write that is not synced yet was completed.
-    var oldestUnsyncedWrite: Int64?
     /// Rises whenever offsets or files are removed that a running job may have seen.
     var generation: UInt64 = 0
     /// Whether a compaction is under way. No segment is deleted meanwhile.
@@ -74,13 +60,11 @@ public final class Log {
         configuration = recovered.configuration
         logStartOffset = recovered.logStartOffset
         logEndOffset = recovered.logEndOffset
-        writtenOffset = recovered.logEndOffset
-        syncedOffset = recovered.syncedOffset
-        recoveryPoint = recovered.syncedOffset
+        syncState = SyncState(recovered)
         segments = recovered.segments
         producers = recovered.producers
         epochs = recovered.epochs
-        snapshotOffsets = recovered.snapshotOffsets
+        snapshots = SnapshotSchedule(offsets: recovered.snapshotOffsets)
         hasGaps = recovered.hasGaps
         cleanedOffset = recovered.cleanedOffset
     }
@@ -107,8 +91,7 @@ public final class Log {
 
     /// Batches below this offset may be acknowledged, given the durability that the topic asks for.
     public var acknowledgeableOffset: Int64 {
-        if PlantedBug.acknowledgedBeforeSync.isOn { return writtenOffset }
-        return configuration.flushMessages <= 1 ? syncedOffset : writtenOffset
+        syncState.acknowledgeableOffset(flushMessages: configuration.flushMessages)
     }
 
     /// Changes the configuration, from the next append on.

@@ -4,7 +4,7 @@ import Files
 extension Log {
     /// Whether nothing is staged, and no write, sync or compaction is under way: a truncation may begin.
     public var isIdle: Bool {
-        staged.isEmpty && !isWriteInFlight && !isSyncInFlight && !isCompacting && !isTruncating
+        staged.isEmpty && !isWriteInFlight && !syncState.isSyncInFlight && !isCompacting && !isTruncating
     }
 
     /// Finds the place at which the log has to be cut so that no record from `offset` on remains.
@@ -24,9 +24,7 @@ extension Log {
         isTruncating = true
         generation += 1
         logEndOffset = cut.end
-        writtenOffset = cut.end
-        syncedOffset = min(syncedOffset, cut.end)
-        if !PlantedBug.truncationKeepsRecoveryPoint.isOn { recoveryPoint = min(recoveryPoint, cut.end) }
+        syncState.truncate(to: cut.end)
         cleanedOffset = min(cleanedOffset, cut.end)
         epochs.truncate(from: cut.end)
         return LogTruncation(
@@ -39,7 +37,7 @@ extension Log {
         precondition(isIdle, "the files of a log are removed while nothing else uses them")
         precondition(offset >= 0, "offsets begin at 0")
         let place = place
-        take(RecoveredLog(emptyAt: offset, place, configuration, now: now))
+        reset(to: RecoveredLog(emptyAt: offset, place, configuration, now: now))
         cleanedOffset = 0
         isTruncating = true
         return LogTruncation(
@@ -56,7 +54,7 @@ extension Log {
         isTruncating = true
         generation += 1
         return LogTruncation(
-            change: .repair(repair, size: segments.segments[index].writtenSize, snapshots: snapshotOffsets),
+            change: .repair(repair, size: segments.segments[index].writtenSize, snapshots: snapshots.offsets),
             place: place, configuration: configuration, recoveryPoint: recoveryPoint, logStartOffset: logStartOffset,
             now: now)
     }
@@ -65,7 +63,7 @@ extension Log {
     public func endTruncation(_ recovered: RecoveredLog) {
         precondition(isTruncating, "no truncation is under way")
         isTruncating = false
-        if !isRetired { take(recovered) }
+        if !isRetired { reset(to: recovered) }
     }
 
     /// The files could not be changed, or are not needed any more: the log takes no more writes. What lies before the cut
@@ -76,25 +74,15 @@ extension Log {
         fence(FileError("truncate", directory, code: 2))
     }
 
-    private func take(_ recovered: RecoveredLog) {
+    private func reset(to recovered: RecoveredLog) {
         generation += 1
         logStartOffset = recovered.logStartOffset
         logEndOffset = recovered.logEndOffset
-        writtenOffset = recovered.logEndOffset
-        syncedOffset = recovered.syncedOffset
-        recoveryPoint = recovered.syncedOffset
+        syncState = SyncState(recovered)
         segments = recovered.segments
         producers = recovered.producers
         epochs = recovered.epochs
-        snapshotOffsets = recovered.snapshotOffsets
+        snapshots = SnapshotSchedule(offsets: recovered.snapshotOffsets)
         hasGaps = recovered.hasGaps
-        waitingSnapshots = []
-        isDirectoryDirty = false
-        areNamesDurable = true
-        areEpochsDirty = false
-        areTransactionsDirty = false
-        hasUnnotedStart = false
-        bytesSinceSnapshot = 0
-        oldestUnsyncedWrite = nil
     }
 }

@@ -1,0 +1,122 @@
+import Files
+
+/// What a sync left undone because the disk was full. Acknowledged records do not depend on any of it. The log's
+/// recovery point does not move until it is done, so that recovery would do it.
+public struct SyncRemainder: Sendable, Equatable {
+    /// The base offsets of segments whose indexes are not complete.
+    var seals: Set<Int64> = []
+    var hasLeaderEpochs = false
+    /// The offsets of producer snapshots at the beginning of a segment that have no file.
+    var snapshots: Set<Int64> = []
+
+    /// Nothing was left undone.
+    public static let none = SyncRemainder()
+}
+
+/// One sync of a log: what has to be made durable, and the small files that go with it. For the sync thread.
+///
+/// `perform` does everything. A round over many logs calls `prepare` for each, then syncs the whole file system once,
+/// then calls `finish` for each. The batches become durable even on a full disk; only small files may be left out, and
+/// the remainder lists them.
+public struct LogSync: Sendable {
+    /// The log's recovery point after this sync.
+    public let upTo: Int64
+    /// Files with writes that are not durable, the oldest segment first.
+    public let files: [any File]
+    let seals: [SegmentSeal]
+    let leaderEpochs: [UInt8]?
+    let transactionChecksums: [UInt8]?
+    let isDirectoryDirty: Bool
+    let snapshots: [WaitingSnapshot]
+    let obsoleteSnapshots: [Int64]
+    /// The path of the active segment's transaction index. It is synced with a producer snapshot, since recovery does
+    /// not rebuild what lies before the snapshot.
+    let transactionIndex: String?
+    let place: LogLocation
+
+    /// The directory whose names have to be made durable as well.
+    public var directory: String? {
+        isDirectoryDirty || leaderEpochs != nil || transactionChecksums != nil ? place.directory : nil
+    }
+
+    /// Completes the files of sealed segments and writes the small files. Returns what found no room.
+    public func prepare() throws(FileError) -> SyncRemainder {
+        var remainder = SyncRemainder()
+        for seal in seals where try !seal.perform(place) { remainder.seals.insert(seal.baseOffset) }
+        if let leaderEpochs {
+            remainder.hasLeaderEpochs = try !place.fileSystem.replaceIfRoom(
+                "\(place.directory)/\(LogFiles.leaderEpochCheckpoint)", with: leaderEpochs, sync: true)
+        }
+        if let transactionChecksums {
+            // The log works without this file; it only helps to notice damage.
+            _ = try place.fileSystem.replaceIfRoom(
+                "\(place.directory)/\(LogFiles.transactionChecksums)", with: transactionChecksums, sync: true)
+        }
+        return remainder
+    }
+
+    /// Syncs the files and the directory.
+    public func sync(leaving remainder: SyncRemainder) throws(FileError) {
+        for file in files { try file.sync() }
+        for seal in seals where !remainder.seals.contains(seal.baseOffset) { try seal.sync(place) }
+        if let transactionIndex { try place.fileSystem.open(transactionIndex, .readWrite).sync() }
+        if let directory, !PlantedBug.namesNotSynced.isOn { try place.fileSystem.syncDirectory(directory) }
+    }
+
+    /// Writes the snapshots of the producers. Those at the beginning of a segment are needed: once older segments are
+    /// deleted, nothing else tells their producers. All others only make recovery faster.
+    public func finish(leaving remainder: inout SyncRemainder) throws(FileError) {
+        let isSynced = !PlantedBug.producerSnapshotNotSynced.isOn
+        // Recovery does not rebuild indexes in front of a snapshot, so there must be none behind incomplete indexes.
+        guard remainder.seals.isEmpty else {
+            remainder.snapshots.formUnion(snapshots.filter(\.beginsSegment).map(\.offset))
+            return
+        }
+        var hasRoom = true
+        for snapshot in snapshots {
+            let path = place.path(snapshot.offset, .snapshot)
+            if try !place.fileSystem.replaceIfRoom(
+                path, with: snapshot.bytes, sync: snapshot.beginsSegment && isSynced)
+            {
+                hasRoom = false
+                if snapshot.beginsSegment { remainder.snapshots.insert(snapshot.offset) }
+            }
+        }
+        if isSynced, snapshots.contains(where: \.beginsSegment) { try place.fileSystem.syncDirectory(place.directory) }
+        // Keep the older snapshots if a newer one could not be written.
+        guard hasRoom else { return }
+        for offset in obsoleteSnapshots { try place.fileSystem.removeIfPresent(place.path(offset, .snapshot)) }
+    }
+
+    public func perform() throws(FileError) -> SyncRemainder {
+        var remainder = try prepare()
+        try sync(leaving: remainder)
+        try finish(leaving: &remainder)
+        return remainder
+    }
+}
+
+/// Completes a segment that was rolled: cuts off its reserved room and writes the rest of its indexes.
+struct SegmentSeal: Sendable {
+    let baseOffset: Int64
+    let size: Int64
+    let indexWrites: [IndexWrite]
+
+    /// Returns false if the disk has no room for the indexes, which then keep their old length.
+    func perform(_ place: LogLocation) throws(FileError) -> Bool {
+        do {
+            // Truncating a file to its own length releases the room reserved behind its end.
+            try place.fileSystem.open(place.path(baseOffset, .log), .readWrite).truncate(to: size)
+            for write in indexWrites { try write.perform(place.fileSystem) }
+            return true
+        } catch {
+            guard error.isTransient else { throw error }
+            for write in indexWrites { try write.takeBack(place.fileSystem) }
+            return false
+        }
+    }
+
+    func sync(_ place: LogLocation) throws(FileError) {
+        for write in indexWrites { try place.fileSystem.open(write.path, .readWrite).sync() }
+    }
+}

@@ -1,0 +1,91 @@
+import Files
+
+/// How far a log is written and synced, what may be acknowledged, and when a sync is due. It does no I/O, and knows
+/// nothing of segments.
+///
+/// `recoveryPoint` ≤ `syncedOffset` ≤ `writtenOffset`. At most one sync is in flight.
+@usableFromInline
+struct SyncState {
+    /// What the next sync has to make durable besides batches.
+    struct DirtyFiles {
+        var directory = false
+        var leaderEpochs = false
+        /// Compaction changed transaction indexes since their checksums were written.
+        var transactionChecksums = false
+        /// The log's start has moved since the leader epochs' file was written. That alone makes a sync due.
+        var logStart = false
+    }
+
+    @usableFromInline private(set) var writtenOffset: Int64
+    @usableFromInline private(set) var syncedOffset: Int64
+    private(set) var recoveryPoint: Int64
+    private(set) var isSyncInFlight = false
+    var dirty = DirtyFiles()
+    /// Whether the names of all segments were synced.
+    var areNamesDurable = true
+    /// When the oldest write that is not synced yet was completed, in milliseconds since 1970.
+    private var oldestUnsyncedWrite: Int64?
+
+    init(_ recovered: RecoveredLog) {
+        writtenOffset = recovered.logEndOffset
+        syncedOffset = recovered.syncedOffset
+        recoveryPoint = recovered.syncedOffset
+    }
+
+    /// The end of the batches that are as durable as `flush.messages` demands.
+    func acknowledgeableOffset(flushMessages: Int64) -> Int64 {
+        if PlantedBug.acknowledgedBeforeSync.isOn { return writtenOffset }
+        return flushMessages <= 1 ? syncedOffset : writtenOffset
+    }
+
+    /// Whether `flush.messages` or `flush.ms` demands a sync of all that is written.
+    func isFlushDue(flushMessages: Int64, flushMs: Int64, now: Int64) -> Bool {
+        let unsynced = writtenOffset - syncedOffset
+        if unsynced >= max(flushMessages, 1) { return true }
+        guard let oldest = oldestUnsyncedWrite else { return false }
+        return unsynced > 0 && now - oldest >= flushMs
+    }
+
+    // MARK: Writes
+
+    mutating func writeCompleted(upTo offset: Int64, now: Int64) {
+        writtenOffset = offset
+        if PlantedBug.recoveryPointAheadOfSync.isOn { recoveryPoint = writtenOffset }
+        if oldestUnsyncedWrite == nil { oldestUnsyncedWrite = now }
+    }
+
+    mutating func segmentCreated() {
+        dirty.directory = true
+        areNamesDurable = false
+    }
+
+    mutating func truncate(to offset: Int64) {
+        writtenOffset = offset
+        syncedOffset = min(syncedOffset, offset)
+        if !PlantedBug.truncationKeepsRecoveryPoint.isOn { recoveryPoint = min(recoveryPoint, offset) }
+    }
+
+    // MARK: Syncs
+
+    /// Returns the files that this sync has to cover. They count as clean from now on.
+    ///
+    /// - Parameter includingActive: whether the sync covers all that is written, and not only the sealed segments.
+    mutating func beginSync(includingActive: Bool) -> DirtyFiles {
+        isSyncInFlight = true
+        if includingActive { oldestUnsyncedWrite = nil }
+        defer { dirty = DirtyFiles() }
+        return dirty
+    }
+
+    /// - Parameter includedDirectory: whether the directory was dirty when the sync began.
+    mutating func syncCompleted(upTo offset: Int64, includedDirectory: Bool, leaving remainder: SyncRemainder) {
+        precondition(isSyncInFlight, "no sync is under way")
+        isSyncInFlight = false
+        syncedOffset = max(syncedOffset, offset)
+        if remainder == .none { recoveryPoint = syncedOffset }
+        if remainder.hasLeaderEpochs { dirty.leaderEpochs = true }
+        if includedDirectory { areNamesDurable = !dirty.directory }
+    }
+
+    mutating func syncFailed() { isSyncInFlight = false }
+}
