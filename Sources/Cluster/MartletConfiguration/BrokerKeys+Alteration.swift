@@ -2,12 +2,7 @@
 extension BrokerKeys {
     /// Groups of keys for the same setting, in different units or as a fallback. The key that takes precedence comes
     /// first.
-    private static let equivalents = [
-        ["log.retention.ms", "log.retention.minutes", "log.retention.hours"],
-        ["log.roll.ms", "log.roll.hours"],
-        ["log.roll.jitter.ms", "log.roll.jitter.hours"],
-        ["log.flush.interval.ms", "log.flush.scheduler.interval.ms"],
-    ]
+    private static let equivalents = TopicKey.allCases.map { $0.brokerKeys.map(\.name) }.filter { $0.count > 1 }
 
     /// The key and all others for the same setting. The key that takes precedence comes first.
     static func alternatives(to name: String) -> [String] {

@@ -10,9 +10,6 @@ extension BrokerKeys {
         long(
             "log.cleaner.dedupe.buffer.size", 134_217_728, update: .clusterWide,
             about: "Memory in bytes for the tables of keys with which logs are compacted, for all threads together."),
-        long(
-            "log.cleaner.delete.retention.ms", 86_400_000, .atLeast(0), update: .clusterWide,
-            about: "Milliseconds that a tombstone (a record that deletes its key) stays in a compacted topic."),
         double(
             "log.cleaner.io.buffer.load.factor", "0.9", update: .clusterWide,
             about: "Share of log.cleaner.dedupe.buffer.size that may be filled with keys, from 0 to 1."),
@@ -22,14 +19,5 @@ extension BrokerKeys {
         double(
             "log.cleaner.io.max.bytes.per.second", "1.7976931348623157E308", update: .clusterWide,
             about: "Bytes per second that compaction may read and write, for all threads together."),
-        long(
-            "log.cleaner.max.compaction.lag.ms", Int64.max, .atLeast(1), update: .clusterWide,
-            about: "Milliseconds after which a record in a compacted topic is compacted at the latest."),
-        double(
-            "log.cleaner.min.cleanable.ratio", "0.5", .ratio(0, 1), update: .clusterWide,
-            about: "Share of a log, from 0 to 1, that must be uncompacted before the log is compacted."),
-        long(
-            "log.cleaner.min.compaction.lag.ms", 0, .atLeast(0), update: .clusterWide,
-            about: "Milliseconds that a new record in a compacted topic is not compacted."),
     ]
 }

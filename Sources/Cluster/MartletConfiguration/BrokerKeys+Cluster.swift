@@ -1,8 +1,5 @@
 extension BrokerKeys {
     static let cluster: [ConfigurationKey] = [
-        boolean(
-            "unclean.leader.election.enable", false, update: .clusterWide,
-            about: "Whether a replica that may lack acknowledged records may become leader when no other is left."),
         string(
             "martlet.metadata.store", nil,
             about: "The etcd that holds a cluster's metadata: etcd://host1:2379,host2:2379/NAME, or etcds:// for TLS; "

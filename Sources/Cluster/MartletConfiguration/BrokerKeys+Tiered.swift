@@ -80,11 +80,5 @@ extension BrokerKeys {
         boolean(
             "follower.fetch.last.tiered.offset.enable", false, update: .clusterWide,
             about: "Whether an empty follower copies only the records that are not yet in remote storage."),
-        long(
-            "log.local.retention.ms", -2, .atLeast(-2), update: .clusterWide,
-            about: "Milliseconds that segments in remote storage are kept on the broker too; -2: as log.retention.ms."),
-        long(
-            "log.local.retention.bytes", -2, .atLeast(-2), update: .clusterWide,
-            about: "Bytes of a partition in remote storage that the broker keeps too; -2: as log.retention.bytes."),
     ].withoutEffect
 }

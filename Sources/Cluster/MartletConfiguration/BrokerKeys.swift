@@ -10,10 +10,13 @@ public enum BrokerKeys {
         let tables = [
             identity, log, network, replication, cleaner, groups, shareAndStreamsGroups, coordinators, quorum, tiered,
             quotas, operations, security, tls, javaTLS, sasl, access, observability, cluster, followers, registry,
-            transactions,
+            transactions, topicDefaults,
         ]
         return Dictionary(uniqueKeysWithValues: tables.joined().map { ($0.name, $0) })
     }()
+
+    /// The keys for the defaults of topics, which are declared with the topics' keys.
+    private static let topicDefaults = TopicKey.allCases.flatMap { $0.brokerKeys.map(\.definition) }
 
     /// The prefixes of names for listeners and plug-ins. Such names are accepted, but have no effect.
     static let openPrefixes = ["listener.name.", "rsm.config.", "rlmm.config."]

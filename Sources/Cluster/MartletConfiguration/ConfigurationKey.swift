@@ -34,6 +34,13 @@ public struct ConfigurationKey: Sendable {
         hasEffect = true
     }
 
+    /// The same definition with another name and documentation.
+    func renamed(_ name: String, about summary: String) -> ConfigurationKey {
+        var key = ConfigurationKey(name, type, defaultText, allowed, update, summary)
+        key.hasEffect = hasEffect
+        return key
+    }
+
     /// Whether the value must not be shown.
     public var isSensitive: Bool { type == .password }
 

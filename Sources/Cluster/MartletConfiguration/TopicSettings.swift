@@ -47,7 +47,7 @@ public struct TopicSettings: Sendable {
             guard effective.source != .defaultValue, let value = try? key.definition.parse(effective.text) else {
                 continue
             }
-            configuration.set(key, to: value)
+            key.apply(&configuration, value)
         }
         return configuration
     }
