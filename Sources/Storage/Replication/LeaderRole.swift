@@ -32,6 +32,7 @@ public struct LeaderRole: Sendable {
     ///   - node: the leader itself.
     ///   - now: milliseconds of a monotonic clock.
     init(_ assignment: ReplicaAssignment, node: NodeID, logStartOffset: Int64 = 0, logEndOffset: Int64, now: Int64) {
+        precondition(assignment.role == .leader, "only a leader tracks followers")
         self.node = node
         self.logStartOffset = logStartOffset
         leaderEpoch = assignment.leaderEpoch
@@ -45,6 +46,7 @@ public struct LeaderRole: Sendable {
 
     /// The metadata has a newer state of the same leader epoch.
     mutating func take(_ assignment: ReplicaAssignment, now: Int64) {
+        precondition(assignment.leaderEpoch == leaderEpoch, "each leader epoch has a role of its own")
         guard assignment.partitionEpoch > partitionEpoch else { return }
         partitionEpoch = assignment.partitionEpoch
         inSyncReplicas = assignment.inSyncReplicas

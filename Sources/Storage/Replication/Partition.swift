@@ -108,6 +108,7 @@ public final class Partition {
 
     /// Notes a batch that the log has staged. `token` is told when the batch is stored as `level` demands.
     public func appended(endOffset: Int64, bytes: Int, token: AcknowledgementToken?, level: CommitLevel = .allInSync) {
+        precondition(endOffset <= log.logEndOffset, "a batch is in the log before it is waited for")
         waiters.appended(endOffset: endOffset, bytes: bytes, highWatermark: highWatermark)
         if let token { waiters.wait(for: endOffset, token, level) }
     }
@@ -147,6 +148,7 @@ public final class Partition {
             highWatermark: highWatermark, logEndOffset: log.logEndOffset, now: now, maximumLag: maximumLag,
             isActive: isActive)
         guard let wanted, let epochs = leadership?.epochs else { return nil }
+        precondition(epochs.leader == leaderEpoch, "a leader proposes only in its present epoch")
         return InSyncProposal(
             topicID: topicID, partition: id.partition, leaderEpoch: epochs.leader, partitionEpoch: epochs.partition,
             inSyncReplicas: wanted)
@@ -202,7 +204,7 @@ public final class Partition {
             target = min(ofLeader.highWatermark, log.writtenOffset)
         }
         guard target > highWatermark else { return }
-        precondition(target <= log.logEndOffset, "nothing is durable that was not appended")
+        precondition(target <= log.writtenOffset, "nothing is committed that was not written")
         highWatermark = target
         let hasEndedTransaction = log.highWatermarkAdvanced(to: target)
         let bytes = waiters.committed(upTo: target, into: &acknowledgements)

@@ -84,6 +84,7 @@ extension Log {
     @inline(__always)
     private func stage(_ batch: StorableBatch, marker: EndTransactionMarker?) {
         let header = batch.header
+        precondition(header.baseOffset >= logEndOffset, "a batch does not overlap the one before")
         let group = staged.count - 1
         segments.active.add(header, at: segments.active.size, indexInterval: configuration.indexIntervalBytes)
         if header.baseOffset > logEndOffset { staged[group].hasGap = true }
@@ -163,7 +164,7 @@ extension Log {
     }
 }
 
-// MARK: - Taking back
+// MARK: - Reverting
 
 extension Log {
     /// Reverts the staged writes from the one at index `first` on, the newest batch first.
@@ -177,6 +178,7 @@ extension Log {
             segments.active.revert(to: group.before.tail)
         }
         logEndOffset = oldest.before.logEndOffset
+        precondition(logEndOffset >= writtenOffset, "only batches that are not written are reverted")
         producers.revert(to: oldest.before.transactions)
         epochs = oldest.before.epochs
         // The savepoint may be older than the last deletion of records and the last write of the epochs' file.

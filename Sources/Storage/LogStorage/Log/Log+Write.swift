@@ -124,6 +124,7 @@ extension Log {
         precondition(isWriteInFlight, "no write is under way")
         isWriteInFlight = false
         let group = staged.removeFirst()
+        precondition(group.before.logEndOffset == writtenOffset, "each write begins where the one before has ended")
         guard let index = segments.index(of: group.segment) else {
             preconditionFailure("a staged write has no segment")
         }
@@ -138,6 +139,7 @@ extension Log {
         if let snapshot = group.snapshot { sealed(index - 1, with: snapshot) }
         indexFlush = nil
         syncState.writeCompleted(upTo: staged.first?.before.logEndOffset ?? logEndOffset, now: now)
+        precondition(writtenOffset <= logEndOffset, "nothing is written that was not appended")
         snapshots.written(bytes: group.byteCount)
     }
 

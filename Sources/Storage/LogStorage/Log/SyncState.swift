@@ -30,6 +30,7 @@ struct SyncState {
         writtenOffset = recovered.logEndOffset
         syncedOffset = recovered.syncedOffset
         recoveryPoint = recovered.syncedOffset
+        checkOffsets()
     }
 
     /// The end of the batches that are as durable as `flush.messages` demands.
@@ -49,6 +50,7 @@ struct SyncState {
     // MARK: Writes
 
     mutating func writeCompleted(upTo offset: Int64, now: Int64) {
+        precondition(offset >= writtenOffset, "only a truncation lowers the written offset")
         writtenOffset = offset
         if PlantedBug.recoveryPointAheadOfSync.isOn { recoveryPoint = writtenOffset }
         if oldestUnsyncedWrite == nil { oldestUnsyncedWrite = now }
@@ -60,9 +62,11 @@ struct SyncState {
     }
 
     mutating func truncate(to offset: Int64) {
+        precondition(!isSyncInFlight, "a sync in flight would report truncated offsets as durable")
         writtenOffset = offset
         syncedOffset = min(syncedOffset, offset)
         if !PlantedBug.truncationKeepsRecoveryPoint.isOn { recoveryPoint = min(recoveryPoint, offset) }
+        checkOffsets()
     }
 
     // MARK: Syncs
@@ -71,6 +75,7 @@ struct SyncState {
     ///
     /// - Parameter includingActive: whether the sync covers all that is written, and not only the sealed segments.
     mutating func beginSync(includingActive: Bool) -> DirtyFiles {
+        precondition(!isSyncInFlight, "a log has at most one sync in flight")
         isSyncInFlight = true
         if includingActive { oldestUnsyncedWrite = nil }
         defer { dirty = DirtyFiles() }
@@ -85,7 +90,15 @@ struct SyncState {
         if remainder == .none { recoveryPoint = syncedOffset }
         if remainder.hasLeaderEpochs { dirty.leaderEpochs = true }
         if includedDirectory { areNamesDurable = !dirty.directory }
+        checkOffsets()
     }
 
     mutating func syncFailed() { isSyncInFlight = false }
+
+    private func checkOffsets() {
+        precondition(syncedOffset <= writtenOffset, "nothing is synced that was not written")
+        // A simulation has to find these planted bugs by the data that they lose.
+        if PlantedBug.recoveryPointAheadOfSync.isOn || PlantedBug.truncationKeepsRecoveryPoint.isOn { return }
+        precondition(recoveryPoint <= syncedOffset, "recovery skips only what is synced")
+    }
 }

@@ -75,6 +75,8 @@ extension Log {
     }
 
     private func reset(to recovered: RecoveredLog) {
+        precondition(
+            staged.isEmpty && !syncState.isSyncInFlight, "nothing is appended or synced while a log is truncated")
         generation += 1
         logStartOffset = recovered.logStartOffset
         logEndOffset = recovered.logEndOffset
