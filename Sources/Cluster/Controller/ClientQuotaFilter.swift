@@ -15,6 +15,7 @@ public struct ClientQuotaFilter: Sendable {
     /// Whether entities with parts that the filter does not name are left out.
     private let isStrict: Bool
 
+    /// - Throws: if a component has an unknown or repeated entity type, or is otherwise invalid.
     public init(_ request: DescribeClientQuotasRequest) throws(ControllerError) {
         isStrict = request.strict
         for component in request.components {

@@ -55,14 +55,15 @@ extension Controller {
         stored(ClusterDefaults.replicationFactor).map { Int16(clamping: $0) } ?? configuration.topics.replicationFactor
     }
 
-    /// The number of replicas that somebody has chosen for an internal topic; nil if nobody has.
+    /// The replication factor that was configured for an internal topic; nil if none was.
     func chosenReplicationFactor(ofInternal topic: String) -> Int16? {
         if let factor = ClusterDefaults.internalFactors[topic].flatMap(stored) { return Int16(clamping: factor) }
         return image.isShared ? nil : configuration.topics.internalTopics[topic]?.replicationFactor
     }
 
-    /// Forgets the factors of internal topics that only tell how many brokers are left after one was removed. Moving the
-    /// replicas off that broker has stored them, and they would keep the topics from growing with the cluster again.
+    /// Forgets the factors of internal topics that only reflect how many brokers are left after one was removed. Moving
+    /// the replicas off that broker has stored them, and they would keep the topics from growing with the cluster
+    /// again.
     ///
     /// A factor that this broker's own configuration has too stays, if there are enough brokers for it.
     func releaseInternalFactors() -> [MetadataRecord] {

@@ -65,7 +65,7 @@ extension Controller {
     /// - Returns: false if the broker is not registered with this epoch.
     public func beginStop(of id: NodeID, epoch: BrokerEpoch) -> ControllerResult<Bool> {
         guard let broker = image.brokers[id], broker.epoch == epoch else { return ControllerResult(reply: false) }
-        // The last active broker serves to the end, as nobody can take over.
+        // The last active broker serves to the end, as no other can take over.
         let hasOthers = image.brokers.values.contains { $0.id != id && $0.isActive }
         guard broker.isActive, hasOthers else { return ControllerResult(reply: true) }
         let record = BrokerFencingRecord(brokerId: id, brokerEpoch: epoch, isFenced: false, isStopping: true)

@@ -25,7 +25,8 @@ extension Controller {
         if changes.count > Controller.maximumAclsPerRequest {
             alignment.remarks.append("further ACLs follow in the next round")
         }
-        // The rules are stored together with new topics, so nobody can use a copy who may not use its source.
+        // The rules are stored together with new topics, so that a mirror topic is never open to more principals than
+        // its source.
         return ControllerResult(
             records: alignment.records + changes.prefix(Controller.maximumAclsPerRequest).joined(),
             reply: alignment.remarks)

@@ -168,6 +168,8 @@ public struct MirroredPartitionUpdate: Sendable {
 
 extension MirrorCommand {
     /// The settings after this command's changes.
+    ///
+    /// - Throws: if the resulting settings are not valid.
     public func applied(to texts: [String: String]) throws(ControllerError) -> MirrorSettings {
         var changed = texts
         // A stored login is never used with another address, or with other settings, than those that it came with.

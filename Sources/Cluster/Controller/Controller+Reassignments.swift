@@ -71,8 +71,8 @@ extension Controller {
         return [.partition(PartitionRecord(topicId: topic.id, partition: wanted.partitionIndex, state: next))]
     }
 
-    /// Somebody who gives an internal topic another number of replicas chooses its replication factor. Otherwise `upkeep`
-    /// would add replicas again.
+    /// A reassignment that changes the number of replicas of an internal topic sets its replication factor. Otherwise
+    /// `upkeep` would add replicas again.
     private func chosenFactor(of name: String, _ records: [MetadataRecord]) -> [MetadataRecord] {
         guard image.isShared, let key = ClusterDefaults.internalFactors[name], let topic = image.topics[name] else {
             return []

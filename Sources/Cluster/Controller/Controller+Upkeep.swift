@@ -6,9 +6,9 @@ extension Controller {
     /// The largest number of partitions that one call of `upkeep` changes. The next call goes on.
     static let maximumPartitionsPerUpkeep = 1_000
 
-    /// What the cluster needs although nobody has asked for it: leaders for partitions that have a candidate, completed
-    /// reassignments, more replicas for internal topics as brokers join, and preferred leaders. Empty if there is nothing to
-    /// do, and for a broker that is alone.
+    /// Background maintenance: leaders for partitions that have a candidate, completed reassignments, more replicas for
+    /// internal topics as brokers join, and preferred leaders. Empty if there is nothing to do, and for a broker that
+    /// is alone.
     ///
     /// - Parameter balancesLeaders: whether leaderships return to the preferred replicas now. Kafka does that every
     ///   `leader.imbalance.check.interval.seconds`. `auto.leader.rebalance.enable` can turn it off.
@@ -27,7 +27,7 @@ extension Controller {
         return ControllerResult(records: repairs.isEmpty ? growth : repairs, reply: ())
     }
 
-    /// Gives internal topics up to three replicas as brokers join, as long as nobody has chosen a replication factor.
+    /// Gives internal topics up to three replicas as brokers join, unless a replication factor was configured.
     private func internalReplicas() -> [MetadataRecord] {
         let active = image.brokers.values.count(where: \.isActive)
         guard active > 1 else { return [] }

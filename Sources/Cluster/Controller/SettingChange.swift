@@ -25,7 +25,7 @@ struct SettingChange {
         }
     }
 
-    /// Checks the changes of one resource, without a look at its settings.
+    /// Checks the changes of one resource, without reading its settings.
     static func check(_ changes: [SettingChange]) throws(ControllerError) {
         guard Set(changes.map { Name($0.name) }).count == changes.count else {
             throw ControllerError(.invalidRequest, "Error due to duplicate config keys")

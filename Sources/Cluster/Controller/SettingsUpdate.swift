@@ -4,7 +4,8 @@ import Metadata
 
 /// Changes of settings within one decision, with what follows from them for partitions.
 ///
-/// Every change of an existing resource's settings is made here, whoever asks for it. A resource is changed once in an update.
+/// Every change of an existing resource's settings is made here, whatever its origin. A resource is changed once in an
+/// update.
 struct SettingsUpdate {
     private let controller: Controller
     private var changes: [ConfigurationRecord] = []

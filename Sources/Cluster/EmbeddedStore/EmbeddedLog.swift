@@ -41,6 +41,8 @@ public final class EmbeddedLog: MetadataLog {
     }
 
     /// Writes a log that begins with an image, for `open`. Blocks until the disk has it. Replaces what an interrupted call has left.
+    ///
+    /// - Throws: if the log cannot be written or synced.
     public static func write(
         _ image: ClusterImage, to directory: String, on fileSystem: any FileSystem, now: Int64
     ) throws(StoreError) {

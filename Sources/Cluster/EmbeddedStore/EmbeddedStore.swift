@@ -41,6 +41,8 @@ package struct EmbeddedStore: Sendable {
 
     /// Begins a new controller epoch, which is on the disk when this returns. Appends of earlier epochs are refused
     /// from now on.
+    ///
+    /// - Throws: if the journal cannot be written, or the epochs are exhausted.
     package mutating func campaign(now: Int64) throws(StoreError) -> Int32 {
         guard controllerEpoch < Int32.max else { throw .fenced(currentEpoch: controllerEpoch) }
         if !PlantedBug.controllerEpochNotStored.isOn {
@@ -112,6 +114,8 @@ package struct EmbeddedStore: Sendable {
 
     /// Ends the journal with an empty frame. Without it, damage to the last record could look like a write that a power
     /// loss has cut short.
+    ///
+    /// - Throws: if the journal cannot be written.
     package mutating func close(now: Int64) throws(StoreError) {
         try write(JournalBatch(firstOffset: endOffset, controllerEpoch: controllerEpoch, time: now, records: []))
     }

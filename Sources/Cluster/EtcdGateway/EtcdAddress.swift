@@ -15,6 +15,7 @@ public struct EtcdAddress: Sendable, Equatable {
     /// The prefix of all keys of the cluster.
     public var prefix: String { "\(EtcdAddress.root)\(name)/" }
 
+    /// - Throws: if the text is not of the form `etcd://host:port,…/NAME`, or the same with `etcds://`.
     public init(_ text: String) throws(EtcdAddressError) {
         func error(_ reason: String) -> EtcdAddressError { EtcdAddressError(text: text, reason: reason) }
         usesTLS = text.hasPrefix("etcds://")

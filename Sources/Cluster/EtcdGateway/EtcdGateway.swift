@@ -120,7 +120,7 @@ public final class EtcdGateway: EtcdClient {
         return sent
     }
 
-    /// Asks the next endpoint from now on, unless an earlier failure has done that already.
+    /// Uses the next endpoint from now on, unless an earlier failure has done that already.
     private func leave(_ failed: Int) {
         if endpoint == failed { endpoint = (endpoint + 1) % settings.address.endpoints.count }
     }

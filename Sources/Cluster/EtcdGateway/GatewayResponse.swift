@@ -42,7 +42,7 @@ enum GatewayResponse {
         return EtcdResponse(revision: revision, conditionsHeld: json["succeeded"] == .bool(true), reads: reads)
     }
 
-    /// etcd 3.4 does not tell its quota; it is 2 GiB unless it is set.
+    /// etcd 3.4 does not report its quota; it is 2 GiB unless it is set.
     static func usage(_ json: JSON) throws(GatewayError) -> EtcdUsage {
         guard let size = json["dbSize"]?.integer else { throw unreadable("it has no size") }
         let alarms = (json["errors"]?.elements ?? []).compactMap(\.stringValue).flatMap { $0.split(separator: " ") }

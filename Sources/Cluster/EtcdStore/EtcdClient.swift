@@ -1,4 +1,5 @@
-/// What the metadata log asks of etcd. No call blocks. Each request is answered once, on the caller's thread.
+/// The etcd operations that the metadata log uses. No call blocks. Each request is answered once, on the caller's
+/// thread.
 public protocol EtcdClient: AnyObject {
     /// Carries out a transaction. One that only reads is answered with the newest state of the whole cluster.
     func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void)

@@ -5,7 +5,8 @@ import Metadata
 /// After several losses the broker puts the key `turn`. While the key exists, all others append urgent changes only. The
 /// key has a lease, in case that its broker goes away.
 final class FairnessLease {
-    /// The broker asks for its turn after this number of overtaken proposals in a row, but not before `patience` is over.
+    /// The broker requests the lease after this number of overtaken proposals in a row, but not before `minimumWait` is
+    /// over.
     static let losses = 5
     /// In milliseconds. In a crowd of near brokers each one loses some races in a row, but none loses for long.
     static let patience: Int64 = 500
@@ -46,7 +47,7 @@ final class FairnessLease {
     /// The lease may be over.
     func expire() { isOurs = false }
 
-    /// Asks for the turn if that is due, and then calls `then`.
+    /// Acquires the lease if that is due, and then calls `then`.
     func take(now: Int64, then: @escaping () -> Void) {
         guard lost >= FairnessLease.losses, now - waitingSince >= FairnessLease.patience, !isOurs else { return then() }
         client.etcd.makeLease(seconds: FairnessLease.seconds) { [self] result in

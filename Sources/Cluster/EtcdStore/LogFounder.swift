@@ -116,7 +116,7 @@ public final class LogFounder {
             [.put(key: keys.clusterID, value: clusterID), .put(key: keys.origin, value: origin)])
         client.run(transaction, attempts: attempts) { [self] result in
             if case .failure(let error) = result { return then(.unavailable(error)) }
-            // An earlier attempt may have succeeded without a response, or somebody else was faster.
+            // An earlier attempt may have succeeded without a response, or another broker was faster.
             look(attempts: attempts) { [origin] found in
                 switch found {
                 case .failure(let problem): then(problem)

@@ -117,7 +117,7 @@ final class LogReader {
         guard let view = view(response, behind: asked) else { return }
         guard view.head.endOffset >= asked.endOffset else { return doubt { $0.doubt(head: view.head, newest: newest) } }
         let taken = take(view.entries)
-        // Somebody who was told of the entries may have closed the log.
+        // A receiver of the entries may have closed the log.
         guard state == .looking else { return }
         switch taken {
         case .all where view.head.endOffset <= newest.endOffset: rest(view)

@@ -136,7 +136,7 @@ final class Proposer {
             _ = reader.take([proposal.entry])
             end(proposal.entry.id, .stored(proposal.entry.applied.position))
         } else if let view = reader.view(response, behind: proposal.predecessor) {
-            // If nobody was faster, another broker has its turn, or ours is over.
+            // If no other entry was written first, another broker holds the fairness lease, or ours has expired.
             if view.head == proposal.predecessor { turn.expire() }
             _ = reader.take(view.entries)
             settle(proposal.entry.id)
@@ -149,7 +149,7 @@ final class Proposer {
         reader.catchUp { [self] in
             guard let proposal = current, proposal.entry.id == id else { return }
             guard reader.newest == proposal.predecessor else {
-                // A snapshot has replaced the entry that would tell.
+                // A snapshot has replaced the entry that would show the outcome.
                 let reason = "it is unknown whether the change was stored"
                 return end(id, proposal.isUncertain ? .failed(reason) : .overtaken)
             }

@@ -24,7 +24,7 @@ final class SnapshotWriter {
     private let reader: LogReader
     private let compactsHistory: Bool
     private var uncovered: Uncovered?
-    /// Is told how the snapshot that is being written has ended.
+    /// Called with the outcome of the snapshot that is being written.
     private var completion: ((_ problem: String?) -> Void)?
     /// A little different for each broker, so that one of them writes before the others want to.
     private let threshold: Int

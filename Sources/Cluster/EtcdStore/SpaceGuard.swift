@@ -46,8 +46,8 @@ extension MetadataRecord {
         if case .producerIds = self { true } else { isUrgent }
     }
 
-    /// Whether the record keeps partitions available (registrations, fences, elections, changes of in-sync replicas), or
-    /// makes room.
+    /// Whether the record keeps partitions available (registrations, fences, elections, changes of in-sync replicas),
+    /// or frees space.
     var isUrgent: Bool {
         switch self {
         case .brokerRegistration, .brokerFencing, .brokerUnregistration, .partition, .leaderEpochRise, .topicRemoval:

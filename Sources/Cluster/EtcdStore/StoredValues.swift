@@ -24,6 +24,7 @@ extension AppliedEntry {
         StoredValue.encode { encode(into: &$0) }
     }
 
+    /// - Throws: if the bytes are not such a value in a known format.
     public init(_ bytes: [UInt8]) throws(StoredValueError) {
         self = try StoredValue.decode(bytes) { (cursor) throws(DecodeError) in try AppliedEntry(from: &cursor) }
     }

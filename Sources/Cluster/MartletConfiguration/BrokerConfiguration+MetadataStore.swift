@@ -44,6 +44,8 @@ extension BrokerConfiguration {
     }
 
     /// A store that `martlet.metadata.store` does not name, with the user and the files of this configuration.
+    ///
+    /// - Throws: if the address, or a setting that goes with it, is not valid.
     public func metadataStore(at address: String) throws(ConfigurationProblems) -> MetadataStore {
         var problems: [ConfigurationProblem] = []
         let store = MetadataStore(at: address, settings, &problems)

@@ -28,6 +28,8 @@ public enum ClientMetricsSettings {
     }
 
     /// Checks all settings of a subscription. The messages are Kafka's.
+    ///
+    /// - Throws: for the first unknown key or invalid value, in the order of names.
     public static func check(_ overrides: [String: String]) throws(Refusal) {
         for (name, text) in overrides.sorted(by: { $0.key < $1.key }) {
             guard let key = byName[name] else { throw .request("Unknown client metrics configuration: \(name)") }

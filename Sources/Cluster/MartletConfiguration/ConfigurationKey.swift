@@ -45,6 +45,8 @@ public struct ConfigurationKey: Sendable {
     public var isSensitive: Bool { type == .password }
 
     /// Parses and checks a value.
+    ///
+    /// - Throws: if the text is not of the key's type, or outside of its allowed values.
     public func parse(_ text: String) throws(InvalidConfigurationValue) -> ConfigurationValue {
         switch type.parse(text).flatMap({ allowed.check($0, of: name) }) {
         case .success(let value): return value

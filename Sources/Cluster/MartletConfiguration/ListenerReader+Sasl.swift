@@ -40,7 +40,7 @@ extension ListenerReader {
         return SaslSettings.Realm(provider: common)
     }
 
-    /// Who sets one of these believes that clients have to log in.
+    /// Rejects SASL settings if no listener uses SASL: they suggest that clients have to log in, when they do not.
     private mutating func refuseSaslWithoutListener(_ listeners: [Listener]) {
         for (name, setting) in settings.written.sorted(by: { $0.key < $1.key }) {
             guard let key = BrokerKeys.definition(name), setting.value != key.defaultValue, !setting.text.isEmpty,

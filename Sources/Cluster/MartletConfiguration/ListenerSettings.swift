@@ -30,7 +30,7 @@ public struct ListenerSettings: Sendable {
 }
 
 extension BrokerSettings {
-    /// Whether each client of a listener has to prove who it is.
+    /// Whether each client of a listener has to authenticate.
     public func authenticates(on listener: Listener) -> Bool {
         listener.securityProtocol.usesSASL
             || listener.securityProtocol == .tls && tlsLookup(for: listener)("ssl.client.auth") == "required"

@@ -10,6 +10,7 @@ extension LiveSettings {
     /// - Parameters:
     ///   - texts: all settings of this scope after the change.
     ///   - isForAllBrokers: whether the settings are for all brokers, not for this one.
+    /// - Throws: if a key cannot be changed at run time or in this scope, or a value is not valid.
     public func check(_ texts: [String: String], isForAllBrokers: Bool) throws(SettingRefusal) {
         let names = texts.keys.sorted()
         try refuse(

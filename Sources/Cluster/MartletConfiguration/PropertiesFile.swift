@@ -14,6 +14,7 @@ public struct PropertiesFile: Sendable, Equatable {
 
     public let entries: [Entry]
 
+    /// - Throws: if the text has a malformed escape sequence.
     public init(_ text: String) throws(InvalidEscape) {
         var entries: [Entry] = []
         var lines = PropertiesFile.LogicalLines(text)

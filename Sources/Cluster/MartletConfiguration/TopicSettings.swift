@@ -89,6 +89,8 @@ extension TopicSettings {
     }
 
     /// Checks that the defaults of topics do not contradict each other.
+    ///
+    /// - Throws: if the least compaction lag is above the greatest, or remote storage is enabled.
     public func checkDefaults() throws(Refusal) { try checkTogether(defaults()) }
 
     private func checkTogether(_ topic: TopicConfiguration) throws(Refusal) {

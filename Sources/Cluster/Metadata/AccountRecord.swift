@@ -1,7 +1,7 @@
 import Bytes
 import SASL
 
-/// A change of who may log in.
+/// A change of the credentials with which users log in.
 public enum AccountRecord: Sendable, Equatable, CustomStringConvertible {
     /// Comes with the first user; see `Accounts.secret`.
     case secret([UInt8])

@@ -64,6 +64,8 @@ public struct ClusterDelta: Sendable {
     }
 
     /// Applies the record at a position of the metadata log.
+    ///
+    /// - Throws: if the record does not fit the image.
     public mutating func replay(
         _ record: MetadataRecord, at position: MetadataPosition
     ) throws(MetadataReplayError) {
@@ -72,6 +74,8 @@ public struct ClusterDelta: Sendable {
     }
 
     /// Applies the next batch of the metadata log.
+    ///
+    /// - Throws: if the batch does not follow the image without a gap, or a record does not fit the image.
     public mutating func replay(_ batch: MetadataBatch) throws(MetadataReplayError) {
         let expected = image.position.offset + 1
         guard batch.firstOffset == expected else {
@@ -214,6 +218,8 @@ extension ClusterDelta {
     }
 
     /// The change from an image to a snapshot. Everything that the snapshot does not have was removed.
+    ///
+    /// - Throws: if a record of the snapshot does not fit those before it.
     public init(
         base: ClusterImage, snapshot: MetadataSnapshot
     ) throws(MetadataReplayError) {

@@ -66,8 +66,8 @@ public struct ClusterImage: Sendable, Equatable {
 
     public var hasEligibleReplicas: Bool { (features[ClusterImage.eligibleReplicasFeature] ?? 0) > 0 }
 
-    /// The broker that does what nobody asks for, and that clients take for the controller: the one with the lowest id among
-    /// those that are not fenced. `none` if all are fenced.
+    /// The broker that runs background maintenance, and that clients take for the controller: the one with the lowest
+    /// id among those that are not fenced. `none` if all are fenced.
     public var controllerID: NodeID { brokers.values.filter { !$0.isFenced }.map(\.id).min() ?? .none }
 
     /// Whether a broker is registered, and neither fenced nor stopping.

@@ -106,6 +106,8 @@ extension MetadataRecord {
     }
 
     /// Reads a record from its type, version and fields, without any other bytes.
+    ///
+    /// - Throws: if the type or version is unknown, or the bytes are not exactly one record.
     public init(_ bytes: UnsafeRawBufferPointer) throws(MetadataRecordError) {
         var cursor = ByteCursor(bytes)
         let type: UInt16
@@ -120,6 +122,8 @@ extension MetadataRecord {
     }
 
     /// Reads a record from the bytes of its fields.
+    ///
+    /// - Throws: if the type or version is unknown, or the bytes are not exactly one record.
     public init(type: UInt16, version: UInt8, fields: UnsafeRawBufferPointer) throws(MetadataRecordError) {
         guard let known = RecordType(rawValue: type) else { throw .unknownType(type) }
         guard version <= known.newestVersion else { throw .unknownVersion(type: type, version: version) }

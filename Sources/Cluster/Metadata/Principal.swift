@@ -1,6 +1,6 @@
 public import Bytes
 
-/// Somebody to whom rights are given: a type and a name, as in Kafka.
+/// An identity to which rights are granted: a type and a name, as in Kafka.
 public struct Principal: Hashable, Sendable, CustomStringConvertible {
     public let type: Name
     public let name: Name

@@ -39,7 +39,7 @@ public protocol CoordinatorMachine {
     associatedtype Record: CoordinatorRecord
     /// Identifies a deadline. Setting the same timer again moves its deadline.
     associatedtype Timer: Hashable
-    /// Identifies a write whose outcome the machine is told, by `ended`.
+    /// Identifies a write whose outcome is reported to the machine, by `ended`.
     associatedtype Note
 
     /// Whether the machine limits the size of its records by itself, because some of them must never be refused.

@@ -2,7 +2,7 @@ public import Bytes
 public import Files
 public import LogStorage
 
-/// The owner of a log whose writes and syncs the scheduler runs. It is told how each of them ended.
+/// The owner of a log whose writes and syncs the scheduler runs. It is notified of the outcome of each.
 public protocol DiskClient: AnyObject {
     var log: Log { get }
     /// The index of the log directory that holds the log.

@@ -31,7 +31,7 @@ public final class DiskScheduler {
     private var closing: Closing?
     /// Whether `close` was called. Nobody may change the files of a log any more.
     public private(set) var isClosed = false
-    /// Clients whose files somebody else is changing.
+    /// Clients whose files are being changed outside of the scheduler.
     private var held: Set<ObjectIdentifier> = []
     /// Bytes of batches that were copied because they could not be written in their tick. They count against the
     /// shard's memory until they are written.
@@ -239,7 +239,8 @@ public final class DiskScheduler {
 
     // MARK: Changes by others
 
-    /// The client's files are about to be changed by somebody else: until `release` it is not retired, and the scheduler is not idle.
+    /// The client's files are about to be changed outside of the scheduler: until `release` it is not retired, and the
+    /// scheduler is not idle.
     public func hold(_ client: any DiskClient) { held.insert(ObjectIdentifier(client)) }
 
     public func release(_ client: any DiskClient) {

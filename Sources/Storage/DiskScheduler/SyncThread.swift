@@ -36,6 +36,7 @@ public struct SyncThread: Sendable {
     /// Starts the thread for the directory with this index.
     ///
     /// - Parameter volume: the file system that holds the directory. It must have been opened before the first write.
+    /// - Throws: if the thread or its event loop cannot be created.
     public init(directory index: Int, on volume: any Volume) throws(SystemError) {
         (handle, mailbox) = try EventLoop.start(name: "sync-\(index)", receiving: SyncMessage.self) { loop, inbox in
             let rounds = SyncLoop(loop, directory: index, on: volume)

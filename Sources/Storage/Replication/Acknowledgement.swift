@@ -36,7 +36,7 @@ public struct Acknowledgement: Sendable {
 
 /// Why a partition accepts no writes.
 public enum StorageFailure: Sendable, Equatable {
-    /// There is no room on the disk. Writes succeed again once there is.
+    /// The disk is full. Writes succeed again once there is space.
     case outOfSpace
     /// A write or a sync failed. The log directory accepts no more writes until a restart has recovered it.
     case fenced

@@ -22,7 +22,7 @@ public struct FollowerProgress: Sendable, Equatable {
         caughtUpAt = now
     }
 
-    /// The follower asks for the records from `offset` on: it has all before.
+    /// The follower fetches the records from `offset` on: it has all before.
     mutating func fetched(
         from offset: Int64, logStartOffset: Int64, _ epoch: BrokerEpoch, logEndOffset: Int64, now: Int64
     ) {

@@ -95,8 +95,8 @@ public struct LeaderRole: Sendable {
 
     func contains(_ node: NodeID) -> Bool { followers.contains { $0.node == node } }
 
-    /// A follower asks for the records from `offset` on, which is not above the end of the leader's log. Its log was found to
-    /// agree with the leader's.
+    /// A follower fetches the records from `offset` on, which is not above the end of the leader's log. Its log was
+    /// found to agree with the leader's.
     ///
     /// - Parameter logStartOffset: where the follower's log starts.
     mutating func fetched(
@@ -151,7 +151,7 @@ public struct LeaderRole: Sendable {
         isActive: (NodeID, BrokerEpoch) -> Bool
     ) -> [(node: NodeID, epoch: BrokerEpoch)]? {
         var wanted: [(node: NodeID, epoch: BrokerEpoch)] = [(node, .unknown)]
-        // A proposal whose outcome is unknown is followed by another one, whose outcome tells.
+        // A proposal with an unknown outcome is followed by another one, which settles it.
         var hasChanged = !joining.isEmpty
         for place in followers.indices {
             followers[place].look(logEndOffset: logEndOffset, now: now)

@@ -28,7 +28,7 @@ public final class Partition {
 
     /// Set while `role` is `leader`.
     public private(set) var leadership: LeaderRole?
-    /// The leader's offsets, as it told them to this follower.
+    /// The leader's offsets, from its last responses to this follower.
     private var ofLeader: (highWatermark: Int64, logStartOffset: Int64) = (0, 0)
     private var waiters = CommitWaiters()
     /// Consumers, which read up to the high watermark.
@@ -59,7 +59,7 @@ public final class Partition {
 
     // MARK: Roles
 
-    /// Takes up what the metadata says. Older states than the present one are ignored.
+    /// Applies the role and epochs from the metadata. Older states than the present one are ignored.
     ///
     /// - Parameter now: milliseconds of a monotonic clock.
     public func take(
@@ -106,7 +106,7 @@ public final class Partition {
         return brokers.isDisjoint(with: others)
     }
 
-    /// Notes a batch that the log has staged. `token` is told when the batch is stored as `level` demands.
+    /// Notes a batch that the log has staged. `token` is acknowledged when the batch is stored as `level` demands.
     public func appended(endOffset: Int64, bytes: Int, token: AcknowledgementToken?, level: CommitLevel = .allInSync) {
         precondition(endOffset <= log.logEndOffset, "a batch is in the log before it is waited for")
         waiters.appended(endOffset: endOffset, bytes: bytes, highWatermark: highWatermark)
@@ -121,7 +121,8 @@ public final class Partition {
 
     public func isFollowed(by node: NodeID) -> Bool { leadership?.contains(node) ?? false }
 
-    /// A follower whose log agrees with this one asks for the records from `offset` on, so that it has all before durably.
+    /// A follower whose log agrees with this one fetches the records from `offset` on, so that it has all before
+    /// durably.
     ///
     /// - Parameter logStartOffset: where the follower's log starts.
     public func followerFetched(
@@ -163,7 +164,7 @@ public final class Partition {
 
     // MARK: The follower
 
-    /// The leader has told its high watermark, and where its log starts.
+    /// Applies the high watermark and the log start offset from a response of the leader.
     public func leaderTold(highWatermark: Int64, logStartOffset: Int64, into acknowledgements: inout [Acknowledgement])
     {
         ofLeader.highWatermark = max(ofLeader.highWatermark, highWatermark)
@@ -171,8 +172,8 @@ public final class Partition {
         advance(into: &acknowledgements)
     }
 
-    /// The offset before which this follower has to delete its records. It reaches the start of the leader's log when the high
-    /// watermark does, which may be long after the leader has told both.
+    /// The offset before which this follower has to delete its records. It reaches the start of the leader's log when
+    /// the high watermark does, which may be long after the leader has reported both.
     public var followedLogStartOffset: Int64 { min(ofLeader.logStartOffset, highWatermark) }
 
     /// Whether the leader has committed records that this follower lacks.
@@ -211,7 +212,7 @@ public final class Partition {
         // The sizes of batches that this broker has not appended as a leader are not known, nor those that a marker
         // makes stable.
         consumers.moved(to: target, bytes: bytes > 0 && !hasEndedTransaction ? bytes : .max)
-        // Followers hear of it with their next response, and need not be answered at once.
+        // Followers learn the high watermark with their next response, which need not be sent at once.
         followers.moved(to: log.writtenOffset, bytes: 0)
     }
 
@@ -231,7 +232,7 @@ public final class Partition {
         waiters.failAll(failure, into: &acknowledgements)
     }
 
-    /// Closes the partition: waiting requests fail, and subscribers are told for the last time.
+    /// Closes the partition: waiting requests fail, and subscribers are notified for the last time.
     public func close(into acknowledgements: inout [Acknowledgement]) {
         fail(.closed, into: &acknowledgements)
         consumers.endAll()

@@ -15,7 +15,7 @@ public final class PartitionFeed {
         for subscriber in subscribers.members { subscriber.partitionMoved(bytes: bytes) }
     }
 
-    /// Tells all subscribers to ask again, and forgets them.
+    /// Notifies all subscribers that they have to fetch again, and removes them.
     func endAll() {
         let told = subscribers.members
         subscribers.removeAll()

@@ -1,4 +1,5 @@
-/// An object that is told when a partition has more to read, or was closed. All calls come on the partition's shard.
+/// An object that is notified when a partition has more to read, or was closed. All calls come on the partition's
+/// shard.
 public protocol PartitionSubscriber: AnyObject {
     /// The subscriber's index in the one list that holds it. Only that list changes it.
     var subscriberPlace: Int { get set }

@@ -40,6 +40,7 @@ public struct BrokerExport: Sendable, Equatable {
         }
     }
 
+    /// - Throws: if the bytes are damaged, or not an export in a known format.
     public init(_ bytes: [UInt8]) throws(StoredValueError) {
         let (export, copy) = try StoredFile.decode(bytes, BrokerExport.signature) {
             (cursor) throws(DecodeError) -> (BrokerExport, [UInt8]) in

@@ -1,7 +1,7 @@
 import Bytes
 import Metadata
 
-/// Who has a copy of the metadata.
+/// A holder of a copy of the metadata.
 public enum CopyHolder: Hashable, Sendable, CustomStringConvertible {
     case etcd
     case broker(NodeID)
@@ -49,6 +49,7 @@ public struct CopyComparison: Sendable {
     let isChosen: Bool
 
     /// - Parameter chosen: whose copy is to be recovered; nil for the newest one.
+    /// - Throws: if the identities of the exports and etcd conflict, or the chosen holder has no copy.
     public init(_ exports: [BrokerExport], _ etcd: EtcdContents, from chosen: CopyHolder?) throws(RecoveryRefusal) {
         try CopyComparison.checkIdentities(exports, etcd)
         var found: [(holder: CopyHolder, newest: AppliedEntry, copy: MetadataCopy?)] = [

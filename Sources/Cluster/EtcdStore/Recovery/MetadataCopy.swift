@@ -55,6 +55,7 @@ extension MetadataCopy {
         }
     }
 
+    /// - Throws: if the bytes are damaged, or not a copy of the metadata in a known format.
     public init(_ bytes: [UInt8]) throws(StoredValueError) {
         let fields = try StoredFile.decode(bytes, MetadataCopy.signature) { (cursor) throws(DecodeError) in
             (

@@ -42,6 +42,7 @@ public struct RecoveryPlan: Sendable {
     }
 
     /// - Parameter acceptedMissing: the brokers of which anything may be missing.
+    /// - Throws: if a recovery is not needed or not safe, as when a broker is missing or the copies have diverged.
     public init(_ comparison: CopyComparison, acceptedMissing: Set<NodeID>) throws(RecoveryRefusal) {
         let missing = comparison.missing.map(\.broker).filter { !acceptedMissing.contains($0) }
         guard missing.isEmpty else { throw .missing(missing) }

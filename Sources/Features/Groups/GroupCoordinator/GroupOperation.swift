@@ -50,7 +50,7 @@ public enum GroupOperation: Sendable {
     case deleteGroup(String)
     /// Asks for the recent events of a group, and for the members that it waits for.
     case explainGroup(String)
-    /// A request that was refused without a look at its group. The group remembers the refusal, and its reply is sent.
+    /// A request that was refused without reading its group. The group remembers the refusal, and its reply is sent.
     case refused(GroupRefusal)
 
     /// New metadata, in order. It gets no reply.

@@ -18,6 +18,7 @@ public enum GroupRecord: CoordinatorRecord {
 
     // MARK: Writing
 
+    /// - Throws: if a field is too long for its format.
     public func encode() throws(EncodeError) -> (key: [UInt8], value: [UInt8]?) {
         switch self {
         case .offset(let key, let value):
@@ -66,6 +67,7 @@ public enum GroupRecord: CoordinatorRecord {
 
     // MARK: Reading
 
+    /// - Throws: if the key or the value is malformed.
     public static func decode(key: ByteCursor, value: ByteCursor?) throws(DecodeError) -> GroupRecord? {
         var key = key
         let type = try key.int16()

@@ -36,14 +36,14 @@ extension ConsumerGroupHeartbeatRequest {
     var instance: Name? { instanceId.map { Name($0) } }
 }
 
-/// Who commits offsets.
+/// The sender of an offset commit.
 enum Committer: Equatable {
     /// By OffsetCommit of this version.
     case consumer(version: Int16)
     /// By TxnOffsetCommit, on behalf of a member or of none.
     case producer
 
-    /// Whether the committer knows the errors of KIP-848. Others are told ILLEGAL_GENERATION instead.
+    /// Whether the committer knows the errors of KIP-848. Others get ILLEGAL_GENERATION instead.
     var knowsMemberEpochs: Bool { if case .consumer(9...) = self { true } else { false } }
 }
 

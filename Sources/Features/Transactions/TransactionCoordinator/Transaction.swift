@@ -80,7 +80,7 @@ public struct Transaction: Sendable, Equatable {
 
     var areEpochsExhausted: Bool { producer.epoch >= Transaction.lastEpoch }
 
-    /// Who writes the next transaction.
+    /// The producer id and epoch of the next transaction.
     var nextProducer: ProducerIDAndEpoch { nextProducerID.map { ProducerIDAndEpoch(id: $0, epoch: 0) } ?? producer }
 
     /// Whether the present producer has come from this one by one step.

@@ -66,7 +66,7 @@ public enum TransactionReply: Sendable, Equatable {
     public var producer: ProducerIDAndEpoch { if case .accepted(let producer) = self { producer } else { .unknown } }
 }
 
-/// What the machine tells its owner. The owner must not call the machine before that call has returned.
+/// An event that the machine reports to its owner. The owner must not call the machine before that call has returned.
 public enum TransactionEvent: Sendable {
     /// The outcome of a transaction is stored. `markersWritten` must follow.
     case markersDue(Name, Transaction)

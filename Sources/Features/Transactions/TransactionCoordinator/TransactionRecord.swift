@@ -9,6 +9,7 @@ public struct TransactionRecord: CoordinatorRecord {
     /// nil deletes the transactional id.
     public let transaction: Transaction?
 
+    /// - Throws: if a field is too long for its format.
     public func encode() throws(EncodeError) -> (key: [UInt8], value: [UInt8]?) {
         var key = TransactionLogKey()
         key.transactionalId = id.text
@@ -18,6 +19,7 @@ public struct TransactionRecord: CoordinatorRecord {
         )
     }
 
+    /// - Throws: if the key or the value is malformed.
     public static func decode(key: ByteCursor, value: ByteCursor?) throws(DecodeError) -> TransactionRecord? {
         var key = key
         guard try key.int16() == TransactionLogKey.recordType else { return nil }

@@ -19,6 +19,7 @@ public struct Compaction: Sendable {
     /// The end of the last segment.
     var upTo: Int64 { segments.last?.nextOffset ?? firstDirtyOffset }
 
+    /// - Throws: if the host cancels the compaction, a batch is damaged, or a file operation fails.
     public func run(
         _ options: CompactionOptions, _ host: some CompactionHost
     ) throws(CompactionError) -> CompactionResult {

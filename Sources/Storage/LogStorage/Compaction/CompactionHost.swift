@@ -1,7 +1,7 @@
 import Files
 
-/// What a compaction asks of the owner of the log, on the thread that compacts. The log itself is never touched on that
-/// thread.
+/// The callbacks from a compaction to the owner of the log, on the thread that compacts. The log itself is never
+/// touched on that thread.
 public protocol CompactionHost {
     /// Reports bytes that were read or written. May block to limit the rate. Returns false to end the compaction.
     func advanced(by bytes: Int) -> Bool

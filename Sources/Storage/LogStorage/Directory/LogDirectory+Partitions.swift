@@ -25,6 +25,8 @@ extension LogDirectory {
     public func path(of partition: TopicPartition) -> String { "\(path)/\(partition)" }
 
     /// Reads what is in the directory.
+    ///
+    /// - Throws: if the directory, or the metadata file of a partition, cannot be read.
     public func partitions() throws(FileError) -> FoundPartitions {
         var found = FoundPartitions()
         for name in try fileSystem.list(path) {
@@ -52,12 +54,16 @@ extension LogDirectory {
     }
 
     /// The topic id in the partition's directory; nil if there is no such directory, or no id that can be read.
+    ///
+    /// - Throws: if the metadata file exists and cannot be read.
     public func topicID(of partition: TopicPartition) throws(FileError) -> UUID? {
         let metadata = try fileSystem.readAll("\(path(of: partition))/\(LogFiles.partitionMetadata)")
         return PartitionMetadata.decode(metadata ?? [])
     }
 
     /// Makes the directory of a new partition; durable on return. It may be there already, as after a crash.
+    ///
+    /// - Throws: if the directory or its metadata file cannot be created or synced.
     public func createPartition(_ partition: TopicPartition, topicID: UUID) throws(FileError) -> String {
         let directory = path(of: partition)
         try fileSystem.createDirectory(directory)
@@ -72,6 +78,7 @@ extension LogDirectory {
     /// then removes the returned path at any time.
     ///
     /// - Parameter token: must be unique among all deletions.
+    /// - Throws: if the rename or the sync fails.
     public func deletePartition(_ partition: TopicPartition, token: UUID) throws(FileError) -> String {
         let target = try renameDeleted(partition, token: token)
         try syncNames()
@@ -79,6 +86,8 @@ extension LogDirectory {
     }
 
     /// The same for one of many partitions: durable only after `syncNames`.
+    ///
+    /// - Throws: if the rename fails.
     public func renameDeleted(_ partition: TopicPartition, token: UUID) throws(FileError) -> String {
         let target = temporaryPath(partition, token, LogFiles.deletedDirectorySuffix)
         try fileSystem.rename(path(of: partition), to: target)
@@ -86,10 +95,14 @@ extension LogDirectory {
     }
 
     /// Makes the names of all partitions' directories durable.
+    ///
+    /// - Throws: if the sync fails.
     public func syncNames() throws(FileError) { try fileSystem.syncDirectory(path) }
 
     /// Removes a partition's directory under its own name. The file with the topic id goes last, so that the rest is
     /// never taken for a partition of another topic.
+    ///
+    /// - Throws: if a file cannot be removed, or a sync fails.
     public func removePartition(_ partition: TopicPartition) throws(FileError) {
         let directory = path(of: partition)
         for name in try fileSystem.list(directory) where name != LogFiles.partitionMetadata {
@@ -108,6 +121,8 @@ extension LogDirectory {
     }
 
     /// Gives a partition that was copied into `futurePath` its own name; durable on return.
+    ///
+    /// - Throws: if the rename or the sync fails.
     public func adopt(_ future: String, as partition: TopicPartition) throws(FileError) {
         try fileSystem.rename(future, to: path(of: partition))
         try fileSystem.syncDirectory(path)
@@ -119,6 +134,7 @@ extension LogDirectory {
         return "\(path)/\(topic)-\(partition.partition).\(hex(token.high))\(hex(token.low))\(suffix)"
     }
 
+    /// - Throws: if a file cannot be removed.
     public func removeDeleted(_ directory: String) throws(FileError) { try fileSystem.removeDirectory(directory) }
 
     private func hex(_ value: UInt64) -> String {

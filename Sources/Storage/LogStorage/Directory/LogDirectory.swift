@@ -30,6 +30,7 @@ public struct LogDirectory: Sendable {
     ///   - clusterID: nil if any cluster will do.
     ///   - nodeID: nil if any node will do; only for a directory that is not new.
     ///   - newID: the id for a directory that has none.
+    /// - Throws: if the directory is in use, belongs to another cluster, node or program, or cannot be read.
     public static func open(
         _ path: String, _ fileSystem: any FileSystem, clusterID: String?, nodeID: Int32?, newID: UUID
     ) throws(LogDirectoryError) -> LogDirectory {
@@ -68,6 +69,7 @@ public struct LogDirectory: Sendable {
     /// the next stop. To be called before anything else in the directory is changed.
     ///
     /// - Parameter newClusterID: the id for a new directory that was opened without one.
+    /// - Throws: if a file cannot be written, removed or synced.
     public func takeOver(newClusterID: String? = nil) throws(FileError) {
         if isNew {
             guard let clusterID = clusterID ?? newClusterID else {
@@ -97,6 +99,8 @@ public struct LogDirectory: Sendable {
     }
 
     /// Notes that all logs were closed and synced: the next start need not check them. The last thing before `release`.
+    ///
+    /// - Throws: if the marker cannot be written or synced.
     public func markCleanShutdown(brokerEpoch: Int64) throws(FileError) {
         try fileSystem.replace(
             "\(path)/\(LogDirectory.cleanShutdown)", with: Array(#"{"version":0,"brokerEpoch":\#(brokerEpoch)}"#.utf8),

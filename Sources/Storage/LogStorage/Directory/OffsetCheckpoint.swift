@@ -16,6 +16,8 @@ public enum OffsetCheckpoint: String, Sendable, CaseIterable {
     static let offsetLimit: Int64 = 1 << 62
 
     /// Empty if there is no such file; nil if its content is not a whole checkpoint, or has an offset that no log can have.
+    ///
+    /// - Throws: if the file exists and cannot be read.
     public func read(
         in directory: String, _ fileSystem: any FileSystem
     ) throws(FileError) -> [TopicPartition: Int64]? {
@@ -32,12 +34,16 @@ public enum OffsetCheckpoint: String, Sendable, CaseIterable {
     }
 
     /// Whether the file is there.
+    ///
+    /// - Throws: if the file's status cannot be read.
     public func exists(in directory: String, _ fileSystem: any FileSystem) throws(FileError) -> Bool {
         try fileSystem.status("\(directory)/\(rawValue)") != nil
     }
 
     /// Replaces the file as a whole. Durable on return when `sync`; otherwise a power loss may leave the old content, or
     /// none. The log start checkpoint is not lost that way: what it says cannot be found out again.
+    ///
+    /// - Throws: if the file cannot be written or synced.
     public func write(
         _ offsets: [TopicPartition: Int64], in directory: String, _ fileSystem: any FileSystem, sync: Bool
     ) throws(FileError) {

@@ -55,6 +55,8 @@ enum TextCheckpoint {
 extension FileSystem {
     /// Replaces a small file as a whole: a reader sees the old or the new content. Durable on return when `sync`, but for
     /// the name, which needs its directory synced.
+    ///
+    /// - Throws: if the temporary file cannot be written, synced or renamed.
     package func replace(_ path: String, with bytes: [UInt8], sync: Bool) throws(FileError) {
         let temporary = path + LogFiles.temporarySuffix
         let file = try open(temporary, .replace)
@@ -64,6 +66,8 @@ extension FileSystem {
     }
 
     /// As `replace` with a sync, for content that only the owner of the file may read. A failure leaves nothing of it behind.
+    ///
+    /// - Throws: if the temporary file cannot be written, synced or renamed.
     package func replacePrivate(_ path: String, with bytes: [UInt8]) throws(FileError) {
         let temporary = path + LogFiles.temporarySuffix
         try removeIfPresent(temporary)
@@ -79,6 +83,8 @@ extension FileSystem {
     }
 
     /// Removes a file of `replacePrivate`, and what a crash has left of its next content.
+    ///
+    /// - Throws: if a file exists and cannot be removed.
     package func removePrivate(_ path: String) throws(FileError) {
         try removeIfPresent(path + LogFiles.temporarySuffix)
         try removeIfPresent(path)
@@ -86,6 +92,8 @@ extension FileSystem {
 
     /// As `replace`; false, with the old content in place, where the disk has no room for the new one, or the process no
     /// descriptor.
+    ///
+    /// - Throws: for any other error of `replace`.
     package func replaceIfRoom(_ path: String, with bytes: [UInt8], sync: Bool) throws(FileError) -> Bool {
         do {
             try replace(path, with: bytes, sync: sync)

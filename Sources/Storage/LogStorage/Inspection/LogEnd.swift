@@ -17,6 +17,7 @@ public struct LogEnd: Sendable {
     ///
     /// - Parameter recoveryPoint: the offset up to which the log is known to be durable; nil if no checkpoint tells. Damage below
     ///   it is skipped; damage behind it ends the log.
+    /// - Throws: if the directory or a file cannot be read.
     public init(of directory: String, recoveryPoint: Int64?, _ fileSystem: any FileSystem) throws(FileError) {
         let names = try fileSystem.list(directory)
         if let restart = names.compactMap(LogFiles.restartOffset).last {

@@ -16,6 +16,7 @@ public struct LogFileReader: ~Copyable {
     /// Where the next batch begins.
     public private(set) var position: Int64 = 0
 
+    /// - Throws: if the file cannot be opened.
     public init(_ path: String, _ fileSystem: any FileSystem) throws(FileError) {
         let file = try fileSystem.open(path, .read)
         end = try file.size()
@@ -25,6 +26,8 @@ public struct LogFileReader: ~Copyable {
 
     /// The next batch, valid until the next call; nil at the end, and also if no whole batch follows, when `remaining`
     /// is above 0.
+    ///
+    /// - Throws: if the file cannot be read.
     public mutating func next() throws(FileError) -> RecordBatchView? {
         guard remaining >= RecordBatchHeader.size else { return nil }
         var bytes = try load(RecordBatchHeader.size)

@@ -40,6 +40,8 @@ public struct LogVerifier {
 
     /// The directories of partitions in `directory`, sorted, or itself where it is one; nil where it is neither a log
     /// directory nor one of a partition. Those of deleted partitions and of moves that are under way are left out.
+    ///
+    /// - Throws: if the directory cannot be read.
     public func partitionDirectories(in directory: String) throws(FileError) -> [String]? {
         if try !segmentOffsets(in: directory).isEmpty { return [directory] }
         var found: [String] = []
@@ -55,11 +57,15 @@ public struct LogVerifier {
     }
 
     /// The log files of a partition's directory, in the order of their offsets.
+    ///
+    /// - Throws: if the directory cannot be read.
     public func logFiles(in partition: String) throws(FileError) -> [String] {
         try segmentOffsets(in: partition).map { LogFiles.path(partition, $0, .log) }
     }
 
     /// Reads all of a partition's directory.
+    ///
+    /// - Throws: if a file cannot be read. Damage is reported in the result.
     public func verify(partition directory: String) throws(FileError) -> LogVerification {
         var result = LogVerification()
         let offsets = try segmentOffsets(in: directory)

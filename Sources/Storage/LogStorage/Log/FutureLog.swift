@@ -35,6 +35,7 @@ public struct FutureLog: Sendable {
     /// Copies batches up to the position, or until `limit` bytes were copied.
     ///
     /// - Returns: the number of bytes copied.
+    /// - Throws: if the source cannot be read, or the copy cannot be written.
     public mutating func pass(to position: Position, atMost limit: Int64 = .max) throws(FileError) -> Int64 {
         try fileSystem.createDirectory(directory)
         let before = bytes
@@ -73,6 +74,8 @@ public struct FutureLog: Sendable {
     }
 
     /// Copies the rest of a log that is closed, and makes the copy durable.
+    ///
+    /// - Throws: if the source cannot be read, or the copy cannot be written or synced.
     public mutating func finish() throws(FileError) {
         try fileSystem.createDirectory(directory)
         let segments = try segmentNames()
@@ -92,6 +95,8 @@ public struct FutureLog: Sendable {
     }
 
     /// Removes what was copied.
+    ///
+    /// - Throws: if a file cannot be removed.
     public func abandon() throws(FileError) {
         if try fileSystem.status(directory) != nil { try fileSystem.removeDirectory(directory) }
     }

@@ -10,7 +10,7 @@ public enum DeletionReason: Sendable, Equatable {
     case startOffset
 }
 
-/// What a look at a log's retention may let go.
+/// Which segments a retention check may delete.
 public enum RetentionScope: Sendable {
     /// Segments whose records all lie before the log's start.
     case deletedRecords
@@ -48,6 +48,8 @@ public struct SegmentDeletion: Sendable {
     /// Some small files have to be written first. If the disk has no room for them, the room that the segments have
     /// reserved is released, and then their offset and time indexes are removed, which recovery can rebuild. If that is
     /// not enough this throws before any segment is renamed, and it can be tried again.
+    ///
+    /// - Throws: if a file cannot be written, renamed or synced.
     public func rename() throws(FileError) {
         do throws(FileError) {
             try prepare()
@@ -81,7 +83,7 @@ public struct SegmentDeletion: Sendable {
         }
     }
 
-    /// Makes the snapshot at the new first segment durable: without the deleted segments, nothing else tells their
+    /// Makes the snapshot at the new first segment durable: without the deleted segments, nothing else records their
     /// producers.
     private func keepProducers() throws(FileError) {
         let path = place.path(firstSegment, .snapshot)
@@ -101,6 +103,7 @@ public struct SegmentDeletion: Sendable {
         }
     }
 
+    /// - Throws: if a file cannot be removed.
     public func remove() throws(FileError) {
         for path in segments.flatMap(paths) + snapshotPaths {
             try place.fileSystem.removeIfPresent(path + LogFiles.deletedSuffix)
@@ -210,7 +213,7 @@ extension Log {
         return true
     }
 
-    /// The start of the log as its files tell it. Any other start must be in the directory's log start checkpoint.
+    /// The start of the log according to its files. Any other start must be in the directory's log start checkpoint.
     public var firstSegmentOffset: Int64 { segments.segments[0].baseOffset }
 }
 

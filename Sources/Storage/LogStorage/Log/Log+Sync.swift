@@ -73,6 +73,8 @@ extension Log {
     }
 
     /// Performs the sync that is due on the calling thread.
+    ///
+    /// - Throws: if the sync fails. The log is fenced then.
     public func syncDue(now: Int64) throws(FileError) {
         guard let sync = takeSync(now: now) else { return }
         do {

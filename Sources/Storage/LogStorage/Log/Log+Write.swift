@@ -18,10 +18,12 @@ public struct LogWrite {
 
     /// Performs the write. After an error the file has its old length, so that no part of the write remains. If it
     /// cannot be cut back, the error of the cut is thrown.
+    ///
+    /// - Throws: if the batches or the index entries cannot be written.
     public func perform() throws(FileError) {
         do {
             if let allocation {
-                // If no room can be reserved, the write itself may still succeed or tell the error.
+                // If the space cannot be reserved, the write itself may still succeed or report the error.
                 try? file.allocate(at: allocation.lowerBound, count: Int64(allocation.count))
             }
             try file.writeAll(pieces, at: position)
@@ -62,6 +64,8 @@ public struct OwnedLogWrite: Sendable {
     }
 
     /// As `LogWrite.perform`.
+    ///
+    /// - Throws: if the batches or the index entries cannot be written.
     public func perform() throws(FileError) {
         // The pieces point into the buffers, which `self` keeps alive.
         let pieces = buffers.map { buffer in buffer.withUnsafeBytes { $0 } }
@@ -92,6 +96,8 @@ extension Log {
 
     /// The next write; nil if there is none or one is under way. `writeCompleted` or `writeFailed` must follow, also
     /// when this call itself throws.
+    ///
+    /// - Throws: if a file cannot be opened or created, or the directory cannot be synced.
     public func takeWrite() throws(FileError) -> LogWrite? {
         guard !isWriteInFlight, !staged.isEmpty, failure == nil else { return nil }
         isWriteInFlight = true
@@ -111,6 +117,8 @@ extension Log {
     }
 
     /// As `takeWrite`, with a copy of the bytes.
+    ///
+    /// - Throws: if a file cannot be opened or created, or the directory cannot be synced.
     public func takeOwnedWrite() throws(FileError) -> OwnedLogWrite? {
         guard let write = try takeWrite() else { return nil }
         staged[0].keep()

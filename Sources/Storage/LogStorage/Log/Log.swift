@@ -46,7 +46,7 @@ public final class Log {
     var generation: UInt64 = 0
     /// Whether a compaction is under way. No segment is deleted meanwhile.
     public internal(set) var isCompacting = false
-    /// Whether the log's files are being cut. Nothing is appended meanwhile, and questions wait.
+    /// Whether the log's files are being cut. Nothing is appended meanwhile, and queries wait.
     public internal(set) var isTruncating = false
     /// Whether a follower's log may have gaps that no compaction of its own has made, and its directory says so.
     var hasGaps: Bool
@@ -55,7 +55,7 @@ public final class Log {
     /// Everything below this offset was compacted, as the directory's checkpoint says.
     public internal(set) var cleanedOffset: Int64
 
-    /// Takes up the log that recovery found.
+    /// Opens the log in the state that recovery found.
     public init(_ recovered: RecoveredLog) {
         configuration = recovered.configuration
         logStartOffset = recovered.logStartOffset
@@ -112,7 +112,7 @@ public final class Log {
 // MARK: - Producers and transactions
 
 extension Log {
-    /// What `DescribeProducers` tells about a producer.
+    /// A producer as `DescribeProducers` reports it.
     public struct Producer: Sendable, Equatable {
         public var id: Int64
         public var epoch: Int16

@@ -23,7 +23,7 @@ public struct LogConfiguration: Sendable, Equatable {
     public var flushMs: Int64 = .max
     /// `file.delete.delay.ms`: how long a deleted segment stays on the disk under its `.deleted` name.
     public var fileDeleteDelayMs: Int64 = 60_000
-    /// `preallocate`: whether a new segment gets all its room at once rather than in growing steps.
+    /// `preallocate`: whether a new segment gets all its disk space at once rather than in growing steps.
     public var preallocate = false
     /// `delete.retention.ms`: how long compaction keeps a tombstone after the pass that removed the last older record
     /// of its key.

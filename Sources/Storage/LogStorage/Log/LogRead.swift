@@ -16,7 +16,9 @@ extension LogRead {
     /// `isCached` looks at one byte in so many.
     private static let probeInterval: Int64 = 256 << 10
 
-    /// Whether the bytes seem to be in the page cache, by a look at some of them. Does not wait for the disk.
+    /// Whether the bytes seem to be in the page cache, judged by a sample. Does not wait for the disk.
+    ///
+    /// - Throws: if the file cannot be read.
     public func isCached() throws(FileError) -> Bool {
         let last = position + Int64(count) - 1
         var probe = min(position + LogRead.probeInterval, last)
@@ -36,6 +38,7 @@ extension LogRead {
     /// Reads the batches from the disk itself, past the page cache, and compares their checksums. Blocks.
     ///
     /// - Returns: the position in the file of the first batch that is not as it was written; nil if all are.
+    /// - Throws: if the file cannot be read.
     public func readBack() throws(FileError) -> Int64? {
         try segment.file.withStoredBytes(at: position, count: count) { bytes in
             var (batches, whole) = (RecordBatches(bytes), 0)
@@ -45,6 +48,8 @@ extension LogRead {
     }
 
     /// Reads the bytes into the page cache. Blocks.
+    ///
+    /// - Throws: if the file cannot be read.
     public func load() throws(FileError) {
         let window = MutableBuffer(uninitializedCount: min(count, BatchWalker.contentWindow))
         var done = 0
@@ -73,7 +78,7 @@ public enum LogReadOutcome: Sendable {
     case corrupt(Range<Int64>)
 }
 
-/// The response to a question that may need the disk.
+/// The result of a query that may need the disk.
 public enum LogQueryResult<Value: Sendable>: Sendable {
     case answer(Value)
     /// The response needs the disk: run the job on the blocking pool, then give its result to `Log.finish`.
@@ -81,13 +86,14 @@ public enum LogQueryResult<Value: Sendable>: Sendable {
     case failed(FileError)
 }
 
-/// A question to a log that needs the disk. The job has its own copy of the log's segments and may run on any thread.
+/// A query of a log that needs the disk. The job has its own copy of the log's segments and may run on any thread.
 public struct LogJob<Value: Sendable>: Sendable {
     typealias Query = @Sendable (inout SegmentSet, ReadMode) throws(ReadFailure) -> Value
 
     let segments: SegmentSet
     let query: Query
-    /// nil for a question that came while the log was being truncated: the job does nothing, and `finish` asks again.
+    /// nil for a query that came while the log was being truncated: the job does nothing, and `finish` repeats the
+    /// query.
     let generation: UInt64?
 
     /// Blocks until the disk has answered.
@@ -174,8 +180,8 @@ extension Log {
 
     private static let recentBytes: Int64 = 8 << 20
 
-    /// Completes a question with the result of its job. Returns a new job if the log was cut meanwhile; while it is
-    /// being truncated that is always so, and the caller had better wait for the end of that.
+    /// Completes a query with the result of its job. Returns a new job if the log was cut meanwhile. During a
+    /// truncation it always does, so the caller should wait until that has ended.
     public func finish<Value>(_ result: LogJobResult<Value>) -> LogQueryResult<Value> {
         guard result.job.generation == generation else { return consult(result.job.query) }
         segments.absorb(result.segments)
@@ -194,7 +200,7 @@ extension Log {
         }
     }
 
-    /// What becomes of a question that memory alone did not answer.
+    /// The result of a query that could not be served from memory.
     private func unanswered<Value>(_ failure: ReadFailure, _ query: @escaping LogJob<Value>.Query) -> LogQueryResult<
         Value
     > {
@@ -205,7 +211,7 @@ extension Log {
 
 extension SegmentSet {
     mutating func read(_ request: ReadRequest, _ mode: ReadMode) throws(ReadFailure) -> LogReadOutcome {
-        // The segment may have been deleted since the question was asked.
+        // The segment may have been deleted since the query began.
         guard request.offset >= segments[0].baseOffset else { return .offsetOutOfRange }
         var index = index(containing: request.offset)
         while index < segments.count, segments[index].baseOffset < request.upTo || index == 0 {

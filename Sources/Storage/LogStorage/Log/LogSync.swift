@@ -39,7 +39,10 @@ public struct LogSync: Sendable {
         isDirectoryDirty || leaderEpochs != nil || transactionChecksums != nil ? place.directory : nil
     }
 
-    /// Completes the files of sealed segments and writes the small files. Returns what found no room.
+    /// Completes the files of sealed segments and writes the small files. Returns what was left undone for lack of
+    /// space.
+    ///
+    /// - Throws: if a write fails, except for lack of space or descriptors.
     public func prepare() throws(FileError) -> SyncRemainder {
         var remainder = SyncRemainder()
         for seal in seals where try !seal.perform(place) { remainder.seals.insert(seal.baseOffset) }
@@ -56,6 +59,8 @@ public struct LogSync: Sendable {
     }
 
     /// Syncs the files and the directory.
+    ///
+    /// - Throws: if a file cannot be opened or synced. Report it with `Log.syncFailed`.
     public func sync(leaving remainder: SyncRemainder) throws(FileError) {
         for file in files { try file.sync() }
         for seal in seals where !remainder.seals.contains(seal.baseOffset) { try seal.sync(place) }
@@ -64,7 +69,9 @@ public struct LogSync: Sendable {
     }
 
     /// Writes the snapshots of the producers. Those at the beginning of a segment are needed: once older segments are
-    /// deleted, nothing else tells their producers. All others only make recovery faster.
+    /// deleted, nothing else records their producers. All others only make recovery faster.
+    ///
+    /// - Throws: if a file operation fails, except for a write that lacks space or descriptors.
     public func finish(leaving remainder: inout SyncRemainder) throws(FileError) {
         let isSynced = !PlantedBug.producerSnapshotNotSynced.isOn
         // Recovery does not rebuild indexes in front of a snapshot, so there must be none behind incomplete indexes.
@@ -88,6 +95,7 @@ public struct LogSync: Sendable {
         for offset in obsoleteSnapshots { try place.fileSystem.removeIfPresent(place.path(offset, .snapshot)) }
     }
 
+    /// - Throws: as `prepare`, `sync` and `finish` do. Report it with `Log.syncFailed`.
     public func perform() throws(FileError) -> SyncRemainder {
         var remainder = try prepare()
         try sync(leaving: remainder)
@@ -96,7 +104,7 @@ public struct LogSync: Sendable {
     }
 }
 
-/// Completes a segment that was rolled: cuts off its reserved room and writes the rest of its indexes.
+/// Completes a segment that was rolled: cuts off its reserved space and writes the rest of its indexes.
 struct SegmentSeal: Sendable {
     let baseOffset: Int64
     let size: Int64
@@ -105,7 +113,7 @@ struct SegmentSeal: Sendable {
     /// Returns false if the disk has no room for the indexes, which then keep their old length.
     func perform(_ place: LogLocation) throws(FileError) -> Bool {
         do {
-            // Truncating a file to its own length releases the room reserved behind its end.
+            // Truncating a file to its own length releases the space reserved behind its end.
             try place.fileSystem.open(place.path(baseOffset, .log), .readWrite).truncate(to: size)
             for write in indexWrites { try write.perform(place.fileSystem) }
             return true

@@ -19,7 +19,7 @@ struct StagedWrite {
 
     var end: Int64 { position + byteCount }
 
-    /// Pieces for which there is room from the first one on.
+    /// The initial capacity of `pieces`.
     private static let usualPieces = 16
 
     mutating func append(_ batch: UnsafeRawBufferPointer) {

@@ -42,7 +42,7 @@ extension LogRecoverer {
     }
 
     /// Writes the producer snapshot at the beginning of a segment if a crash prevented the sync that writes it. Once
-    /// earlier segments are deleted, nothing else tells their producers.
+    /// earlier segments are deleted, nothing else records their producers.
     mutating func keepProducers(before index: Int) throws(ReadFailure) {
         let offset = segments[index].baseOffset
         guard !isClean, index > 0, offset >= replayedTo, !PlantedBug.producerSnapshotNotSynced.isOn else { return }

@@ -10,6 +10,7 @@ public enum LogRecovery {
     ///   - isStartKnown: false if there is no log start checkpoint that can be read; then the leader epochs, which begin
     ///     at the log's start when they are written, have to tell it.
     ///   - now: milliseconds since 1970.
+    /// - Throws: if a file cannot be read, written or synced. Damaged batches are reported in the events of the result.
     public static func recover(
         directory: String, fileSystem: any FileSystem, configuration: LogConfiguration, wasCleanShutdown: Bool,
         recoveryPoint: Int64?, logStartOffset: Int64?, isStartKnown: Bool = true, now: Int64

@@ -11,7 +11,7 @@ enum ReadMode: Sendable {
 
 /// Why a segment could not answer.
 enum ReadFailure: Error, Equatable {
-    /// The response is not in memory: ask again with a blocking read.
+    /// The data is not in memory: repeat the query with a blocking read.
     case needsDisk
     case file(FileError)
     /// No valid batch begins at this position. The next one should have had `expectedOffset` or a later offset.

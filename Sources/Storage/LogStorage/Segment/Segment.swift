@@ -10,7 +10,7 @@ struct Segment: Sendable {
     var size: Int64 = 0
     /// Bytes of `size` that are in the file.
     var writtenSize: Int64 = 0
-    /// Room that was reserved on the disk.
+    /// Space that was reserved on the disk.
     var allocatedSize: Int64 = 0
     /// Milliseconds since 1970; the rolling age of a segment without timestamps counts from here.
     var createdAt: Int64
@@ -41,7 +41,7 @@ struct Segment: Sendable {
     var hasBadIndexes = false
     /// Whether bytes were written that no sync covers.
     var isDirty = false
-    /// Whether the segment was rolled, and the next sync has to complete its indexes and cut off the room that it
+    /// Whether the segment was rolled, and the next sync has to complete its indexes and cut off the space that it
     /// reserved.
     var needsSealing = false
     /// Whether the segment was made by compaction and its files are being renamed: they stay open, since their path may

@@ -2,7 +2,7 @@ import Files
 
 /// The segments of one log, oldest first; the last is the active one. There is always one.
 ///
-/// A value: a copy of it answers questions on the blocking pool while the log changes its own.
+/// A value: a copy of it serves queries on the blocking pool while the log changes its own.
 struct SegmentSet: Sendable {
     let place: LogLocation
     var segments: [Segment]

@@ -13,7 +13,7 @@ extension Log {
     }
 
     /// Cuts the log, which must be idle. Its offsets change at once, and the returned value then changes the files;
-    /// `endTruncation` or `abandonTruncation` must follow. Until then nothing is appended or synced, and questions wait.
+    /// `endTruncation` or `abandonTruncation` must follow. Until then nothing is appended or synced, and queries wait.
     ///
     /// - Parameters:
     ///   - cut: must not lie before the log's start: such a log has to be restarted.

@@ -28,6 +28,7 @@ public struct LogTruncation: Sendable {
     /// Whether `prepare` has something to do.
     public var needsPreparation: Bool { if case .cut = change { false } else { true } }
 
+    /// - Throws: if the marker of a restart, or the repaired segment, cannot be stored.
     public func prepare() throws(FileError) {
         switch change {
         case .cut: break
@@ -37,6 +38,8 @@ public struct LogTruncation: Sendable {
     }
 
     /// Changes the files. The result is durable, and is for `Log.endTruncation`.
+    ///
+    /// - Throws: if a file cannot be changed or synced, or the log cannot be recovered afterwards.
     public func perform() throws(FileError) -> RecoveredLog {
         switch change {
         case .cut(let cut):

@@ -44,6 +44,7 @@ public struct SegmentRepair: Sendable {
     /// Stores what another replica has answered to a fetch from `nextOffset`.
     ///
     /// - Returns: false if there is no batch, or one is damaged too, or has offsets or a leader epoch that this log never had there.
+    /// - Throws: if the repaired file cannot be written.
     public mutating func take(_ records: UnsafeRawBufferPointer) throws(FileError) -> Bool {
         let isFirst = position == damage.positions.lowerBound
         let file = try place.fileSystem.open(path, isFirst ? .replace : .readWrite)

@@ -4,8 +4,8 @@ import Replication
 import Runtime
 import Synchronization
 
-/// One compaction on its way, as the shard and the thread that compacts see it: keeps to the limit of bytes in a second,
-/// ends when it is told to, and has the shard change its log.
+/// A compaction in progress, shared by the shard and the compacting thread. It enforces the rate limit, stops when it
+/// is cancelled, and has the shard apply its changes to the log.
 final class RunningCompaction: CompactionHost, Sendable {
     let key: PartitionKey
     private let home: Peers<TopicTable>.Sender

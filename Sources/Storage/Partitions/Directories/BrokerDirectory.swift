@@ -25,6 +25,8 @@ public struct BrokerDirectory: Sendable {
     public var id: UUID { directory.id }
 
     /// Reads what is in the directory and removes what is left of deleted partitions.
+    ///
+    /// - Throws: if the directory or a checkpoint cannot be read, or a leftover cannot be removed.
     public init(_ directory: LogDirectory, _ fileSystem: any FileSystem) throws(FileError) {
         self.directory = directory
         recoveryPoints = try BrokerDirectory.read(.recoveryPoint, in: directory.path, fileSystem) ?? [:]
@@ -41,6 +43,8 @@ public struct BrokerDirectory: Sendable {
     }
 
     /// Whether the partition had a directory here at the start, with segments if it is known to have had records. Blocks.
+    ///
+    /// - Throws: if the partition's directory cannot be read.
     public func hasLog(of id: TopicPartition, _ fileSystem: any FileSystem) throws(FileError) -> Bool {
         guard partitions[id] != nil else { return false }
         guard recoveryPoints[id] ?? 0 > logStartOffsets[id] ?? 0 else { return true }
@@ -127,7 +131,7 @@ public struct BrokerDirectory: Sendable {
             ])
     }
 
-    /// Puts a partition's directory aside that no topic claims: it is kept for whoever wants to look at it.
+    /// Renames the directory of a partition that belongs to no topic. It is kept for inspection.
     func putAside(_ id: TopicPartition, _ fileSystem: any FileSystem) throws(FileError) {
         var random = ProcessRandomNumberGenerator()
         let target = "\(path)/\(id).\(UUID.random(using: &random))-stray"

@@ -38,7 +38,7 @@ struct CheckpointFiles {
         recoveryPoints[id] = checkpoint.recoveryPoint
         highWatermarks[id] = checkpoint.highWatermark
         cleanedOffsets[id] = checkpoint.cleanedOffset > 0 ? checkpoint.cleanedOffset : nil
-        // As in Kafka: a start that the first segment's name tells is not noted.
+        // As in Kafka, a start that follows from the first segment's name is not stored.
         let isTold = checkpoint.logStartOffset <= checkpoint.firstSegmentOffset
         logStartOffsets[id] = isTold ? nil : checkpoint.logStartOffset
         isDirty = true

@@ -8,9 +8,9 @@ struct DeletedFiles {
 
     private var waiting: [UInt64: Removal] = [:]
     private var nextNumber: UInt64 = 0
-    /// When the directory was last found to lack room.
+    /// When the directory was last found to be short of space.
     private var lastShortage: MonotonicTime?
-    /// For how long a directory that lacked room is taken to lack it still: what was freed may be used up at any time.
+    /// How long a directory counts as short of space after it was: what was freed may be used up at any time.
     private static let shortage = Interval.seconds(60)
 
     /// Keeps the files until `take` or `takeAll`.
@@ -26,7 +26,7 @@ struct DeletedFiles {
     /// Whether deleted files are to be removed at once.
     func isShort(now: MonotonicTime) -> Bool { lastShortage.map { now - $0 < DeletedFiles.shortage } ?? false }
 
-    /// Takes all files, since the directory lacks room; the oldest first.
+    /// Removes and returns all files, the oldest first, since the directory is short of space.
     mutating func takeAll(now: MonotonicTime) -> [Removal] {
         lastShortage = now
         defer { waiting.removeAll() }

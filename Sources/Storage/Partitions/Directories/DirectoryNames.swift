@@ -8,7 +8,7 @@ import Runtime
 struct DirectoryNames {
     struct Claim {
         let name: NameClaim
-        /// Hears of the claim when it has to wait.
+        /// Receives the result if the claim has to wait.
         let claimant: Mailbox<ClaimResult>
     }
 

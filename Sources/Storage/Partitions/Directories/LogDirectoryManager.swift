@@ -20,12 +20,12 @@ enum LogDirectoryMessage: Sendable {
     /// These partitions have a directory there, and belong to these topics. Comes first.
     case hold([TopicPartition: UUID])
     case claim([NameClaim], reply: Mailbox<ClaimResult>)
-    /// Takes a name for a partition that moves here, if it is free now; tells whether it was.
+    /// Claims a name for a partition that moves here, if it is free now; replies whether it was.
     case claimNow(NameClaim, reply: @Sendable (Bool) -> Void)
     /// These partitions have no directory here any more, or do not want one.
     case release([NameClaim])
     case note([LogCheckpoint])
-    /// The same for one log, at once: tells whether a restart would find it.
+    /// The same for one log, at once: replies whether a restart would find it.
     case keep(LogCheckpoint, reply: @Sendable (Bool) -> Void)
     case removeLater(Interval, DeletedFiles.Removal)
     case makeRoom
@@ -40,6 +40,8 @@ public struct LogDirectoryManager: Sendable {
     private let handle: EventLoopHandle
 
     /// Starts the thread. Before anything else the manager has to be told what the directory holds.
+    ///
+    /// - Throws: if the thread or its event loop cannot be created.
     public init(
         _ index: DirectoryIndex, of directory: BrokerDirectory, _ fileSystem: any FileSystem, pool: BlockingPool
     ) throws(SystemError) {

@@ -12,7 +12,7 @@ public final class LiveConfiguration {
         current = configuration
     }
 
-    /// Takes up the settings that the metadata has for this broker.
+    /// Applies the settings that the metadata has for this broker.
     public func update(_ image: ClusterImage, nodeID: NodeID) {
         current = atStart.altered(by: image.liveSettings(atStart.settings, brokerId: nodeID))
     }

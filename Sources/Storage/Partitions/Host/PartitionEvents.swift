@@ -1,7 +1,7 @@
 public import Bytes
 public import Replication
 
-/// What the partitions of a shard tell the floors above them. All calls come on the shard.
+/// The events that the partitions of a shard report to the broker. All calls are made on the shard.
 public protocol PartitionEvents: AnyObject {
     /// This broker leads the partition. Ends an earlier role.
     func becameLeader(_ partition: HostedPartition)
@@ -10,7 +10,7 @@ public protocol PartitionEvents: AnyObject {
     func becameFollower(_ partition: HostedPartition, of leader: NodeID)
     /// Records at the beginning of the log were deleted.
     func logStartMoved(_ partition: HostedPartition)
-    /// The log has records that cannot be read. Told again each time that they are met.
+    /// The log has records that cannot be read. Called each time that a read meets them.
     func foundDamage(in partition: HostedPartition)
     /// The partition is not here any more.
     func closed(_ partition: HostedPartition)
@@ -21,7 +21,7 @@ public protocol PartitionEvents: AnyObject {
     func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, isAnswered: Bool)
     /// Partitions that this broker leads are to have other in-sync replicas. `ReplicaRoles.proposalsEnded` must follow.
     func propose(_ changes: [InSyncProposal])
-    /// The disk of these partitions cannot be used: other brokers are to take over. Told again until they have.
+    /// The disk of these partitions cannot be used: other brokers are to take over. Called repeatedly until they have.
     func leave(_ partitions: [PartitionKey])
     /// A batch was committed, or failed.
     func acknowledged(_ acknowledgement: Acknowledgement)

@@ -5,9 +5,9 @@ import LogStorage
 import MartletConfiguration
 import Runtime
 
-/// Work that no request asks for, and the end of it.
+/// Background maintenance, and shutdown.
 extension PartitionHost {
-    /// How often the managers of the log directories are told where the logs stand, at most.
+    /// The shortest interval between two reports of the logs' offsets to the managers of their directories.
     private static let checkpointInterval = Interval.milliseconds(200)
 
     public func startMaintenance() {
@@ -64,8 +64,8 @@ extension PartitionHost {
 
     // MARK: The end
 
-    /// Makes all logs durable, when what is under way with them has ended. `done` hears whether the next start can take them as
-    /// they are.
+    /// Makes all logs durable, once their pending operations have ended. `done` gets whether the next start can skip
+    /// recovery.
     public func close(_ done: @escaping (Bool) -> Void) {
         compactor.stop()
         closeWhenIdle(done)
@@ -91,7 +91,7 @@ extension PartitionHost {
 
 /// A partition as it lies in a log directory.
 public struct StoredPartition: Sendable {
-    /// Ranges of damaged offsets that are told of one partition.
+    /// The most ranges of damaged offsets that are reported for one partition.
     static let maximumRanges = 100
 
     public let id: TopicPartition

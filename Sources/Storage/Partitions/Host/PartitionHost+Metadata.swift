@@ -7,8 +7,8 @@ import Runtime
 
 /// Brings the partitions of this shard in line with the metadata.
 extension PartitionHost {
-    /// Takes up a change of the metadata. `applied` runs when the partitions that it adds are open, or known to be unavailable, and
-    /// the directories of those that it removes have other names.
+    /// Applies a change of the metadata. `applied` runs when the partitions that it adds are open, or known to be
+    /// unavailable, and the directories of those that it removes have other names.
     public func apply(_ delta: ClusterDelta, then applied: @escaping () -> Void) {
         let image = delta.image
         let haveRolesChanged = !delta.changedBrokers.isEmpty && resources.members.update(image)

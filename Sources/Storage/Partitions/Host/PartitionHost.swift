@@ -56,7 +56,7 @@ public final class PartitionHost {
 
     // MARK: The end of a tick
 
-    /// Writes what was staged in this tick, begins the syncs, and tells what was committed.
+    /// Writes what was staged in this tick, begins the syncs, and acknowledges what was committed.
     public func finishTick() {
         resources.disk.endOfTick()
         let acknowledgements = resources.outcomes.takeAcknowledgements()
@@ -99,7 +99,7 @@ public final class PartitionHost {
 
     // MARK: Partitions of other shards
 
-    /// Has another shard append the batch; `events` hears what came of it.
+    /// Has another shard append the batch; the outcome is reported to `events`.
     public func append(
         _ records: UnsafeMutableRawBufferPointer, to partition: Int32, of topicID: UUID,
         on shard: ShardIndex,
@@ -115,8 +115,8 @@ public final class PartitionHost {
         }
     }
 
-    /// Asks `question` where the partition is, also where its log is not open there, and runs `then` here with what it replies, at
-    /// once or later.
+    /// Runs `query` on the partition's shard, also if its log is not open there, and then runs `then` on this shard
+    /// with the reply, at once or later.
     ///
     /// - Parameter mustLead: whether only the partition's leader can reply.
     public func ask<Answer: Sendable>(
@@ -143,7 +143,7 @@ public final class PartitionHost {
 }
 
 extension ProduceOptions {
-    /// Tells the shard of the request what came of a batch that was not appended while the request was served.
+    /// Reports to the request's shard the outcome of a batch that was not appended while the request was served.
     public func report(_ outcome: ProducedPartition, from host: PartitionHost) {
         guard acks != 0 || outcome.error != .none else { return }
         let tell = { @Sendable (home: PartitionHost) -> Void in

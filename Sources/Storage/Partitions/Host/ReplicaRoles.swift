@@ -104,8 +104,8 @@ public final class ReplicaRoles {
         if !proposals.isEmpty { events?.propose(proposals) }
     }
 
-    /// Takes up which followers this broker hears from while etcd does not answer; nil while etcd answers. A leader without any
-    /// other in-sync replica takes no records then, because they would be cut if another broker leads.
+    /// Sets the followers that are reachable while etcd is not; nil while etcd is reachable. A leader without any other
+    /// in-sync replica takes no records then, because they would be cut if another broker leads.
     public func takeReached(_ brokers: Set<NodeID>?) {
         var (isolated, isNews) = (0, false)
         for hosted in topics.hosted {

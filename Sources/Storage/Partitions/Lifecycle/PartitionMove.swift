@@ -4,9 +4,9 @@ import LogStorage
 
 /// A partition on its way to another log directory.
 ///
-/// States: *copying*, while the partition serves as ever; *draining*, when it takes no more batches until all it has is durable;
-/// *exchanging*, when it is closed, the rest is copied, the copy gets the partition's name, the original is put out of use, and
-/// the copy is opened. From *draining* on producers are told to ask again.
+/// States: *copying*, while the partition serves as ever; *draining*, when it takes no more batches until all it has is
+/// durable; *exchanging*, when it is closed, the rest is copied, the copy gets the partition's name, the original is
+/// put out of use, and the copy is opened. From *draining* on producers get a retriable error.
 final class PartitionMove {
     enum State { case copying, draining, exchanging, cancelled }
 
@@ -45,8 +45,8 @@ struct DirectoryExchange: Sendable {
     let copy: String
     let token: UUID
 
-    /// Gives the copy its name, then puts the original out of use. When the second fails the first is taken back. A crash between
-    /// the two leaves two equal directories, of which the next start puts one aside.
+    /// Gives the copy its name, then puts the original out of use. When the second fails the first is reverted. A crash
+    /// between the two leaves two equal directories, of which the next start puts one aside.
     ///
     /// - Returns: the directory to be removed later.
     func perform() throws(FileError) -> String {

@@ -12,20 +12,20 @@ final class PartitionOpener {
     /// Jobs on the pool at a time, and partitions in a job.
     private static let concurrentJobs = 4
     private static let jobSize = 32
-    /// After this time a log that could not be opened for want of room or of descriptors is tried again.
+    /// After this time a log that could not be opened for lack of disk space or descriptors is tried again.
     private static let retryInterval = Interval.seconds(5)
 
     private let resources: PartitionResources
     private let topics: TopicTable
     private let roster: PartitionRoster
-    /// Told of each partition that is open; set by the host.
+    /// Called for each partition that has been opened; set by the host.
     var opened: (HostedPartition) -> Void = { _ in }
     private var queue: [PartitionLifecycle] = []
     /// The next in the queue.
     private var position = 0
     private var jobs = 0
     private var isStopped = false
-    /// Tells which names are free.
+    /// Receives the results of the claims of directory names.
     private lazy var answers = resources.loop.makeMailbox(of: ClaimResult.self) { [unowned self] in answered($0) }
 
     init(_ resources: PartitionResources, _ topics: TopicTable, _ roster: PartitionRoster) {
@@ -34,7 +34,7 @@ final class PartitionOpener {
         self.roster = roster
     }
 
-    /// Takes up new partitions of this shard, which are opened as soon as their names are free.
+    /// Adds new partitions of this shard, which are opened as soon as their names are free.
     func assign(_ partitions: [NameClaim]) {
         var claims: [DirectoryIndex: [NameClaim]] = [:]
         for name in partitions {
@@ -179,7 +179,7 @@ final class PartitionOpener {
     private func report(_ event: LogEvent, _ id: TopicPartition) {
         let message = "\(id): \(event)"
         switch event.level {
-        // 10,000 partitions that are as they were left are no news.
+        // Logged at debug level, since there may be 10,000 partitions that were opened without incident.
         case .info: resources.log.debug("\(message)")
         case .warning: resources.log.warning("\(message)")
         case .error: resources.log.error("\(message)")

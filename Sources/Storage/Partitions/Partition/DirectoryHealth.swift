@@ -6,7 +6,7 @@ struct DirectoryHealth {
         case enough
         /// It was logged a moment ago that there is none.
         case lacking(hasWrittenSince: Bool)
-        /// Some time has passed since then: the next write tells whether there is room again.
+        /// Some time has passed since then: the next write shows whether there is space again.
         case doubtful
     }
 
@@ -16,18 +16,19 @@ struct DirectoryHealth {
 
     init(count: Int) { room = Array(repeating: .enough, count: count) }
 
-    /// Whether a write found no room a moment ago.
+    /// Whether a write has recently failed for lack of space.
     func isFull(_ directory: DirectoryIndex) -> Bool {
         if case .lacking = room[directory.rawValue] { true } else { false }
     }
 
-    /// A write found no room. True where that is news, which is to be logged, and `reminded` to be called after a while.
+    /// A write failed for lack of space. Returns true if this is to be logged; `reminded` must then be called after a
+    /// while.
     mutating func lacked(_ directory: DirectoryIndex) -> Bool {
         defer { room[directory.rawValue] = .lacking(hasWrittenSince: false) }
         return !isFull(directory)
     }
 
-    /// A write succeeded. True where it is news that there is room.
+    /// A write succeeded. Returns true if it is to be logged that there is space again.
     mutating func written(_ directory: DirectoryIndex) -> Bool {
         switch room[directory.rawValue] {
         case .enough: return false
@@ -40,13 +41,14 @@ struct DirectoryHealth {
         }
     }
 
-    /// Some time has passed since it was logged that there is no room. True where it is news that there is some again.
+    /// Some time has passed since the lack of space was logged. Returns true if it is to be logged that there is space
+    /// again.
     mutating func reminded(_ directory: DirectoryIndex) -> Bool {
         guard case .lacking(let hasWritten) = room[directory.rawValue] else { return false }
         room[directory.rawValue] = hasWritten ? .enough : .doubtful
         return hasWritten
     }
 
-    /// A write or a sync failed. True where that is news.
+    /// A write or a sync failed. Returns true for the directory's first failure.
     mutating func fail(_ directory: DirectoryIndex) -> Bool { failed.insert(directory).inserted }
 }

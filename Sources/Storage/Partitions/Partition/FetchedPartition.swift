@@ -56,6 +56,8 @@ public enum FetchedRecords: Sendable {
     }
 
     /// A copy of the records. This may wait for the disk.
+    ///
+    /// - Throws: if the segment's file cannot be read.
     public func bytes() throws(FileError) -> [UInt8] {
         switch self {
         case .memory(let read): return read.slices.flatMap(\.bytes)

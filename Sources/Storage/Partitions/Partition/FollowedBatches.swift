@@ -2,13 +2,13 @@ import Files
 import LogStorage
 import MartletCollections
 
-/// Those who wait until what a follower has appended is durable.
+/// The callbacks that wait until what a follower has appended is durable.
 final class FollowedBatches {
     private var waiting: Deque<(endOffset: Int64, then: (_ isStored: Bool) -> Void)> = []
 
     func wait(for endOffset: Int64, _ then: @escaping (_ isStored: Bool) -> Void) { waiting.append((endOffset, then)) }
 
-    /// Tells those whose batches end at or before `offset`.
+    /// Runs the callbacks whose batches end at or before `offset`.
     func stored(upTo offset: Int64) {
         while let first = waiting.first, first.endOffset <= offset { waiting.popFirst()?.then(true) }
     }

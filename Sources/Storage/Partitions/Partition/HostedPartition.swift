@@ -54,7 +54,7 @@ public final class HostedPartition {
         if rules.log.keepsLess(than: before) { retention.enforce() }
     }
 
-    /// Follows a question to the log to its end: on the blocking pool where the disk has to be waited for.
+    /// Runs a query of the log to completion, on the blocking pool if it needs the disk.
     public func consult<Value>(_ question: LogQueryResult<Value>, then: @escaping (Result<Value, FileError>) -> Void) {
         switch question {
         case .answer(let value): then(.success(value))
@@ -77,14 +77,15 @@ public final class HostedPartition {
             highWatermark: min(replica.highWatermark, log.logEndOffset), cleanedOffset: log.cleanedOffset)
     }
 
-    /// Takes up what the metadata says about the replica.
+    /// Applies the replica's role and epochs from the metadata.
     func take(_ assignment: ReplicaAssignment) -> RoleChange {
         let change = replica.take(assignment, now: resources.nowMs, into: &resources.outcomes.acknowledgements)
         resources.loop.requestTick()
         return change
     }
 
-    /// Ends the partition: whatever waits for it is told, and nothing of it is kept. Its files stay as they are.
+    /// Closes the partition: everything that waits for it is notified, and its memory is released. Its files stay as
+    /// they are.
     func close() {
         replica.close(into: &resources.outcomes.acknowledgements)
         following.failAll()
@@ -168,7 +169,7 @@ extension HostedPartition: DiskClient {
 }
 
 extension StorageFailure {
-    /// What a client is told.
+    /// The error code for clients.
     public var errorCode: ErrorCode {
         switch self {
         case .outOfSpace, .fenced: .kafkaStorageError

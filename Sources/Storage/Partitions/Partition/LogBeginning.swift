@@ -6,11 +6,11 @@ struct LogBeginning {
     private var deletedSegments: [Int64] = []
     /// The log start that a restart would find; the log's own may be further on, where that could not be stored.
     var keptStart: Int64
-    /// Whether a follower is storing the start that its leader has told.
+    /// Whether a follower is storing the log start offset of its leader.
     var isStoringLeaderStart = false
     /// Deletions whose files are to be renamed, one after the other; the first is under way.
     private(set) var deletions: [SegmentDeletion] = []
-    /// A look at the retention that had to wait for the end of a sync, a compaction or a truncation.
+    /// A retention check that had to wait for the end of a sync, a compaction or a truncation.
     private(set) var postponedLook: RetentionScope?
 
     init(keptStart: Int64) { self.keptStart = keptStart }
@@ -18,7 +18,7 @@ struct LogBeginning {
     /// The first segment that a restart would find besides those of the log; nil if there is none.
     var firstDeletedSegment: Int64? { deletedSegments.min() }
 
-    /// Until the files have other names, the checkpoint alone tells where the log starts.
+    /// Until the files have other names, the checkpoint alone records where the log starts.
     ///
     /// - Returns: whether no other deletion is under way.
     mutating func add(_ deletion: SegmentDeletion) -> Bool {

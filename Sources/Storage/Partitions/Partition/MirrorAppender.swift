@@ -38,7 +38,7 @@ public struct MirrorAppender {
         hosted.interruptions.mirrorFence?.terms = terms
     }
 
-    /// What a producer is told whose batch may not be appended yet. Every client sends it again after this error.
+    /// The response to a producer whose batch may not be appended yet. Every client sends it again after this error.
     public func refusal(of records: UnsafeRawBufferPointer) -> ProducedPartition? {
         let header = try? RecordBatchHeader(records)
         let isAdmitted = hosted.interruptions.mirrorFence?.admits(
@@ -63,6 +63,7 @@ public struct MirrorAppender {
     /// - Parameters:
     ///   - records: are stamped in place, and must stay valid until the end of the tick.
     ///   - willStore: is called if there were any, with their size and the time of the last. The tokens that it returns are acknowledged for all of them.
+    /// - Throws: if the partition accepts no writes now, or a batch is damaged or does not fit the log.
     public func append(
         _ records: UnsafeMutableRawBufferPointer,
         willStore: (_ bytes: Int, _ newestTimestamp: Int64) -> [(AcknowledgementToken, CommitLevel)]
@@ -89,6 +90,8 @@ public struct MirrorAppender {
 
     /// Lets the log end at `offset`, as the source has deleted the records before it. Open transactions are aborted, because their
     /// markers may be among those.
+    ///
+    /// - Throws: if the partition accepts no writes now, or the log rejects a marker.
     public func skip(to offset: Int64) throws(FollowRefusal) {
         try abortTransactions(before: offset) { bytes throws(FollowRefusal) in
             if log.logEndOffset < offset { try stage(emptyBatch(at: offset - 1), &bytes) }
@@ -97,6 +100,8 @@ public struct MirrorAppender {
 
     /// Aborts the open transactions and writes the `MirrorEndMarker`, as far as the log does not have these yet. From then on the
     /// partition takes this cluster's records.
+    ///
+    /// - Throws: if the partition accepts no writes now, or the log rejects a marker.
     public func finish() throws(FollowRefusal) {
         guard hosted.isReadOnly, let first = hosted.interruptions.mirrorFence?.firstOwnOffset, first < .max else {
             return

@@ -8,7 +8,7 @@ struct MirrorWriteFence {
     struct Terms {
         /// From which offset on it takes this cluster's records; `max` while the partition is being copied.
         let firstOwnOffset: Int64
-        /// What producers are told until then.
+        /// The error for producers until then.
         let refusal: ProduceErrorDetails
     }
 

@@ -13,7 +13,7 @@ public struct ProduceOptions: Sendable {
     /// Of the produce request.
     public var version: Int16
     public var acks: Int16
-    /// Is told when the batch is committed, unless `acks` is 0.
+    /// Acknowledged when the batch is committed, unless `acks` is 0.
     public var token: AcknowledgementToken
     /// What the topic's `BatchPreparer` made of these very bytes. If nil, the partition's shard does that work, so a
     /// batch that is compressed, or has to be, should come prepared.
@@ -162,7 +162,7 @@ public struct PartitionAppender {
 
     // MARK: Coordinators
 
-    /// Whether this leader has heard neither from etcd nor from another in-sync replica for as long as a lease lasts.
+    /// Whether this leader has had no contact with etcd or another in-sync replica for the duration of a lease.
     public var isIsolated: Bool { hosted.interruptions.isIsolated }
 
     /// The largest batch that a client may append, in bytes.
@@ -173,8 +173,8 @@ public struct PartitionAppender {
         hosted.refusal(resources) ?? (hosted.replica.hasEnoughInSyncReplicas ? nil : .notEnoughReplicas)
     }
 
-    /// Stages a coordinator's records or marker; `token` is told when the batch is committed or has failed. False where the
-    /// partition takes none.
+    /// Stages a coordinator's records or marker; `token` is acknowledged when the batch is committed or has failed.
+    /// False where the partition takes none.
     public func append(ownBatch batch: Buffer, _ token: AcknowledgementToken) -> Bool {
         guard refusal == nil, !hosted.isReadOnly else { return false }
         let memory = resources.outcomes.allocate(batch.count)

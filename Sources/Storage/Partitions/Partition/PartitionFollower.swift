@@ -40,7 +40,7 @@ public struct PartitionFollower {
     private var replica: Partition { hosted.replica }
     private var resources: PartitionResources { hosted.resources }
 
-    /// How long a throttle has the follower wait before it asks its leader for more.
+    /// How long a throttle delays the follower's next fetch.
     public var followerPause: Interval { ReplicationThrottle(hosted: hosted).followerPause }
 
     public var followPosition: FollowPosition {
@@ -57,6 +57,8 @@ public struct PartitionFollower {
     ///   - records: whole batches, perhaps with the beginning of another one behind them. They must stay valid until the end of
     ///     the tick. Without any, `then` runs when all that the log has is durable.
     ///   - then: runs once if this succeeds: with true when all of it is durable, with false if it could not be stored.
+    /// - Throws: if this replica is not a follower or accepts no writes now, or a batch is damaged or does not fit the
+    ///   log.
     public func follow(
         records: UnsafeMutableRawBufferPointer, then: @escaping (Bool) -> Void
     ) throws(FollowRefusal) {
@@ -79,7 +81,7 @@ public struct PartitionFollower {
         }
         ReplicationThrottle(hosted: hosted).received(records.count)
         hosted.following.wait(for: log.logEndOffset, then)
-        // The disk, which tells otherwise, has nothing to do.
+        // Normally the end of a write or sync does this, but none is pending.
         if log.acknowledgeableOffset >= log.logEndOffset {
             resources.loop.perform { hosted.following.stored(upTo: log.followedOffset) }
         }
@@ -101,7 +103,7 @@ public struct PartitionFollower {
         do throws(FetchedBatchError) { return try batches.next() } catch { throw .corrupt }
     }
 
-    /// Takes up where the leader's log starts and what is committed.
+    /// Applies the leader's log start offset and high watermark.
     public func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64) {
         // Answers still arrive while the log is closed for the end of a move.
         guard !replica.isClosed else { return }

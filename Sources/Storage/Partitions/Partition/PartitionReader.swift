@@ -80,7 +80,7 @@ public struct PartitionReader {
         return FetchedPartition(marks, upTo: feedEnd)
     }
 
-    /// What can be told without the disk; nil where `readFromDisk` has to follow.
+    /// The result if it needs no disk access; nil if `readFromDisk` has to follow.
     public mutating func read() -> FetchedPartition? {
         let epoch = LeaderEpoch(wanted.currentLeaderEpoch)
         let isUnknownFollower = follower.map { !hosted.replica.isFollowed(by: $0) } ?? false
@@ -139,7 +139,7 @@ public struct PartitionReader {
         _ = hosted.take(ReplicaAssignment(role: .leader, leaderEpoch: epoch, replicas: inSync, inSyncReplicas: inSync))
     }
 
-    /// A follower says by the offset that it asks for which records it has.
+    /// A follower's fetch offset shows which records it has.
     private func noteProgress(of follower: NodeID, _ offset: Int64) {
         let resources = hosted.resources
         hosted.replica.followerFetched(
@@ -179,7 +179,7 @@ public struct PartitionReader {
 
     // MARK: What is told
 
-    /// Those whose news the client waits for.
+    /// The feed that this fetch subscribes to.
     public static func feed(of replica: Partition, _ options: FetchOptions) -> PartitionFeed {
         options.replicaID < 0 ? replica.consumers : replica.followers
     }

@@ -8,7 +8,7 @@ extension HostedPartition {
     public var repair: PartitionRepair { PartitionRepair(hosted: self) }
 }
 
-/// Replaces damaged records of a partition's log by those of another replica. Who asks that replica is on a floor above.
+/// Replaces damaged records of a partition's log by those of another replica. The broker fetches the records.
 public struct PartitionRepair {
     let hosted: HostedPartition
 
@@ -32,7 +32,7 @@ public struct PartitionRepair {
         }
     }
 
-    /// Sets whether readers of damaged records are told to try again.
+    /// Sets whether readers of damaged records get a retriable error.
     public func setExpected(_ isExpected: Bool) { hosted.interruptions.repair = isExpected ? .copying : .none }
 
     /// Stores what another replica has answered to a fetch from `repair.nextOffset`. If that was the last part, the log has the

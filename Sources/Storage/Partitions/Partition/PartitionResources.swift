@@ -8,7 +8,8 @@ import Records
 import Replication
 import Runtime
 
-/// What the partitions of one shard share: the way to the disk, the memory of a tick, and whom they tell.
+/// What the partitions of one shard share: the disk scheduler, the buffers of a tick, and the receivers of their
+/// events.
 final class PartitionResources {
     let loop: EventLoop
     let environment: PartitionEnvironment
@@ -21,7 +22,7 @@ final class PartitionResources {
     let descriptors: LogDescriptors
     var health: DirectoryHealth
     var members: ClusterMembers
-    /// What came of this tick's writes and syncs, for whoever waits for it.
+    /// The outcomes of this tick's writes and syncs.
     var outcomes = TickOutcomes()
     var host = HostActions()
 
@@ -52,7 +53,7 @@ final class PartitionResources {
 
     func directoryManager(of directory: DirectoryIndex) -> LogDirectoryManager { directoryManagers[directory.rawValue] }
 
-    /// Tells the managers of every log that moved since they were told last.
+    /// Sends the directory managers the offsets of every log that has changed since the last report.
     func reportCheckpoints() {
         let moved = outcomes.moved
         guard !moved.isEmpty else { return }
@@ -72,7 +73,7 @@ struct HostActions {
     var enforceRetention: (DirectoryIndex) -> Void = { _ in }
     /// Ends the compaction of a partition's log, then runs the action.
     var endCompaction: (HostedPartition, @escaping () -> Void) -> Void = { _, action in action() }
-    /// Tells the floors above that records at the beginning of a log were deleted, also for a restart.
+    /// Called when records at the beginning of a log were deleted, and that survives a restart.
     var keptStartMoved: (HostedPartition) -> Void = { _ in }
     /// Has other replicas asked for records that are damaged here.
     var foundDamage: (HostedPartition) -> Void = { _ in }
@@ -82,13 +83,13 @@ struct HostActions {
     var move: (HostedPartition, String) -> ErrorCode = { _, _ in .unknownServerError }
 }
 
-/// What the disk work of one tick leaves to be told at its end, and the memory that it needs until then.
+/// The results of a tick's disk work that are delivered at its end, and the buffers that it needs until then.
 struct TickOutcomes {
     /// Batches that became committed, or failed.
     var acknowledgements: [Acknowledgement] = []
-    /// Empty, with the memory of the list that was told last.
+    /// An empty list that reuses the memory of the one that was delivered last.
     private var spareAcknowledgements: [Acknowledgement] = []
-    /// Partitions whose offsets moved since the managers of their directories were told where the logs stand.
+    /// Partitions whose offsets have changed since the last report to the managers of their directories.
     var moved: [TopicPartition: HostedPartition] = [:]
     /// Leaders whose in-sync replicas may have to change.
     var changing: [HostedPartition] = []
@@ -133,7 +134,7 @@ struct TickOutcomes {
 extension PartitionResources {
     private static let reminderInterval = Interval.seconds(10)
 
-    /// Something could not be written for want of room or of file descriptors.
+    /// Something could not be written for lack of disk space or file descriptors.
     func directoryFull(_ directory: DirectoryIndex, _ error: FileError) {
         if error.isOutOfSpace { makeRoom(in: directory) }
         guard health.lacked(directory) else { return }

@@ -9,9 +9,9 @@ public import Runtime
 
 /// What lets go of a partition's oldest records: retention, and DeleteRecords.
 public struct PartitionRetention {
-    /// How long is waited before what the disk had no room for is tried again.
+    /// The delay before an operation that failed for lack of space is retried.
     private static let retryInterval = Interval.seconds(1)
-    /// How often a new log start is tried to be stored, while deleted segments make room for it.
+    /// How often storing a new log start offset is attempted, while deleted segments free space for it.
     private static let storeAttempts = 5
     /// How often a leader looks whether its followers have a new log start.
     private static let followerInterval = Interval.milliseconds(20)
@@ -52,7 +52,7 @@ public struct PartitionRetention {
         if hosted.beginning.add(deletion) { renameNext() }
     }
 
-    /// Renames the files of the first deletion; where there is no room for what that needs, tries again until there is.
+    /// Renames the files of the first deletion, and retries as long as that fails for lack of space.
     private func renameNext() {
         guard !hosted.replica.isClosed, let deletion = hosted.beginning.deletions.first else { return }
         resources.runOnPool({ deletion.renamed() }) { error in
@@ -169,7 +169,7 @@ public struct PartitionRetention {
 }
 
 extension PartitionResources {
-    /// Has a checkpoint stored at once; `then` hears whether a restart would find it.
+    /// Has a checkpoint stored at once; `then` gets whether a restart would find it.
     func keep(_ checkpoint: LogCheckpoint, then: @escaping (Bool) -> Void) {
         let answered = loop.expect(then)
         directoryManager(of: checkpoint.directory).mailbox.post(.keep(checkpoint, reply: answered))

@@ -2,7 +2,7 @@
 struct PartitionStatus {
     var move = MovePhase.none
     var repair = RepairPhase.none
-    /// Whether this leader hears neither from etcd nor from any other in-sync replica. Another broker may lead by now.
+    /// Whether this leader has no contact with etcd or any other in-sync replica. Another broker may lead by now.
     var isIsolated = false
     /// Set if the topic is, or was, a copy from another cluster.
     var mirrorFence: MirrorWriteFence?
@@ -10,7 +10,7 @@ struct PartitionStatus {
     var isBeingEmptied = false
     /// How many truncations of the log have begun.
     var truncations = 0
-    /// Questions to the log that wait for the end of its truncation.
+    /// Queries of the log that wait for the end of its truncation.
     var postponedQuestions: [() -> Void] = []
 
     /// Whether the log takes no batches, so that its files come to rest.

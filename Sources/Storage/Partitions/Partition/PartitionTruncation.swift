@@ -124,7 +124,7 @@ final class PartitionTruncation {
         }
     }
 
-    /// Runs a step on the pool, again and again where there is no room for it.
+    /// Runs a step on the pool, and retries as long as it fails for lack of space.
     private func run<Value: Sendable>(
         _ step: @escaping @Sendable () throws(FileError) -> Value, then next: @escaping (Value) -> Void
     ) {

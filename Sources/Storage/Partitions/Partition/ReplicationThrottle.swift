@@ -29,7 +29,7 @@ struct ReplicationThrottle {
             Int64(byteCount), bytesPerSecond: followerLimit, now: hosted.resources.loop.now)
     }
 
-    /// How long the follower has to wait before it asks its leader for more.
+    /// How long the follower has to wait before its next fetch.
     var followerPause: Interval {
         guard followerLimit != nil, hosted.replica.lacksCommittedRecords else { return .zero }
         return hosted.resources.environment.replicationPaces.follower.pause(at: hosted.resources.loop.now)

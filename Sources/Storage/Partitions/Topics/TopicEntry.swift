@@ -87,8 +87,8 @@ public struct PartitionRoute {
         self.state = state
     }
 
-    /// What a client is told of a partition whose log is not open: to ask again for one that is on its way, or that the disk does
-    /// not let it be served.
+    /// The error for a partition whose log is not open: a retriable one while it is being opened, a storage error if it
+    /// is offline.
     var refusal: ErrorCode { isOffline ? .kafkaStorageError : .notLeaderOrFollower }
 }
 

@@ -58,7 +58,7 @@ public final class TopicTable {
         return route.shard == shard ? .nobody(route.refusal) : .shard(route.shard)
     }
 
-    /// The partition where this shard has it, or what a client is told instead.
+    /// The partition if this shard has it; otherwise the error for clients.
     ///
     /// - Parameter mustLead: whether only the leader can answer.
     public func served(

@@ -31,7 +31,7 @@ struct ConsumerRefusal: Error, Equatable {
 }
 
 extension ConsumerGroupHeartbeatRequest {
-    /// Checks the fields of the request, without a look at the group.
+    /// Checks the fields of the request, without reading the group.
     func check(_ version: Int16, assignors: [Name]) throws(ConsumerRefusal) {
         // In version 0 a member that joins has no id yet: the broker makes one.
         if version >= 1 || memberEpoch > 0 || memberEpoch == -1 { try checkText(memberId, "MemberId") }
