@@ -161,7 +161,7 @@ enum Segments {
         var answer = answer
         for _ in 0..<100 {
             switch answer {
-            case .answer(let value): return value
+            case .ready(let value): return value
             case .needsDisk(let job): answer = log.finish(job.run())
             case .failed(let error): fatalError("the disk fails: \(error)")
             }

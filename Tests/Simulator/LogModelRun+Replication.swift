@@ -36,7 +36,7 @@ extension LogModelRun {
         var answer = log.cut(before: offset)
         while case .needsDisk(let job) = answer { answer = log.finish(job.run()) }
         if case .failed(let error) = answer { throw error }
-        guard case .answer(let cut) = answer else { return }
+        guard case .ready(let cut) = answer else { return }
         note("truncate to \(offset): \(cut.end)")
         guard cut.end <= offset else { throw ModelFailure("a cut at \(cut.end), past \(offset)") }
         if cut.end < log.logStartOffset { return try restart(at: cut.end, life) }

@@ -120,7 +120,7 @@ package struct PartitionModelRun: ModelRun {
             let partition = Partition(id: id(index), topicID: UUID(high: 2, low: 2), node: 1, log: log)
             let alone = ReplicaAssignment(
                 role: .leader, leaderEpoch: LeaderEpoch(life), replicas: [1], inSyncReplicas: [1])
-            _ = partition.take(alone, now: now, into: &open.acknowledgements)
+            _ = partition.apply(alone, now: now, into: &open.acknowledgements)
             open.shards[index % PartitionModelRun.shards].partitions.append((index, partition))
         }
         return open

@@ -17,9 +17,9 @@ extension Controller {
         var result = ControllerResult(reply: AlterClientQuotasResponse())
         let entries = request.entries.map { (entry: $0, entity: try? self.entity($0.entity)) }
         let counts = Dictionary(entries.compactMap(\.entity).map { ($0, 1) }, uniquingKeysWith: +)
-        var answered: Set<ClientQuotaEntity> = []
+        var handled: Set<ClientQuotaEntity> = []
         for (entry, entity) in entries {
-            if let entity, !answered.insert(entity).inserted { continue }
+            if let entity, !handled.insert(entity).inserted { continue }
             var row = AlterClientQuotasResponse.EntryData()
             row.errorMessage = nil
             row.entity = entry.entity.map { part in

@@ -13,9 +13,9 @@ extension Controller {
     ) -> ControllerResult<CreatePartitionsResponse> {
         var result = ControllerResult(reply: CreatePartitionsResponse())
         let occurrences = Dictionary(request.topics.map { (Name($0.name), 1) }, uniquingKeysWith: +)
-        var answered: Set<Name> = []
+        var handled: Set<Name> = []
         var remaining = Controller.maximumPartitionsPerRequest
-        for topic in request.topics where answered.insert(Name(topic.name)).inserted {
+        for topic in request.topics where handled.insert(Name(topic.name)).inserted {
             do throws(ControllerError) {
                 if occurrences[Name(topic.name)] != 1 {
                     throw ControllerError(.invalidRequest, "Duplicate topic name.")

@@ -22,8 +22,8 @@ extension Controller {
         var response = CreateTopicsResponse()
         let isTooLarge = partitionsWanted(by: request) > Controller.maximumPartitionsPerRequest
         let occurrences = Dictionary(request.topics.map { (Name($0.name), 1) }, uniquingKeysWith: +)
-        var answered: Set<Name> = []
-        for topic in request.topics where answered.insert(Name(topic.name)).inserted {
+        var handled: Set<Name> = []
+        for topic in request.topics where handled.insert(Name(topic.name)).inserted {
             do throws(ControllerError) {
                 if isTooLarge {
                     throw ControllerError(.policyViolation, "Excessively large number of partitions per request.")

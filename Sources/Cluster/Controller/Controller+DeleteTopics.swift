@@ -57,7 +57,7 @@ private struct TopicDeletion {
     }
 
     mutating func refuseAll(_ error: ControllerError) {
-        for row in rows { answer(row.name, row.topicId, error) }
+        for row in rows { respond(row.name, row.topicId, error) }
     }
 
     /// Deletes the topic of a row. A name or id that the request has several times is answered once; each row without a
@@ -72,31 +72,31 @@ private struct TopicDeletion {
             let message =
                 row.name == nil
                 ? "Neither topic name nor id were specified." : "You may not specify both topic name and topic id."
-            answer(row.name, row.topicId, ControllerError(.invalidRequest, message))
+            respond(row.name, row.topicId, ControllerError(.invalidRequest, message))
         }
     }
 
     private mutating func delete(name: String, _ permits: (Int) -> Bool) {
         guard counts[.name(Name(name))] == 1 else {
-            return answer(name, .zero, ControllerError(.invalidRequest, "Duplicate topic name."))
+            return respond(name, .zero, ControllerError(.invalidRequest, "Duplicate topic name."))
         }
         guard let topic = image.topics[name] else {
             let message = "This server does not host this topic-partition."
-            return answer(name, .zero, ControllerError(.unknownTopicOrPartition, message))
+            return respond(name, .zero, ControllerError(.unknownTopicOrPartition, message))
         }
         guard counts[.id(topic.id)] != 1 else {
             let message = "The provided topic name maps to an ID that was already supplied."
-            return answer(name, topic.id, ControllerError(.invalidRequest, message))
+            return respond(name, topic.id, ControllerError(.invalidRequest, message))
         }
         remove(topic, permits)
     }
 
     private mutating func delete(id: UUID, _ permits: (Int) -> Bool) {
         guard counts[.id(id)] == 1 else {
-            return answer(nil, id, ControllerError(.invalidRequest, "Duplicate topic id."))
+            return respond(nil, id, ControllerError(.invalidRequest, "Duplicate topic id."))
         }
         guard let topic = image.topics[id] else {
-            return answer(nil, id, ControllerError(.unknownTopicId, "This server does not host this topic ID."))
+            return respond(nil, id, ControllerError(.unknownTopicId, "This server does not host this topic ID."))
         }
         // If the request has the topic's name as well, the response for the name reports the error.
         if counts[.name(Name(topic.name))] != 1 { remove(topic, permits) }
@@ -105,17 +105,17 @@ private struct TopicDeletion {
     private mutating func remove(_ topic: TopicImage, _ permits: (Int) -> Bool) {
         guard topic.name != TopicName.transactionState else {
             let message = "\(topic.name) cannot be deleted: open transactions would never end."
-            return answer(topic.name, topic.id, ControllerError(.policyViolation, message))
+            return respond(topic.name, topic.id, ControllerError(.policyViolation, message))
         }
         if let refusal = ControllerError(changingCopy: topic, in: image) {
-            return answer(topic.name, topic.id, refusal)
+            return respond(topic.name, topic.id, refusal)
         }
-        guard permits(topic.partitions.count) else { return answer(topic.name, topic.id, .overQuota) }
+        guard permits(topic.partitions.count) else { return respond(topic.name, topic.id, .overQuota) }
         result.records.append(.topicRemoval(TopicRemovalRecord(topicId: topic.id)))
-        answer(topic.name, topic.id, nil)
+        respond(topic.name, topic.id, nil)
     }
 
-    private mutating func answer(_ name: String?, _ id: UUID, _ error: ControllerError?) {
+    private mutating func respond(_ name: String?, _ id: UUID, _ error: ControllerError?) {
         result.reply.responses.append(.init(error) { ($0.name, $0.topicId) = (name, id) })
     }
 }

@@ -58,7 +58,7 @@ private struct TopicAlignment {
     var records: [MetadataRecord] = []
     var remarks: [String] = []
     /// How many more partitions this round may create.
-    var room = Controller.maximumPartitionsPerRequest
+    var partitionBudget = Controller.maximumPartitionsPerRequest
 
     private var image: ClusterImage { controller.image }
 
@@ -94,7 +94,7 @@ private struct TopicAlignment {
         guard controller.configuration.topics.internalTopics[name] == nil else {
             throw ControllerError(.policyViolation, "\(name) is the name of an internal topic")
         }
-        guard source.partitionCount <= room else {
+        guard source.partitionCount <= partitionBudget else {
             let limit = Controller.maximumPartitionsPerRequest
             throw ControllerError(
                 .policyViolation,
@@ -115,7 +115,7 @@ private struct TopicAlignment {
         let result = controller.createTopics(request, using: &generator)
         let row = result.reply.topics[0]
         guard row.errorCode == 0 else { throw ControllerError(ErrorCode(rawValue: row.errorCode), row.errorMessage) }
-        room -= Int(source.partitionCount)
+        partitionBudget -= Int(source.partitionCount)
         add(
             result.records + [
                 .mirror(
@@ -166,8 +166,8 @@ private struct TopicAlignment {
         guard source.partitionCount > topic.partitions.count else { return }
         var request = CreatePartitionsRequest.CreatePartitionsTopic()
         (request.count, request.assignments) = (source.partitionCount, nil)
-        let partitions = try controller.addPartitions(request, to: topic, atMost: room, using: &generator)
-        room -= partitions.count
+        let partitions = try controller.addPartitions(request, to: topic, atMost: partitionBudget, using: &generator)
+        partitionBudget -= partitions.count
         add(partitions)
     }
 

@@ -18,17 +18,17 @@ extension Controller {
             var row = AlterPartitionReassignmentsResponse.ReassignableTopicResponse()
             row.name = topic.name
             for partition in topic.partitions {
-                var answer = AlterPartitionReassignmentsResponse.ReassignablePartitionResponse()
-                answer.partitionIndex = partition.partitionIndex
-                answer.errorMessage = nil
+                var partitionResponse = AlterPartitionReassignmentsResponse.ReassignablePartitionResponse()
+                partitionResponse.partitionIndex = partition.partitionIndex
+                partitionResponse.errorMessage = nil
                 do throws(ControllerError) {
                     result.records += try reassign(
                         topic.name, partition, mayChangeFactor: request.allowReplicationFactorChange)
                 } catch {
-                    answer.errorCode = error.code.rawValue
-                    answer.errorMessage = error.message
+                    partitionResponse.errorCode = error.code.rawValue
+                    partitionResponse.errorMessage = error.message
                 }
-                row.partitions.append(answer)
+                row.partitions.append(partitionResponse)
             }
             result.records += chosenFactor(of: topic.name, result.records)
             result.reply.responses.append(row)

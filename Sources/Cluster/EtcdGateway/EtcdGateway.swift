@@ -61,15 +61,15 @@ public final class EtcdGateway: EtcdClient {
         let watch = GatewayWatch(receive)
         withToken { [self] error in
             if let error { return watch.end("\(error.etcdError)") }
-            let asked = endpoint
-            watch.start(client, request(.watch(prefix, from: revision), timeout: nil)) { [self] in leave(asked) }
+            let usedEndpoint = endpoint
+            watch.start(client, request(.watch(prefix, from: revision), timeout: nil)) { [self] in leave(usedEndpoint) }
         }
         return watch
     }
 
-    private func send<Answer>(
-        _ request: GatewayRequest, _ read: @escaping (JSON) throws(GatewayError) -> Answer,
-        _ then: @escaping (Result<Answer, EtcdError>) -> Void
+    private func send<Response>(
+        _ request: GatewayRequest, _ read: @escaping (JSON) throws(GatewayError) -> Response,
+        _ then: @escaping (Result<Response, EtcdError>) -> Void
     ) {
         withToken { [self] error in
             if let error { return then(.failure(error.etcdError)) }
@@ -88,22 +88,22 @@ public final class EtcdGateway: EtcdClient {
         }
     }
 
-    private func attempt<Answer>(
-        _ request: GatewayRequest, _ read: @escaping (JSON) throws(GatewayError) -> Answer,
-        _ then: @escaping (Result<Answer, GatewayError>) -> Void
+    private func attempt<Response>(
+        _ request: GatewayRequest, _ read: @escaping (JSON) throws(GatewayError) -> Response,
+        _ then: @escaping (Result<Response, GatewayError>) -> Void
     ) {
-        let asked = endpoint
+        let usedEndpoint = endpoint
         client.send(self.request(request, timeout: settings.timeout)) { [self] result in
             do throws(GatewayError) {
-                let answer: HTTPClientResponse
+                let httpResponse: HTTPClientResponse
                 do throws(HTTPClientError) {
-                    answer = try result.get()
+                    httpResponse = try result.get()
                 } catch {
                     throw .other(.noResponse("\(error)"))
                 }
-                then(.success(try read(try GatewayResponse.json(answer))))
+                then(.success(try read(try GatewayResponse.json(httpResponse))))
             } catch {
-                if case .other(.noResponse) = error { leave(asked) }
+                if case .other(.noResponse) = error { leave(usedEndpoint) }
                 then(.failure(error))
             }
         }

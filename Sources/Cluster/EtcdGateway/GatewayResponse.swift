@@ -19,14 +19,14 @@ enum GatewayError: Error, Equatable {
 /// The responses of etcd's HTTP gateway. 64-bit numbers are strings, and fields with the value 0, false or "" are missing.
 enum GatewayResponse {
     /// Reads a response with a JSON object.
-    static func json(_ answer: HTTPClientResponse) throws(GatewayError) -> JSON {
+    static func json(_ httpResponse: HTTPClientResponse) throws(GatewayError) -> JSON {
         let json: JSON
         do throws(JSONError) {
-            json = try JSON(answer.body)
+            json = try JSON(httpResponse.body)
         } catch {
-            throw .other(.noResponse("HTTP status \(answer.status) without JSON: \(error)"))
+            throw .other(.noResponse("HTTP status \(httpResponse.status) without JSON: \(error)"))
         }
-        guard answer.status == 200 else { throw self.error(json, status: answer.status) }
+        guard httpResponse.status == 200 else { throw self.error(json, status: httpResponse.status) }
         return json
     }
 

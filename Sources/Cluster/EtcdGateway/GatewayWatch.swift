@@ -17,11 +17,12 @@ final class GatewayWatch: EtcdWatch {
     func start(_ client: HTTPClient, _ request: HTTPClientRequest, failed: @escaping () -> Void) {
         guard receive != nil else { return }
         exchange = client.send(
-            request, stream: { [weak self] part in self?.take(part) },
+            request, stream: { [weak self] part in self?.handle(part) },
             then: { [weak self] result in
                 failed()
                 switch result {
-                case .success(let answer): self?.end("the response has ended with HTTP status \(answer.status)")
+                case .success(let httpResponse):
+                    self?.end("the response has ended with HTTP status \(httpResponse.status)")
                 case .failure(let error): self?.end("\(error)")
                 }
             })
@@ -39,7 +40,7 @@ final class GatewayWatch: EtcdWatch {
         receive?(.ended(reason))
     }
 
-    private func take(_ part: [UInt8]) {
+    private func handle(_ part: [UInt8]) {
         var rest = part[...]
         while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
             let whole = line + rest[..<end]

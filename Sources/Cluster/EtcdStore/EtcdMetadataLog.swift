@@ -50,7 +50,7 @@ public final class EtcdMetadataLog: MetadataLog {
         // Both hold the reader.
         reader.onEntries = { [weak proposer, weak snapshots] entries, size in
             snapshots?.count(entries, size: size)
-            proposer?.take(entries)
+            proposer?.resolve(entries)
         }
         reader.onResume = { notify(.followsAgain) }
         reader.onStop = { [weak proposer, weak snapshots] problem in

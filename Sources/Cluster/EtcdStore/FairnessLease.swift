@@ -9,7 +9,7 @@ final class FairnessLease {
     /// over.
     static let losses = 5
     /// In milliseconds. In a crowd of near brokers each one loses some races in a row, but none loses for long.
-    static let patience: Int64 = 500
+    static let minimumWait: Int64 = 500
     /// How long the key stays if its broker goes away.
     private static let seconds = 2
 
@@ -48,8 +48,10 @@ final class FairnessLease {
     func expire() { isOurs = false }
 
     /// Acquires the lease if that is due, and then calls `then`.
-    func take(now: Int64, then: @escaping () -> Void) {
-        guard lost >= FairnessLease.losses, now - waitingSince >= FairnessLease.patience, !isOurs else { return then() }
+    func acquire(now: Int64, then: @escaping () -> Void) {
+        guard lost >= FairnessLease.losses, now - waitingSince >= FairnessLease.minimumWait, !isOurs else {
+            return then()
+        }
         client.etcd.makeLease(seconds: FairnessLease.seconds) { [self] result in
             guard case .success(let lease) = result else { return then() }
             let transaction = EtcdTransaction(

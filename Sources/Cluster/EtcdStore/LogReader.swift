@@ -98,12 +98,12 @@ final class LogReader {
         served += waiting
         waiting = []
         state = .looking
-        let asked = newest
-        let operations = LogView.operations(behind: asked.endOffset, limit: pageSize, keys)
+        let predecessor = newest
+        let operations = LogView.operations(behind: predecessor.endOffset, limit: pageSize, keys)
         client.run(EtcdTransaction(operations)) { [self, stopsBefore = stops] result in
             guard state == .looking, stops == stopsBefore else { return }
             switch result {
-            case .success(let response): take(response, behind: asked)
+            case .success(let response): handle(response, behind: predecessor)
             case .failure where pageSize > 1:
                 // The response was too large.
                 pageSize = max(1, pageSize / 4)
@@ -113,13 +113,15 @@ final class LogReader {
         }
     }
 
-    private func take(_ response: EtcdResponse, behind asked: AppliedEntry) {
-        guard let view = view(response, behind: asked) else { return }
-        guard view.head.endOffset >= asked.endOffset else { return doubt { $0.doubt(head: view.head, newest: newest) } }
-        let taken = take(view.entries)
+    private func handle(_ response: EtcdResponse, behind predecessor: AppliedEntry) {
+        guard let view = view(response, behind: predecessor) else { return }
+        guard view.head.endOffset >= predecessor.endOffset else {
+            return doubt { $0.doubt(head: view.head, newest: newest) }
+        }
+        let accepted = accept(view.entries)
         // A receiver of the entries may have closed the log.
         guard state == .looking else { return }
-        switch taken {
+        switch accepted {
         case .all where view.head.endOffset <= newest.endOffset: rest(view)
         case .all where !view.entries.isEmpty: look()
         // The entries behind `newest` were deleted after a snapshot.
@@ -131,7 +133,7 @@ final class LogReader {
     /// Reads the response to the operations of a look, which may have been part of another transaction.
     ///
     /// - Returns: nil if the response cannot be read or comes from another log. The reader has stopped then.
-    func view(_ response: EtcdResponse, behind asked: AppliedEntry) -> LogView? {
+    func view(_ response: EtcdResponse, behind predecessor: AppliedEntry) -> LogView? {
         let view: LogView
         do throws(StoredValueError) {
             view = try LogView(response)
@@ -139,8 +141,8 @@ final class LogReader {
             stop(.unreadable(key: keys.log, reason: "\(error)"))
             return nil
         }
-        guard view.head.endOffset != asked.endOffset || view.head == asked else {
-            stop(.otherHistory("record \(asked.position.offset) belongs to another change"))
+        guard view.head.endOffset != predecessor.endOffset || view.head == predecessor else {
+            stop(.otherHistory("record \(predecessor.position.offset) belongs to another change"))
             return nil
         }
         return view
@@ -199,8 +201,8 @@ final class LogReader {
 
     // MARK: Delivering
 
-    /// What `take` has come to.
-    enum Taken {
+    /// The outcome of `accept`.
+    enum Accepted {
         /// Each entry is delivered now.
         case all
         /// Entries between `newest` and the given ones are missing.
@@ -210,19 +212,19 @@ final class LogReader {
     }
 
     /// Delivers the entries that follow `newest`. Stops if one of them belongs to another log or cannot be read.
-    func take(_ entries: [StoredEntry]) -> Taken {
+    func accept(_ entries: [StoredEntry]) -> Accepted {
         guard isActive else { return .all }
         var following: [MetadataEntry] = []
         var size = 0
         var last = newest
-        var taken = Taken.all
+        var accepted = Accepted.all
         var problem: EtcdLogProblem?
         search: for entry in entries {
             switch (EntryRelation(entry, after: last), entry.content) {
             case (.known, _): continue
-            case (.ahead, _): taken = .gap
+            case (.ahead, _): accepted = .gap
             case (.foreign, _): problem = .otherHistory("record \(entry.firstOffset) follows another change")
-            case (.next, .parts(let parts)): taken = .large(entry, parts)
+            case (.next, .parts(let parts)): accepted = .large(entry, parts)
             case (.next, .records(let bytes)):
                 do throws(StoredValueError) {
                     following.append(entry.entry(with: try RecordList.decode(bytes)))
@@ -237,7 +239,7 @@ final class LogReader {
         }
         deliver(following, upTo: last, size: size)
         if let problem { stop(problem) }
-        return taken
+        return accepted
     }
 
     private func deliver(_ entries: [MetadataEntry], upTo last: AppliedEntry, size: Int) {
@@ -265,7 +267,7 @@ final class LogReader {
             }
             var whole = entry
             whole.content = .records(bytes)
-            _ = take([whole])
+            _ = accept([whole])
             look()
         }
     }
@@ -276,7 +278,7 @@ final class LogReader {
     }
 
     /// Delivers a snapshot if it has entries that were not delivered yet, and reads on behind it.
-    func take(_ snapshot: MetadataSnapshot, upTo last: AppliedEntry, after formerLogs: FormerLogs) {
+    func accept(_ snapshot: MetadataSnapshot, upTo last: AppliedEntry, after formerLogs: FormerLogs) {
         guard state == .fetching else { return }
         if last.endOffset > newest.endOffset {
             if let problem = formerLogs.problem(with: history.remembered ?? newest) { return stop(problem) }

@@ -56,7 +56,7 @@ final class LogWatch {
                 entries.append(entry)
                 reportedEnd = max(reportedEnd, entry.endOffset)
             }
-            if case .all = reader.take(entries) { return }
+            if case .all = reader.accept(entries) { return }
             reader.catchUp()
         }
     }

@@ -65,7 +65,7 @@ final class Proposer {
     }
 
     /// Ends the proposal that an entry has decided.
-    func take(_ entries: [MetadataEntry]) {
+    func resolve(_ entries: [MetadataEntry]) {
         guard let current, let next = entries.first(where: { $0.predecessor == current.predecessor.id }) else { return }
         let isStored = next.id == current.entry.id
         end(current.entry.id, isStored ? .stored(current.entry.applied.position) : .overtaken)
@@ -93,7 +93,7 @@ final class Proposer {
     private func begin(storing entry: StoredEntry) {
         guard current?.entry.id == entry.id else { return }
         current?.value = entry.encoded
-        turn.take(now: entry.time) { [self] in send(entry.id) }
+        turn.acquire(now: entry.time) { [self] in send(entry.id) }
     }
 
     private func transaction(_ proposal: Proposal, _ value: [UInt8]) -> EtcdTransaction {
@@ -116,7 +116,7 @@ final class Proposer {
         client.etcd.run(transaction(proposal, value)) { [self] result in
             guard let proposal = current, proposal.entry.id == id else { return }
             switch result {
-            case .success(let response): take(response, proposal)
+            case .success(let response): handle(response, proposal)
             case .failure(.noResponse):
                 if PlantedBug.unknownProposalTakenForStored.isOn {
                     return end(id, .stored(proposal.entry.applied.position))
@@ -130,15 +130,15 @@ final class Proposer {
         }
     }
 
-    private func take(_ response: EtcdResponse, _ proposal: Proposal) {
+    private func handle(_ response: EtcdResponse, _ proposal: Proposal) {
         if response.conditionsHeld {
             // The follower gets the entry from here, unless the watch or a snapshot was faster.
-            _ = reader.take([proposal.entry])
+            _ = reader.accept([proposal.entry])
             end(proposal.entry.id, .stored(proposal.entry.applied.position))
         } else if let view = reader.view(response, behind: proposal.predecessor) {
             // If no other entry was written first, another broker holds the fairness lease, or ours has expired.
             if view.head == proposal.predecessor { turn.expire() }
-            _ = reader.take(view.entries)
+            _ = reader.accept(view.entries)
             settle(proposal.entry.id)
         }
     }

@@ -41,7 +41,7 @@ final class SnapshotReading {
             guard let bytes else { return olderOnes.isEmpty ? restart() : read(olderOnes) }
             do throws(StoredValueError) {
                 let records = try RecordList.decode(bytes)
-                reader.take(
+                reader.accept(
                     MetadataSnapshot(position: snapshot.newest.position, records: records), upTo: snapshot.newest,
                     after: formerLogs)
             } catch {

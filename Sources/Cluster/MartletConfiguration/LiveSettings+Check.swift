@@ -63,7 +63,7 @@ extension LiveSettings {
                 throw SettingRefusal(message: "\(name) has a placeholder: providers do not serve values from requests")
             }
             guard let value = try? BrokerKeys.definition(name)?.parse(text),
-                let safeguard = Safeguard.asked(by: value, of: name), safeguard.treatment == .refused
+                let safeguard = Safeguard.required(by: value, of: name), safeguard.treatment == .refused
             else { continue }
             throw SettingRefusal(message: "\(name) is not served yet: \(safeguard.consequence)")
         }

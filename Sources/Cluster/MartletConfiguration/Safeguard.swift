@@ -29,7 +29,7 @@ struct Safeguard: Sendable {
     /// The safeguard that a value requires; nil if it requires none.
     ///
     /// - Parameter name: a key, with or without the prefix of a listener.
-    static func asked(by value: ConfigurationValue, of name: String) -> Safeguard? {
+    static func required(by value: ConfigurationValue, of name: String) -> Safeguard? {
         guard let key = BrokerKeys.definition(name), let safeguard = of(key.name) else { return nil }
         return safeguard.isAskedFor(by: value, of: key) ? safeguard : nil
     }
@@ -60,7 +60,7 @@ extension BrokerSettings {
                 ConfigurationProblem(key: acceptsOpen, origin: setting.origin, message: message))
         }
         for (name, setting) in written.sorted(by: { $0.key < $1.key }) {
-            guard let safeguard = Safeguard.asked(by: setting.value, of: name) else { continue }
+            guard let safeguard = Safeguard.required(by: setting.value, of: name) else { continue }
             let listener = BrokerKeys.listener(of: name)
             guard listener == nil || listeners.contains(where: { $0.name == listener }) else { continue }
             switch safeguard.treatment {

@@ -34,8 +34,8 @@ public final class MetadataFollower {
         guard failure == nil else { return }
         do throws(Failure) {
             switch delivery {
-            case .entries(let entries): try take(entries)
-            case .snapshot(let part): try take(part)
+            case .entries(let entries): try apply(entries)
+            case .snapshot(let part): try apply(part)
             }
         } catch {
             failure = error
@@ -45,7 +45,7 @@ public final class MetadataFollower {
     /// The change from an empty cluster to the present image, for components that start.
     public var changeFromNothing: ClusterDelta { ClusterDelta(from: .empty, to: image) }
 
-    private func take(_ entries: [MetadataEntry]) throws(Failure) {
+    private func apply(_ entries: [MetadataEntry]) throws(Failure) {
         guard arriving == nil else { throw .incompleteSnapshot }
         guard let last = entries.last else { return }
         var delta = ClusterDelta(base: image)
@@ -59,7 +59,7 @@ public final class MetadataFollower {
         publish(delta, last.id)
     }
 
-    private func take(_ part: MetadataSnapshotPart) throws(Failure) {
+    private func apply(_ part: MetadataSnapshotPart) throws(Failure) {
         if part.isFirst {
             arriving = part.content
         } else {

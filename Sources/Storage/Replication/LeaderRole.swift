@@ -45,7 +45,7 @@ public struct LeaderRole: Sendable {
     }
 
     /// The metadata has a newer state of the same leader epoch.
-    mutating func take(_ assignment: ReplicaAssignment, now: Int64) {
+    mutating func apply(_ assignment: ReplicaAssignment, now: Int64) {
         precondition(assignment.leaderEpoch == leaderEpoch, "each leader epoch has a role of its own")
         guard assignment.partitionEpoch > partitionEpoch else { return }
         partitionEpoch = assignment.partitionEpoch

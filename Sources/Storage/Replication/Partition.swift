@@ -62,12 +62,12 @@ public final class Partition {
     /// Applies the role and epochs from the metadata. Older states than the present one are ignored.
     ///
     /// - Parameter now: milliseconds of a monotonic clock.
-    public func take(
+    public func apply(
         _ assignment: ReplicaAssignment, now: Int64, into acknowledgements: inout [Acknowledgement]
     ) -> RoleChange {
         guard !isClosed, assignment.leaderEpoch >= leaderEpoch else { return .none }
         if assignment.role == role, assignment.leaderEpoch == leaderEpoch {
-            leadership?.take(assignment, now: now)
+            leadership?.apply(assignment, now: now)
             advance(into: &acknowledgements)
             return .none
         }
@@ -165,8 +165,9 @@ public final class Partition {
     // MARK: The follower
 
     /// Applies the high watermark and the log start offset from a response of the leader.
-    public func leaderTold(highWatermark: Int64, logStartOffset: Int64, into acknowledgements: inout [Acknowledgement])
-    {
+    public func leaderReported(
+        highWatermark: Int64, logStartOffset: Int64, into acknowledgements: inout [Acknowledgement]
+    ) {
         ofLeader.highWatermark = max(ofLeader.highWatermark, highWatermark)
         ofLeader.logStartOffset = max(ofLeader.logStartOffset, logStartOffset)
         advance(into: &acknowledgements)

@@ -17,8 +17,8 @@ public final class PartitionFeed {
 
     /// Notifies all subscribers that they have to fetch again, and removes them.
     func endAll() {
-        let told = subscribers.members
+        let removed = subscribers.members
         subscribers.removeAll()
-        for subscriber in told { subscriber.partitionClosed() }
+        for subscriber in removed { subscriber.partitionClosed() }
     }
 }

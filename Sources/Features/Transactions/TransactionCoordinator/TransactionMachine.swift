@@ -14,7 +14,7 @@ public struct TransactionMachine: CoordinatorMachine {
         /// An ongoing transaction has to end by this deadline.
         case timeout(Name)
         /// The requests that wait for a transaction's markers are answered by this deadline.
-        case patience(Name)
+        case markerWait(Name)
         /// The markers of a transaction are written, but the log has refused the record that says so.
         case completion(Name)
         case idExpiry
@@ -58,7 +58,7 @@ public struct TransactionMachine: CoordinatorMachine {
             effects.reply(token, reply)
         case .wait: wait(command, token, &effects)
         case .change(let transaction, let reply):
-            guard hasRoom(for: command.id, transaction) else {
+            guard hasCapacity(for: command.id, transaction) else {
                 observer(.full(command.id))
                 return effects.reply(token, .refused(.policyViolation))
             }
@@ -113,7 +113,7 @@ public struct TransactionMachine: CoordinatorMachine {
     }
 
     /// New ids leave a quarter of the memory to the transactions of the others. Every transaction can end.
-    private func hasRoom(for id: Name, _ transaction: Transaction) -> Bool {
+    private func hasCapacity(for id: Name, _ transaction: Transaction) -> Bool {
         if transaction.state == .ongoing { return transactions.byteCount < rules.maximumBytes }
         return transactions.byteCount < rules.maximumBytes / 4 * 3 || transactions[id] != nil
     }
@@ -122,11 +122,11 @@ public struct TransactionMachine: CoordinatorMachine {
     /// may be another broker's.
     private mutating func wait(_ command: TransactionCommand, _ token: ReplyToken, _ effects: inout Effects<Self>) {
         let age = effects.now.wall - (transactions[command.id]?.updateTime ?? 0)
-        guard (0..<TransactionRules.markerPatience).contains(age),
+        guard (0..<TransactionRules.markerWait).contains(age),
             waiting[command.id]?.count ?? 0 < TransactionMachine.maximumWaiting
         else { return effects.reply(token, .refused(.concurrentTransactions)) }
         waiting[command.id, default: []].append((command, token))
-        effects.schedule(.patience(command.id), after: TransactionRules.markerPatience - age)
+        effects.schedule(.markerWait(command.id), after: TransactionRules.markerWait - age)
     }
 
     // MARK: Transitions
@@ -147,7 +147,7 @@ public struct TransactionMachine: CoordinatorMachine {
         transaction.complete()
         write(id, transaction, &effects)
         guard let requests = waiting.removeValue(forKey: id) else { return }
-        effects.cancel(.patience(id))
+        effects.cancel(.markerWait(id))
         for (command, token) in requests {
             effects.separate()
             handle(command, from: token, &effects)
@@ -161,8 +161,9 @@ public struct TransactionMachine: CoordinatorMachine {
         apply(record, in: effects.version)
     }
 
-    public mutating func ended(_ news: TransactionEvent, failure: CoordinatorFailure?, _ effects: inout Effects<Self>) {
-        if failure == nil { observer(news) }
+    public mutating func ended(_ event: TransactionEvent, failure: CoordinatorFailure?, _ effects: inout Effects<Self>)
+    {
+        if failure == nil { observer(event) }
     }
 
     // MARK: Time
@@ -173,7 +174,7 @@ public struct TransactionMachine: CoordinatorMachine {
             guard let transaction = transactions[id], transaction.state == .ongoing else { return }
             change(id, to: transaction.fenced(at: effects.now.wall), &effects)
             effects.note(.timedOut(id, transaction))
-        case .patience(let id): dismissWaiting(for: id, &effects)
+        case .markerWait(let id): dismissWaiting(for: id, &effects)
         case .completion(let id): complete(id, &effects)
         case .idExpiry:
             effects.schedule(.idExpiry, after: rules.idExpiryInterval)

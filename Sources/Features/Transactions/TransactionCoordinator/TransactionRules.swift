@@ -6,7 +6,7 @@ public struct TransactionRules: Sendable {
     /// longest id the record still fits the smallest segment.
     static let maximumPartitionBytes = 900_000
     /// For how long after an outcome was decided the next request waits for the markers.
-    static let markerPatience: Int64 = 250
+    static let markerWait: Int64 = 250
     /// How long the coordinator waits before it writes again what its log has refused.
     static let writeBackoff: Int64 = 500
 

@@ -54,13 +54,13 @@ public struct Compaction: Sendable {
         let transactions = CompactedTransactions(abortedTransactions)
         for var segment in segments where segment.nextOffset > firstDirtyOffset {
             var reader = try BatchReader(&segment, place, bufferSize: options.bufferBytes)
-            var told = 0
+            var reported = 0
             while true {
                 let position = reader.position
                 guard let batch = try reader.next() else { break }
-                if reader.bytesRead > told {
-                    guard host.advanced(by: reader.bytesRead - told) else { throw .cancelled }
-                    told = reader.bytesRead
+                if reader.bytesRead > reported {
+                    guard host.advanced(by: reader.bytesRead - reported) else { throw .cancelled }
+                    reported = reader.bytesRead
                 }
                 let header = batch.header
                 if header.nextOffset <= firstDirtyOffset || header.attributes.isControl || header.recordCount == 0
@@ -69,7 +69,7 @@ public struct Compaction: Sendable {
                     continue
                 }
                 do {
-                    if let end = try map.take(
+                    if let end = try map.insertKeys(
                         batch, from: firstDirtyOffset, scratch, limit: options.maximumDecompressedSize)
                     {
                         return end
@@ -130,7 +130,7 @@ public struct Compaction: Sendable {
 extension OffsetMap {
     /// Adds the keys of the batch's records from an offset on. Returns the offset of the first one for which there is
     /// no room.
-    fileprivate mutating func take(
+    fileprivate mutating func insertKeys(
         _ batch: RecordBatchView, from start: Int64, _ scratch: CodecScratch, limit: Int
     ) throws -> Int64? {
         guard let compression = batch.header.attributes.compression else { throw CodecError.corrupt }

@@ -43,9 +43,9 @@ extension Log {
                 need.dirtyBytes += segment.size
             }
         }
-        guard need.dirtyBytes > 0, !need.isDue, configuration.maxCompactionLagMs < .max else { return .answer(need) }
+        guard need.dirtyBytes > 0, !need.isDue, configuration.maxCompactionLagMs < .max else { return .ready(need) }
         let (oldest, overflow) = now.subtractingReportingOverflow(configuration.maxCompactionLagMs)
-        if overflow { return .answer(need) }
+        if overflow { return .ready(need) }
         let found = need
         return consult { (segments, mode) throws(ReadFailure) in
             var need = found

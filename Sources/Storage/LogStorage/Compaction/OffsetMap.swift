@@ -26,7 +26,7 @@ struct OffsetMap: ~Copyable {
     private let mostSlots: Int
     private let loadFactor: Double
     /// The number of keys that the table can take at its present size.
-    private var room: Int
+    private var keyLimit: Int
     /// The most keys that the map can take at its full size.
     let capacity: Int
     private(set) var count = 0
@@ -46,7 +46,7 @@ struct OffsetMap: ~Copyable {
         self.hasher = hasher
         capacity = OffsetMap.keys(in: mostSlots, load)
         slotCount = min(mostSlots, OffsetMap.initialSlots)
-        room = OffsetMap.keys(in: slotCount, load)
+        keyLimit = OffsetMap.keys(in: slotCount, load)
         memory = OffsetMap.freeSlots(slotCount)
     }
 
@@ -83,7 +83,7 @@ struct OffsetMap: ~Copyable {
             self[index].offset = offset
             return true
         }
-        if count == room {
+        if count == keyLimit {
             guard slotCount < mostSlots else { return false }
             grow()
             place(slot, from: home(slot.hash))
@@ -97,7 +97,7 @@ struct OffsetMap: ~Copyable {
     private mutating func grow() {
         let oldCount = slotCount
         slotCount = min(slotCount * OffsetMap.growth, mostSlots)
-        room = OffsetMap.keys(in: slotCount, loadFactor)
+        keyLimit = OffsetMap.keys(in: slotCount, loadFactor)
         var old = OffsetMap.freeSlots(slotCount)
         swap(&memory, &old)
         for index in 0..<oldCount {

@@ -67,7 +67,7 @@ struct SegmentCleaner: ~Copyable {
     ) throws(CompactionError) -> Bool {
         var segment = source
         var reader = try BatchReader(&segment, compaction.place, bufferSize: options.bufferBytes)
-        var told = Int(target.segment.writtenSize)
+        var reported = Int(target.segment.writtenSize)
         var isChanged = false
         while true {
             let position = reader.position
@@ -92,9 +92,9 @@ struct SegmentCleaner: ~Copyable {
                 filter.trim()
             }
             let done = reader.bytesRead + Int(target.segment.writtenSize)
-            if done > told {
-                guard host.advanced(by: done - told) else { throw .cancelled }
-                told = done
+            if done > reported {
+                guard host.advanced(by: done - reported) else { throw .cancelled }
+                reported = done
             }
         }
         return isChanged
@@ -112,17 +112,17 @@ struct SegmentCleaner: ~Copyable {
         if transactions.isAborted(header) { return mustStay ? .emptied : .dropped }
         if header.baseOffset >= mappedEnd { return .kept }
         let (end, keepsTombstones) = (mappedEnd, !hasExpired(header))
-        let outcome = try filter.filter(batch, horizon: horizon(isWanted: false)) { group, answers in
+        let outcome = try filter.filter(batch, horizon: horizon(isWanted: false)) { group, verdicts in
             let hashes = group.map { $0.key.map { map.hash($0) } }
             map.fetch(hashes)
             for (record, hash) in zip(group, hashes) {
                 let offset = header.offset(of: record)
                 if offset >= end {
-                    answers.append(true)
+                    verdicts.append(true)
                 } else if let hash, record.value != nil || keepsTombstones {
-                    answers.append(offset >= map.offset(of: hash) ?? offset)
+                    verdicts.append(offset >= map.offset(of: hash) ?? offset)
                 } else {
-                    answers.append(false)
+                    verdicts.append(false)
                 }
             }
         }

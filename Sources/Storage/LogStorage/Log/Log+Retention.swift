@@ -55,7 +55,7 @@ public struct SegmentDeletion: Sendable {
             try prepare()
         } catch {
             guard error.isOutOfSpace else { throw error }
-            try makeRoom()
+            try freeSpace()
             try prepare()
         }
         for segment in segments {
@@ -71,7 +71,7 @@ public struct SegmentDeletion: Sendable {
         try place.fileSystem.syncDirectory(place.directory)
     }
 
-    private func makeRoom() throws(FileError) {
+    private func freeSpace() throws(FileError) {
         for segment in segments {
             for kind in [LogFiles.Kind.offsetIndex, .timeIndex] {
                 try place.fileSystem.removeIfPresent(place.path(segment.baseOffset, kind))
@@ -123,9 +123,9 @@ extension Log {
     public func confirmTimes(now: Int64) -> LogQueryResult<Void> {
         guard configuration.cleanupPolicy.contains(.delete), configuration.retentionMs >= 0,
             segments.segments.first?.isSealed == true
-        else { return .answer(()) }
+        else { return .ready(()) }
         let (limit, overflow) = now.subtractingReportingOverflow(configuration.retentionMs)
-        if overflow { return .answer(()) }
+        if overflow { return .ready(()) }
         return consult { (segments, mode) throws(ReadFailure) in try segments.confirmTimes(before: limit, mode) }
     }
 

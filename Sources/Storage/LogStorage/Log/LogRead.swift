@@ -80,7 +80,7 @@ public enum LogReadOutcome: Sendable {
 
 /// The result of a query that may need the disk.
 public enum LogQueryResult<Value: Sendable>: Sendable {
-    case answer(Value)
+    case ready(Value)
     /// The response needs the disk: run the job on the blocking pool, then give its result to `Log.finish`.
     case needsDisk(LogJob<Value>)
     case failed(FileError)
@@ -130,16 +130,16 @@ extension Log {
     public func read(
         from offset: Int64, maximumBytes: Int, upTo: Int64, atLeastOneBatch: Bool = true
     ) -> LogQueryResult<LogReadOutcome> {
-        guard offset >= logStartOffset, offset <= logEndOffset else { return .answer(.offsetOutOfRange) }
+        guard offset >= logStartOffset, offset <= logEndOffset else { return .ready(.offsetOutOfRange) }
         let request = ReadRequest(
             offset: offset, maximumBytes: max(maximumBytes, 0), upTo: min(upTo, writtenOffset),
             atLeastOneBatch: atLeastOneBatch, epochs: epochs)
-        if request.offset >= request.upTo { return .answer(.empty) }
+        if request.offset >= request.upTo { return .ready(.empty) }
         do throws(ReadFailure) {
             if isTruncating { throw .needsDisk }
-            return .answer(try segments.read(request, .cached))
+            return .ready(try segments.read(request, .cached))
         } catch {
-            return unanswered(error) { (segments, mode) throws(ReadFailure) in try segments.read(request, mode) }
+            return deferred(error) { (segments, mode) throws(ReadFailure) in try segments.read(request, mode) }
         }
     }
 
@@ -186,7 +186,7 @@ extension Log {
         guard result.job.generation == generation else { return consult(result.job.query) }
         segments.absorb(result.segments)
         switch result.outcome {
-        case .success(let value): return .answer(value)
+        case .success(let value): return .ready(value)
         case .failure(let error): return .failed(error)
         }
     }
@@ -194,14 +194,14 @@ extension Log {
     func consult<Value>(_ query: @escaping LogJob<Value>.Query) -> LogQueryResult<Value> {
         do throws(ReadFailure) {
             if isTruncating { throw .needsDisk }
-            return .answer(try query(&segments, .cached))
+            return .ready(try query(&segments, .cached))
         } catch {
-            return unanswered(error, query)
+            return deferred(error, query)
         }
     }
 
     /// The result of a query that could not be served from memory.
-    private func unanswered<Value>(_ failure: ReadFailure, _ query: @escaping LogJob<Value>.Query) -> LogQueryResult<
+    private func deferred<Value>(_ failure: ReadFailure, _ query: @escaping LogJob<Value>.Query) -> LogQueryResult<
         Value
     > {
         if case .file(let error) = failure { return .failed(error) }

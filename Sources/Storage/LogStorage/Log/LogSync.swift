@@ -79,19 +79,19 @@ public struct LogSync: Sendable {
             remainder.snapshots.formUnion(snapshots.filter(\.beginsSegment).map(\.offset))
             return
         }
-        var hasRoom = true
+        var hasSpace = true
         for snapshot in snapshots {
             let path = place.path(snapshot.offset, .snapshot)
             if try !place.fileSystem.replaceIfRoom(
                 path, with: snapshot.bytes, sync: snapshot.beginsSegment && isSynced)
             {
-                hasRoom = false
+                hasSpace = false
                 if snapshot.beginsSegment { remainder.snapshots.insert(snapshot.offset) }
             }
         }
         if isSynced, snapshots.contains(where: \.beginsSegment) { try place.fileSystem.syncDirectory(place.directory) }
         // Keep the older snapshots if a newer one could not be written.
-        guard hasRoom else { return }
+        guard hasSpace else { return }
         for offset in obsoleteSnapshots { try place.fileSystem.removeIfPresent(place.path(offset, .snapshot)) }
     }
 

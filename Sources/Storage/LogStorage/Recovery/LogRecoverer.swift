@@ -133,10 +133,10 @@ struct LogRecoverer {
         let firstOffset = segments[0].baseOffset
         if let start = checkpointed.offset, start <= max(end, recoveryPoint ?? 0) { return max(start, firstOffset) }
         var start = firstOffset
-        if let told = storedEpochs.entries.first?.startOffset, told > firstOffset, told <= end,
-            checkpointed.offset != nil || !checkpointed.isKnown, try !hasOnlyGap(before: told)
+        if let epochStart = storedEpochs.entries.first?.startOffset, epochStart > firstOffset, epochStart <= end,
+            checkpointed.offset != nil || !checkpointed.isKnown, try !hasOnlyGap(before: epochStart)
         {
-            start = told
+            start = epochStart
         }
         if let wrong = checkpointed.offset {
             events.append(.startNotBelieved(checkpointed: wrong, end: end, start: start))

@@ -88,9 +88,9 @@ extension Segment {
         let file = try openLog(files)
         return try withUnsafeTemporaryAllocation(
             byteCount: RecordBatchHeader.size, alignment: 8
-        ) { (room) throws(ReadFailure) in
-            guard try file.read(into: room, at: place.position, mode) == room.count,
-                let header = RecordBatchHeader(plausible: UnsafeRawBufferPointer(room)),
+        ) { (buffer) throws(ReadFailure) in
+            guard try file.read(into: buffer, at: place.position, mode) == buffer.count,
+                let header = RecordBatchHeader(plausible: UnsafeRawBufferPointer(buffer)),
                 header.baseOffset == place.expectedOffset, Int64(header.totalSize) <= bound - place.position
             else { return nil }
             return header

@@ -45,10 +45,10 @@ public struct SegmentRepair: Sendable {
     ///
     /// - Returns: false if there is no batch, or one is damaged too, or has offsets or a leader epoch that this log never had there.
     /// - Throws: if the repaired file cannot be written.
-    public mutating func take(_ records: UnsafeRawBufferPointer) throws(FileError) -> Bool {
+    public mutating func store(_ records: UnsafeRawBufferPointer) throws(FileError) -> Bool {
         let isFirst = position == damage.positions.lowerBound
         let file = try place.fileSystem.open(path, isFirst ? .replace : .readWrite)
-        let asked = nextOffset
+        let fetchOffset = nextOffset
         var batches = RecordBatches(records)
         while !isComplete, let batch = try? batches.next() {
             let header = batch.header
@@ -65,7 +65,7 @@ public struct SegmentRepair: Sendable {
             try copy(damage.positions.upperBound..<knownSize, to: file, shift: shift)
             try file.sync()
         }
-        return nextOffset > asked
+        return nextOffset > fetchOffset
     }
 
     private func fits(_ header: RecordBatchHeader) -> Bool {

@@ -65,7 +65,7 @@ final class Compactor {
         for index in resources.environment.directories.indices {
             let directory = DirectoryIndex(index)
             guard running[directory] == nil, !resources.disk.isFailed(directory), let hosted = dirtiest(directory),
-                slots.take(index, limit: settings.threads)
+                slots.acquire(index, limit: settings.threads)
             else { continue }
             if !begin(hosted) { slots.giveBack(index) }
         }
@@ -83,7 +83,7 @@ final class Compactor {
             let need = hosted.log.compactionNeed(
                 lastStableOffset: hosted.replica.lastStableOffset, now: resources.loop.expiryClockMs)
             switch need {
-            case .answer(let need):
+            case .ready(let need):
                 dirtiest = max(dirtiest, need.dirtyRatio)
                 if need.isDue, need.dirtyRatio > found?.ratio ?? -1 { found = (hosted, need.dirtyRatio) }
             case .needsDisk:

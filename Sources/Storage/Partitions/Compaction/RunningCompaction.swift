@@ -15,7 +15,7 @@ final class RunningCompaction: CompactionHost, Sendable {
     private let isStopped = Atomic<Bool>(false)
 
     /// The longest that it waits without looking whether it is to end.
-    private static let patience = Interval.milliseconds(50)
+    private static let pollInterval = Interval.milliseconds(50)
 
     /// - Parameter home: reaches the shard that has the log.
     init(_ key: PartitionKey, home: @escaping Peers<TopicTable>.Sender, bytesPerSecond: Double?) {
@@ -38,22 +38,22 @@ final class RunningCompaction: CompactionHost, Sendable {
             while !isStopped.load(ordering: .relaxed) {
                 let left = due - MonotonicTime.current()
                 if left <= .zero { break }
-                BlockingPool.pause(min(left, RunningCompaction.patience))
+                BlockingPool.pause(min(left, RunningCompaction.pollInterval))
             }
         }
         return !isStopped.load(ordering: .relaxed)
     }
 
-    func install(_ replacement: SegmentReplacement) -> Bool { ask { $0.install(replacement) } }
+    func install(_ replacement: SegmentReplacement) -> Bool { performOnShard { $0.install(replacement) } }
 
-    func settle(_ replacement: SegmentReplacement) { _ = ask { $0.settle(replacement) } }
+    func settle(_ replacement: SegmentReplacement) { _ = performOnShard { $0.settle(replacement) } }
 
     /// Waits until the shard has done it; false where the partition is gone.
-    private func ask(_ action: @escaping @Sendable (Log) -> Void) -> Bool {
+    private func performOnShard(_ action: @escaping @Sendable (Log) -> Void) -> Bool {
         while true {
             guard let outcome = try? Rendezvous<Bool>() else {
                 // Out of descriptors: the files of a replacement may be in the middle of their renaming.
-                BlockingPool.pause(RunningCompaction.patience)
+                BlockingPool.pause(RunningCompaction.pollInterval)
                 continue
             }
             home { [key] topics in

@@ -39,8 +39,8 @@ struct CheckpointFiles {
         highWatermarks[id] = checkpoint.highWatermark
         cleanedOffsets[id] = checkpoint.cleanedOffset > 0 ? checkpoint.cleanedOffset : nil
         // As in Kafka, a start that follows from the first segment's name is not stored.
-        let isTold = checkpoint.logStartOffset <= checkpoint.firstSegmentOffset
-        logStartOffsets[id] = isTold ? nil : checkpoint.logStartOffset
+        let isImplied = checkpoint.logStartOffset <= checkpoint.firstSegmentOffset
+        logStartOffsets[id] = isImplied ? nil : checkpoint.logStartOffset
         isDirty = true
     }
 

@@ -13,7 +13,7 @@ struct DeletedFiles {
     /// How long a directory counts as short of space after it was: what was freed may be used up at any time.
     private static let shortage = Interval.seconds(60)
 
-    /// Keeps the files until `take` or `takeAll`.
+    /// Keeps the files until `remove` or `takeAll`.
     mutating func add(_ removal: @escaping Removal) -> UInt64 {
         defer { nextNumber += 1 }
         waiting[nextNumber] = removal
@@ -21,7 +21,7 @@ struct DeletedFiles {
     }
 
     /// nil if the files were taken earlier.
-    mutating func take(_ number: UInt64) -> Removal? { waiting.removeValue(forKey: number) }
+    mutating func remove(_ number: UInt64) -> Removal? { waiting.removeValue(forKey: number) }
 
     /// Whether deleted files are to be removed at once.
     func isShort(now: MonotonicTime) -> Bool { lastShortage.map { now - $0 < DeletedFiles.shortage } ?? false }

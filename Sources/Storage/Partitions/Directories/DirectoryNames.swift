@@ -24,7 +24,7 @@ struct DirectoryNames {
     var waitingClaims: [Claim] { waiting.values.flatMap { $0 } }
 
     /// Takes the name for a partition of the topic. False if another one still has it: the claim waits then.
-    mutating func take(_ claim: Claim) -> Bool {
+    mutating func acquire(_ claim: Claim) -> Bool {
         if takeNow(claim.name) { return true }
         waiting[claim.name.id, default: []].append(claim)
         return false

@@ -28,7 +28,7 @@ enum LogDirectoryMessage: Sendable {
     /// The same for one log, at once: replies whether a restart would find it.
     case keep(LogCheckpoint, reply: @Sendable (Bool) -> Void)
     case removeLater(Interval, DeletedFiles.Removal)
-    case makeRoom
+    case freeSpace
     case close(reply: @Sendable () -> Void)
 }
 

@@ -67,7 +67,7 @@ final class LogDirectoryWorker {
             checkpoints.note(entry)
             keeping.append(reply)
         case .removeLater(let delay, let removal): removeLater(after: delay, removal)
-        case .makeRoom: makeRoom()
+        case .freeSpace: freeSpace()
         case .close(let reply):
             checkpoints.write()
             reply()
@@ -100,7 +100,7 @@ final class LogDirectoryWorker {
     private func claim(_ claims: [NameClaim], _ claimant: Mailbox<ClaimResult>) {
         var (granted, waiting): ([NameClaim], [NameClaim]) = ([], [])
         for claim in claims {
-            let isFree = names.take(.init(name: claim, claimant: claimant))
+            let isFree = names.acquire(.init(name: claim, claimant: claimant))
             if isFree { granted.append(claim) } else { waiting.append(claim) }
         }
         if !granted.isEmpty { claimant.post(.granted(granted)) }
@@ -116,7 +116,7 @@ final class LogDirectoryWorker {
             for claim in names.forgotten() { claim.claimant.post(.granted([claim.name])) }
             return
         }
-        if checkpoints.failure?.isOutOfSpace == true { makeRoom() }
+        if checkpoints.failure?.isOutOfSpace == true { freeSpace() }
         for claim in names.waitingClaims { claim.claimant.post(.delayed([claim.name])) }
         isForgettingScheduled = true
         loop.schedule(after: LogDirectoryWorker.retryInterval) { [unowned self] in isForgettingScheduled = false }
@@ -128,13 +128,13 @@ final class LogDirectoryWorker {
         if deleted.isShort(now: loop.now) { return remove(removal) }
         let number = deleted.add(removal)
         loop.schedule(after: delay) { [unowned self] in
-            if let removal = deleted.take(number) { remove(removal) }
+            if let removal = deleted.remove(number) { remove(removal) }
         }
-        if fileSystem.isShortOfRoom(path) { makeRoom() }
+        if fileSystem.isShortOfSpace(path) { freeSpace() }
     }
 
     /// Removes all deleted files now, since something could not be written.
-    private func makeRoom() {
+    private func freeSpace() {
         for removal in deleted.takeAll(now: loop.now) { remove(removal) }
     }
 
@@ -159,7 +159,7 @@ final class LogDirectoryWorker {
 
 extension FileSystem {
     /// Whether a log directory has so little room left that writing to it may fail at any time.
-    func isShortOfRoom(_ path: String) -> Bool {
+    func isShortOfSpace(_ path: String) -> Bool {
         guard let space = try? space(path) else { return false }
         return space.usable < min(space.total / 100, 64 << 20)
     }

@@ -7,7 +7,7 @@ public final class CompactionSlots: Sendable {
     private let taken = Atomic<UInt64>(0)
 
     /// False where the directory has one already, or `limit` are taken.
-    func take(_ directory: Int, limit: Int) -> Bool {
+    func acquire(_ directory: Int, limit: Int) -> Bool {
         let bit = UInt64(1) << UInt64(directory % 64)
         var before = taken.load(ordering: .relaxed)
         while before & bit == 0, before.nonzeroBitCount < limit {

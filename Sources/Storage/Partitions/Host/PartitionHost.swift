@@ -60,12 +60,12 @@ public final class PartitionHost {
     public func finishTick() {
         resources.disk.endOfTick()
         let acknowledgements = resources.outcomes.takeAcknowledgements()
-        if let events { tell(acknowledgements, to: events) }
+        if let events { deliver(acknowledgements, to: events) }
         resources.outcomes.putBack(acknowledgements)
         if !resources.outcomes.changing.isEmpty { roles.proposeInSyncReplicas() }
     }
 
-    private func tell(_ acknowledgements: [Acknowledgement], to events: any PartitionEvents) {
+    private func deliver(_ acknowledgements: [Acknowledgement], to events: any PartitionEvents) {
         var elsewhere: [Acknowledgement] = []
         for acknowledgement in acknowledgements {
             if acknowledgement.token.shard == peers.index {
@@ -119,14 +119,14 @@ public final class PartitionHost {
     /// with the reply, at once or later.
     ///
     /// - Parameter mustLead: whether only the partition's leader can reply.
-    public func ask<Answer: Sendable>(
+    public func ask<Reply: Sendable>(
         _ shard: ShardIndex, _ topicID: UUID, _ partition: Int32, mustLead: Bool = true,
-        _ question:
-            @escaping @Sendable (Result<HostedPartition, NotServed>, @escaping (Answer) -> Void) -> Void,
-        then: @escaping (Answer) -> Void
+        _ query:
+            @escaping @Sendable (Result<HostedPartition, NotServed>, @escaping (Reply) -> Void) -> Void,
+        then: @escaping (Reply) -> Void
     ) {
         peers.ask(
-            shard, { host, reply in question(host.topics.served(topicID, partition, mustLead: mustLead), reply) },
+            shard, { host, reply in query(host.topics.served(topicID, partition, mustLead: mustLead), reply) },
             then: then)
     }
 
@@ -146,9 +146,9 @@ extension ProduceOptions {
     /// Reports to the request's shard the outcome of a batch that was not appended while the request was served.
     public func report(_ outcome: ProducedPartition, from host: PartitionHost) {
         guard acks != 0 || outcome.error != .none else { return }
-        let tell = { @Sendable (home: PartitionHost) -> Void in
+        let notify = { @Sendable (home: PartitionHost) -> Void in
             home.events?.appended(token, outcome, isAnswered: acks != 0)
         }
-        if token.shard == host.peers.index { tell(host) } else { host.peers.tell(token.shard, tell) }
+        if token.shard == host.peers.index { notify(host) } else { host.peers.tell(token.shard, notify) }
     }
 }

@@ -30,7 +30,7 @@ public final class ReplicaRoles {
     func assign(to hosted: HostedPartition) {
         guard let route = topics[hosted.topicID]?.route(hosted.id.partition) else { return }
         let assignment = resources.members.assignment(route.state)
-        switch hosted.take(assignment) {
+        switch hosted.apply(assignment) {
         case .none: break
         case .role where assignment.role == .leader: events?.becameLeader(hosted)
         case .epoch where assignment.role == .leader: break
@@ -107,14 +107,14 @@ public final class ReplicaRoles {
     /// Sets the followers that are reachable while etcd is not; nil while etcd is reachable. A leader without any other
     /// in-sync replica takes no records then, because they would be cut if another broker leads.
     public func takeReached(_ brokers: Set<NodeID>?) {
-        var (isolated, isNews) = (0, false)
+        var (isolated, hasChanged) = (0, false)
         for hosted in topics.hosted {
             let isIsolated = brokers.map(hosted.replica.isIsolated) ?? false
-            if isIsolated != hosted.interruptions.isIsolated { isNews = true }
+            if isIsolated != hosted.interruptions.isIsolated { hasChanged = true }
             hosted.interruptions.isIsolated = isIsolated
             if isIsolated { isolated += 1 }
         }
-        guard isNews else { return }
+        guard hasChanged else { return }
         resources.log.warning(
             isolated > 0
                 ? "neither etcd nor in-sync replicas are reached: partitions that this broker leads take no records"

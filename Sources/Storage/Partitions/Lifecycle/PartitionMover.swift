@@ -89,7 +89,7 @@ final class PartitionMover {
     private func copyMore(_ move: PartitionMove) {
         guard isUnderWay(move) else { return abandon(move) }
         if move.source.log.isTruncating {
-            return move.source.interruptions.postponedQuestions.append { [self] in copyMore(move) }
+            return move.source.interruptions.postponedQueries.append { [self] in copyMore(move) }
         }
         let (position, end, copy) = (move.source.log.copyPosition, move.source.log.writtenOffset, move.copy)
         let limit = resources.configuration.current.quotas.moveBytesPerSecond
@@ -165,11 +165,11 @@ final class PartitionMover {
 
     /// The name must be free in the target, where a deleted topic may have had it.
     private func claimName(of move: PartitionMove, for partition: PartitionLifecycle) {
-        let answers = resources.loop.expect { [self] (isFree: Bool) in
+        let reply = resources.loop.expect { [self] (isFree: Bool) in
             guard isFree else { return reopen(move, because: FileError("rename", "\(move.id)", code: 17)) }
             storeCheckpoint(move)
         }
-        resources.directoryManager(of: move.target).mailbox.post(.claimNow(partition.name, reply: answers))
+        resources.directoryManager(of: move.target).mailbox.post(.claimNow(partition.name, reply: reply))
     }
 
     /// What the copy has to be opened by is durable before the copy counts.

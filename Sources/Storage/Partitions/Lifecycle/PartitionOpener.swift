@@ -26,7 +26,8 @@ final class PartitionOpener {
     private var jobs = 0
     private var isStopped = false
     /// Receives the results of the claims of directory names.
-    private lazy var answers = resources.loop.makeMailbox(of: ClaimResult.self) { [unowned self] in answered($0) }
+    private lazy var claimResults = resources.loop.makeMailbox(of: ClaimResult.self) { [unowned self] in claimEnded($0)
+    }
 
     init(_ resources: PartitionResources, _ topics: TopicTable, _ roster: PartitionRoster) {
         self.resources = resources
@@ -52,7 +53,7 @@ final class PartitionOpener {
             }
         }
         for (directory, claims) in claims {
-            resources.directoryManager(of: directory).mailbox.post(.claim(claims, reply: answers))
+            resources.directoryManager(of: directory).mailbox.post(.claim(claims, reply: claimResults))
         }
         openMore()
     }
@@ -74,8 +75,8 @@ final class PartitionOpener {
 
     // MARK: Names
 
-    private func answered(_ answer: ClaimResult) {
-        switch answer {
+    private func claimEnded(_ result: ClaimResult) {
+        switch result {
         case .granted(let names): for name in names { granted(name) }
         case .delayed(let names): for name in names { delayed(name) }
         }
@@ -128,7 +129,7 @@ final class PartitionOpener {
         let (environment, now) = (resources.environment, resources.loop.wallClockMs)
         resources.runOnPool({ openings.map { $0.run(environment, now: now) } }) { [self] logs in
             jobs -= 1
-            for log in logs { take(log) }
+            for log in logs { register(log) }
             openMore()
         }
     }
@@ -145,12 +146,12 @@ final class PartitionOpener {
                 }
                 return
             }
-            take(log)
+            register(log)
             then()
         }
     }
 
-    private func take(_ log: OpenedLog) {
+    private func register(_ log: OpenedLog) {
         guard let partition = roster[log.key] else { preconditionFailure("a partition stays while its log is opened") }
         switch log.outcome {
         case .failure(let error): failed(partition, error)
@@ -199,7 +200,7 @@ final class PartitionOpener {
         }
         goOffline(partition)
         guard error.isTransient, !partition.isDeleted else { return }
-        if error.isOutOfSpace { resources.makeRoom(in: partition.directory) }
+        if error.isOutOfSpace { resources.freeSpace(in: partition.directory) }
         resources.loop.schedule(after: PartitionOpener.retryInterval) { [weak self] in
             guard let self, partition.state == .offline, !partition.isDeleted else { return }
             resources.environment.progress.failed(-1)

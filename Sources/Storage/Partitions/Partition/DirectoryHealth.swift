@@ -2,7 +2,7 @@ import Bytes
 
 /// How the log directories fare, as the partitions of one shard find them, and what of that was logged.
 struct DirectoryHealth {
-    private enum Room {
+    private enum Space {
         case enough
         /// It was logged a moment ago that there is none.
         case lacking(hasWrittenSince: Bool)
@@ -10,33 +10,33 @@ struct DirectoryHealth {
         case doubtful
     }
 
-    private var room: [Room]
+    private var space: [Space]
     /// Directories that take no writes until a restart.
     private(set) var failed: Set<DirectoryIndex> = []
 
-    init(count: Int) { room = Array(repeating: .enough, count: count) }
+    init(count: Int) { space = Array(repeating: .enough, count: count) }
 
     /// Whether a write has recently failed for lack of space.
     func isFull(_ directory: DirectoryIndex) -> Bool {
-        if case .lacking = room[directory.rawValue] { true } else { false }
+        if case .lacking = space[directory.rawValue] { true } else { false }
     }
 
     /// A write failed for lack of space. Returns true if this is to be logged; `reminded` must then be called after a
     /// while.
     mutating func lacked(_ directory: DirectoryIndex) -> Bool {
-        defer { room[directory.rawValue] = .lacking(hasWrittenSince: false) }
+        defer { space[directory.rawValue] = .lacking(hasWrittenSince: false) }
         return !isFull(directory)
     }
 
     /// A write succeeded. Returns true if it is to be logged that there is space again.
     mutating func written(_ directory: DirectoryIndex) -> Bool {
-        switch room[directory.rawValue] {
+        switch space[directory.rawValue] {
         case .enough: return false
         case .lacking:
-            room[directory.rawValue] = .lacking(hasWrittenSince: true)
+            space[directory.rawValue] = .lacking(hasWrittenSince: true)
             return false
         case .doubtful:
-            room[directory.rawValue] = .enough
+            space[directory.rawValue] = .enough
             return true
         }
     }
@@ -44,8 +44,8 @@ struct DirectoryHealth {
     /// Some time has passed since the lack of space was logged. Returns true if it is to be logged that there is space
     /// again.
     mutating func reminded(_ directory: DirectoryIndex) -> Bool {
-        guard case .lacking(let hasWritten) = room[directory.rawValue] else { return false }
-        room[directory.rawValue] = hasWritten ? .enough : .doubtful
+        guard case .lacking(let hasWritten) = space[directory.rawValue] else { return false }
+        space[directory.rawValue] = hasWritten ? .enough : .doubtful
         return hasWritten
     }
 

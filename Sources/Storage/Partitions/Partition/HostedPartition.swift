@@ -55,14 +55,14 @@ public final class HostedPartition {
     }
 
     /// Runs a query of the log to completion, on the blocking pool if it needs the disk.
-    public func consult<Value>(_ question: LogQueryResult<Value>, then: @escaping (Result<Value, FileError>) -> Void) {
-        switch question {
-        case .answer(let value): then(.success(value))
+    public func consult<Value>(_ query: LogQueryResult<Value>, then: @escaping (Result<Value, FileError>) -> Void) {
+        switch query {
+        case .ready(let value): then(.success(value))
         case .failed(let error): then(.failure(error))
         case .needsDisk(let job):
             resources.runOnPool({ job.run() }) { [self] result in
                 let goOn = { [self] in consult(log.finish(result), then: then) }
-                if log.isTruncating { interruptions.postponedQuestions.append(goOn) } else { goOn() }
+                if log.isTruncating { interruptions.postponedQueries.append(goOn) } else { goOn() }
             }
         }
     }
@@ -78,8 +78,8 @@ public final class HostedPartition {
     }
 
     /// Applies the replica's role and epochs from the metadata.
-    func take(_ assignment: ReplicaAssignment) -> RoleChange {
-        let change = replica.take(assignment, now: resources.nowMs, into: &resources.outcomes.acknowledgements)
+    func apply(_ assignment: ReplicaAssignment) -> RoleChange {
+        let change = replica.apply(assignment, now: resources.nowMs, into: &resources.outcomes.acknowledgements)
         resources.loop.requestTick()
         return change
     }

@@ -11,7 +11,7 @@ struct LogBeginning {
     /// Deletions whose files are to be renamed, one after the other; the first is under way.
     private(set) var deletions: [SegmentDeletion] = []
     /// A retention check that had to wait for the end of a sync, a compaction or a truncation.
-    private(set) var postponedLook: RetentionScope?
+    private(set) var postponedCheck: RetentionScope?
 
     init(keptStart: Int64) { self.keptStart = keptStart }
 
@@ -37,9 +37,9 @@ struct LogBeginning {
         }
     }
 
-    mutating func postpone(_ scope: RetentionScope) { if postponedLook != .all { postponedLook = scope } }
+    mutating func postpone(_ scope: RetentionScope) { if postponedCheck != .all { postponedCheck = scope } }
 
-    mutating func takePostponedLook() -> RetentionScope? { postponedLook.take() }
+    mutating func takePostponedCheck() -> RetentionScope? { postponedCheck.take() }
 }
 
 extension SegmentDeletion {

@@ -32,7 +32,7 @@ public struct MirrorAppender {
     public var obstacle: ErrorCode? { hosted.appender.refusal ?? (log.isTruncating ? .notLeaderOrFollower : nil) }
 
     /// Takes over from the metadata where the copy ends; nil for a partition that was never a copy.
-    func take(_ terms: MirrorWriteFence.Terms?) {
+    func apply(_ terms: MirrorWriteFence.Terms?) {
         guard let terms else { return }
         if hosted.interruptions.mirrorFence == nil { hosted.interruptions.mirrorFence = MirrorWriteFence(terms) }
         hosted.interruptions.mirrorFence?.terms = terms

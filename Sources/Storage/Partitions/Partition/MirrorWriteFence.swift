@@ -1,7 +1,7 @@
 /// Keeps this cluster's producers out of a partition until the copy from another cluster has ended, and lets them in in order.
 struct MirrorWriteFence {
     /// For how long after a refusal a producer is expected to send the batch again. Clients wait for a second at most.
-    private static let patienceMs: Int64 = 10_000
+    private static let timeoutMs: Int64 = 10_000
     private static let capacity = 10_000
 
     /// What the metadata says about the copy.
@@ -32,7 +32,7 @@ struct MirrorWriteFence {
         }
         if awaited.count >= MirrorWriteFence.capacity { awaited.removeAll() }
         if producer >= 0 {
-            awaited[producer] = (epoch, min(sequence, earlier?.sequence ?? .max), now + MirrorWriteFence.patienceMs)
+            awaited[producer] = (epoch, min(sequence, earlier?.sequence ?? .max), now + MirrorWriteFence.timeoutMs)
         }
         return false
     }

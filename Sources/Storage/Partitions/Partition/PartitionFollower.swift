@@ -107,7 +107,7 @@ public struct PartitionFollower {
     public func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64) {
         // Answers still arrive while the log is closed for the end of a move.
         guard !replica.isClosed else { return }
-        replica.leaderTold(
+        replica.leaderReported(
             highWatermark: highWatermark, logStartOffset: logStartOffset, into: &resources.outcomes.acknowledgements)
         hosted.retention.followLeaderStart()
     }

@@ -15,7 +15,8 @@ extension HostedPartition {
         _ wanted: FetchPartition, _ options: FetchOptions, budget: Int, atLeastOneBatch: Bool
     ) -> PartitionReader {
         PartitionReader(
-            hosted: self, wanted: wanted, options: options, room: min(budget, Int(max(wanted.partitionMaxBytes, 0))),
+            hosted: self, wanted: wanted, options: options,
+            byteLimit: min(budget, Int(max(wanted.partitionMaxBytes, 0))),
             atLeastOneBatch: atLeastOneBatch)
     }
 
@@ -35,18 +36,18 @@ public struct PartitionReader {
     fileprivate let hosted: HostedPartition
     fileprivate let wanted: FetchPartition
     fileprivate let options: FetchOptions
-    fileprivate let room: Int
+    fileprivate let byteLimit: Int
     fileprivate let atLeastOneBatch: Bool
     /// The log's response, if the records have to be read from the disk.
-    private var unanswered: UnansweredRead?
+    private var pending: PendingRead?
 
     fileprivate init(
-        hosted: HostedPartition, wanted: FetchPartition, options: FetchOptions, room: Int, atLeastOneBatch: Bool
+        hosted: HostedPartition, wanted: FetchPartition, options: FetchOptions, byteLimit: Int, atLeastOneBatch: Bool
     ) {
         self.hosted = hosted
         self.wanted = wanted
         self.options = options
-        self.room = room
+        self.byteLimit = byteLimit
         self.atLeastOneBatch = atLeastOneBatch
     }
 
@@ -115,20 +116,20 @@ public struct PartitionReader {
             return FetchedPartition(marks, upTo: feedEnd, wasLeftOut: true)
         }
         if let read = hosted.tail.read(
-            from: wanted.fetchOffset, maximumBytes: room, upTo: bound, atLeastOneBatch: atLeastOneBatch),
+            from: wanted.fetchOffset, maximumBytes: byteLimit, upTo: bound, atLeastOneBatch: atLeastOneBatch),
             read.byteCount < HostedPartition.fileThreshold
         {
             return fetched(.memory(read), marks)
         }
         hosted.resources.descriptors.touch(log)
         switch log.read(
-            from: wanted.fetchOffset, maximumBytes: room, upTo: bound, atLeastOneBatch: atLeastOneBatch)
+            from: wanted.fetchOffset, maximumBytes: byteLimit, upTo: bound, atLeastOneBatch: atLeastOneBatch)
         {
-        case .answer(let outcome):
+        case .ready(let outcome):
             if isCached(outcome) { return fetched(outcome, marks) }
-            unanswered = UnansweredRead(.answer(outcome))
-        case .needsDisk(let job): unanswered = UnansweredRead(.needsDisk(job))
-        case .failed(let error): unanswered = UnansweredRead(.failed(error))
+            pending = PendingRead(.ready(outcome))
+        case .needsDisk(let job): pending = PendingRead(.needsDisk(job))
+        case .failed(let error): pending = PendingRead(.failed(error))
         }
         return nil
     }
@@ -136,7 +137,7 @@ public struct PartitionReader {
     private func adoptEpoch() {
         guard let inSync = hosted.replica.leadership?.inSyncReplicas else { return }
         let epoch = LeaderEpoch(wanted.currentLeaderEpoch)
-        _ = hosted.take(ReplicaAssignment(role: .leader, leaderEpoch: epoch, replicas: inSync, inSyncReplicas: inSync))
+        _ = hosted.apply(ReplicaAssignment(role: .leader, leaderEpoch: epoch, replicas: inSync, inSyncReplicas: inSync))
     }
 
     /// A follower's fetch offset shows which records it has.
@@ -150,9 +151,9 @@ public struct PartitionReader {
 
     /// Reads what `read` had to leave to the blocking pool.
     public func readFromDisk(then: @escaping (FetchedPartition) -> Void) {
-        guard let unanswered else { preconditionFailure("read leaves nothing to the disk where it has a response") }
-        if case .answer(let outcome) = unanswered.answer { return load(outcome, then: then) }
-        hosted.consult(unanswered.answer) { result in
+        guard let pending else { preconditionFailure("read leaves nothing to the disk where it has a response") }
+        if case .ready(let outcome) = pending.result { return load(outcome, then: then) }
+        hosted.consult(pending.result) { result in
             switch result {
             case .success(let outcome) where isCached(outcome): then(fetched(outcome, marks))
             case .success(let outcome): load(outcome, then: then)
@@ -237,8 +238,8 @@ public struct PartitionReader {
 }
 
 /// A read that needs the disk. A class, so that `PartitionReader` stays small for the many reads that do not.
-private final class UnansweredRead {
-    let answer: LogQueryResult<LogReadOutcome>
+private final class PendingRead {
+    let result: LogQueryResult<LogReadOutcome>
 
-    init(_ answer: LogQueryResult<LogReadOutcome>) { self.answer = answer }
+    init(_ result: LogQueryResult<LogReadOutcome>) { self.result = result }
 }

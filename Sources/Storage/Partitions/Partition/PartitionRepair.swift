@@ -44,7 +44,7 @@ public struct PartitionRepair {
         guard !hosted.replica.isClosed else { return then(nil) }
         resources.runOnPool({ () -> SegmentRepair? in
             var repair = repair
-            return (try? records.withUnsafeBytes { try repair.take($0) }) == true ? repair : nil
+            return (try? records.withUnsafeBytes { try repair.store($0) }) == true ? repair : nil
         }) { next in
             let fail = { resources.runOnPool({ repair.abandon() }) { then(nil) } }
             guard let next else { return fail() }

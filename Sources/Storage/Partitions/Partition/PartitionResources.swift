@@ -64,7 +64,7 @@ final class PartitionResources {
     }
 
     /// Something could not be written: deleted files go now.
-    func makeRoom(in directory: DirectoryIndex) { directoryManager(of: directory).mailbox.post(.makeRoom) }
+    func freeSpace(in directory: DirectoryIndex) { directoryManager(of: directory).mailbox.post(.freeSpace) }
 }
 
 /// What partitions have their host do. The host sets these before there are partitions.
@@ -118,9 +118,9 @@ struct TickOutcomes {
         return taken
     }
 
-    mutating func putBack(_ told: consuming [Acknowledgement]) {
-        told.removeAll(keepingCapacity: true)
-        spareAcknowledgements = told
+    mutating func putBack(_ delivered: consuming [Acknowledgement]) {
+        delivered.removeAll(keepingCapacity: true)
+        spareAcknowledgements = delivered
     }
 
     mutating func freeMemory() {
@@ -136,7 +136,7 @@ extension PartitionResources {
 
     /// Something could not be written for lack of disk space or file descriptors.
     func directoryFull(_ directory: DirectoryIndex, _ error: FileError) {
-        if error.isOutOfSpace { makeRoom(in: directory) }
+        if error.isOutOfSpace { freeSpace(in: directory) }
         guard health.lacked(directory) else { return }
         host.enforceRetention(directory)
         log.error(
@@ -146,12 +146,12 @@ extension PartitionResources {
             metadata: ["directory": "\(path(of: directory))", "error": "\(error)"])
         loop.schedule(after: PartitionResources.reminderInterval) { [weak self] in
             guard let self, health.reminded(directory) else { return }
-            tellRoom(in: directory)
+            logSpace(in: directory)
         }
     }
 
     func directoryWritten(_ directory: DirectoryIndex) {
-        if health.written(directory) { tellRoom(in: directory) }
+        if health.written(directory) { logSpace(in: directory) }
     }
 
     func directoryFailed(_ directory: DirectoryIndex, _ error: FileError) {
@@ -161,7 +161,7 @@ extension PartitionResources {
             metadata: ["directory": "\(path(of: directory))", "error": "\(error)"])
     }
 
-    private func tellRoom(in directory: DirectoryIndex) {
+    private func logSpace(in directory: DirectoryIndex) {
         log.info(
             "appends succeed again: the log directory has space", metadata: ["directory": "\(path(of: directory))"])
     }

@@ -30,7 +30,7 @@ public struct PartitionRetention {
     }
 
     /// A sync, a compaction or a truncation of the log has ended.
-    func logIsFree() { if let scope = hosted.beginning.takePostponedLook() { enforce(scope) } }
+    func logIsFree() { if let scope = hosted.beginning.takePostponedCheck() { enforce(scope) } }
 
     private func deleteSegments(_ scope: RetentionScope) {
         guard !resources.disk.isClosed else { return }
@@ -63,7 +63,7 @@ public struct PartitionRetention {
 
     private func renamed(_ deletion: SegmentDeletion, _ error: FileError?) {
         if let error, error.isTransient {
-            resources.makeRoom(in: hosted.directory)
+            resources.freeSpace(in: hosted.directory)
             resources.loop.schedule(after: PartitionRetention.retryInterval) { renameNext() }
             return
         }
@@ -160,7 +160,7 @@ public struct PartitionRetention {
                 return then(.success(start))
             }
             guard attempts > 1 else { return then(.failure(Refusal(error: .kafkaStorageError))) }
-            resources.makeRoom(in: hosted.directory)
+            resources.freeSpace(in: hosted.directory)
             resources.loop.schedule(after: PartitionRetention.retryInterval) {
                 storeStart(start, attempts: attempts - 1, then)
             }
@@ -171,8 +171,8 @@ public struct PartitionRetention {
 extension PartitionResources {
     /// Has a checkpoint stored at once; `then` gets whether a restart would find it.
     func keep(_ checkpoint: LogCheckpoint, then: @escaping (Bool) -> Void) {
-        let answered = loop.expect(then)
-        directoryManager(of: checkpoint.directory).mailbox.post(.keep(checkpoint, reply: answered))
+        let reply = loop.expect(then)
+        directoryManager(of: checkpoint.directory).mailbox.post(.keep(checkpoint, reply: reply))
     }
 }
 

@@ -11,7 +11,7 @@ struct PartitionStatus {
     /// How many truncations of the log have begun.
     var truncations = 0
     /// Queries of the log that wait for the end of its truncation.
-    var postponedQuestions: [() -> Void] = []
+    var postponedQueries: [() -> Void] = []
 
     /// Whether the log takes no batches, so that its files come to rest.
     var isDraining: Bool { move == .draining || repair == .replacing }

@@ -144,7 +144,7 @@ final class PartitionTruncation {
 
     /// Meanwhile the broker may stop: the next start recovers the log.
     private func retry(_ step: @escaping () -> Void) {
-        resources.makeRoom(in: hosted.directory)
+        resources.freeSpace(in: hosted.directory)
         resources.disk.release(hosted)
         resources.loop.schedule(after: PartitionTruncation.retryInterval) { [self] in
             resources.disk.hold(hosted)
@@ -182,9 +182,9 @@ final class PartitionTruncation {
     private func finish(_ isTruncated: Bool) {
         if isTruncated, dropsRecords { hosted.replica.logWasCut() }
         then(isTruncated)
-        let questions = hosted.interruptions.postponedQuestions
-        hosted.interruptions.postponedQuestions = []
-        for question in questions { question() }
+        let queries = hosted.interruptions.postponedQueries
+        hosted.interruptions.postponedQueries = []
+        for query in queries { query() }
         hosted.retention.logIsFree()
     }
 }

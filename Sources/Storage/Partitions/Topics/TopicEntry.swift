@@ -68,7 +68,7 @@ public struct PartitionRoute {
     public internal(set) var hosted: HostedPartition? {
         didSet {
             if hosted != nil { isOffline = false }
-            hosted?.copier.take(copy)
+            hosted?.copier.apply(copy)
         }
     }
     /// Whether this shard has the partition and could not open its log; it tries again where that may help.
@@ -76,7 +76,7 @@ public struct PartitionRoute {
     /// The newest leader epoch in which this run of the broker has begun to follow the leader.
     var followedEpoch = LeaderEpoch.unknown
     /// nil unless the partition is, or was, a copy from another cluster.
-    var copy: MirrorWriteFence.Terms? { didSet { hosted?.copier.take(copy) } }
+    var copy: MirrorWriteFence.Terms? { didSet { hosted?.copier.apply(copy) } }
     /// What the metadata has of the partition.
     public internal(set) var state: PartitionState
     public var leader: NodeID { state.leader }

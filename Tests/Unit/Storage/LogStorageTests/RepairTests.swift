@@ -39,7 +39,7 @@ import Testing
     private func batch(at offset: Int64) throws -> [UInt8] { try good.bytes(from: offset, maximumBytes: 1) }
 
     private func take(_ bytes: [UInt8], into repair: inout SegmentRepair) throws -> Bool {
-        try bytes.withUnsafeBytes { try repair.take($0) }
+        try bytes.withUnsafeBytes { try repair.store($0) }
     }
 
     private func complete(_ begun: SegmentRepair) throws {

@@ -189,7 +189,7 @@ struct RetentionTests {
         let deletion = try #require(harness.log.enforceRetention(now: 100_000, highWatermark: 100))
         try deletion.rename()
         try deletion.remove()
-        guard case .answer(.offsetOutOfRange) = harness.log.finish(job.run()) else {
+        guard case .ready(.offsetOutOfRange) = harness.log.finish(job.run()) else {
             Issue.record("a deleted segment answered")
             return
         }

@@ -101,7 +101,7 @@ final class LogHarness {
         var answer = answer
         while true {
             switch answer {
-            case .answer(let value): return value
+            case .ready(let value): return value
             case .needsDisk(let job): answer = log.finish(job.run())
             case .failed(let error): fatalError("the disk failed: \(error)")
             }

@@ -24,10 +24,10 @@ import Testing
     @Test func aNameIsFreeWhenTheCheckpointFilesHaveForgottenIt() throws {
         var names = DirectoryNames(holders: [id: old])
         let (second, third) = try (claim(new), claim(newest))
-        let isGranted = names.take(second)
+        let isGranted = names.acquire(second)
         #expect(!isGranted, "the deleted topic's directory is there")
         names.release(id, of: old)
-        let isFree = names.take(third)
+        let isFree = names.acquire(third)
         #expect(!isFree, "the checkpoint files still speak of it")
         var granted = names.forgotten().map(\.name.topicID)
         #expect(granted == [new], "first come, first served")
@@ -42,7 +42,7 @@ import Testing
     @Test func whatIsReleasedWhileItWaitsGetsNoName() throws {
         var names = DirectoryNames(holders: [id: old])
         let second = try claim(new)
-        let isGranted = names.take(second)
+        let isGranted = names.acquire(second)
         #expect(!isGranted)
         names.release(id, of: new)
         names.release(id, of: old)

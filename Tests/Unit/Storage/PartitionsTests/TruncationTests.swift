@@ -67,7 +67,7 @@ import Testing
         let isEmpty: Bool = try wait { hosted, reply in hosted.follower.restart(at: 15, then: reply) }
         #expect(isEmpty)
         let isStored: Bool = try wait { hosted, reply in
-            _ = hosted.take(ReplicaAssignment(role: .follower(of: 2), leaderEpoch: 0))
+            _ = hosted.apply(ReplicaAssignment(role: .follower(of: 2), leaderEpoch: 0))
             let memory = hosted.resources.outcomes.allocate(HostThread.batch(of: 10).count)
             memory.copyBytes(from: HostThread.batch(of: 10))
             do {
@@ -97,11 +97,11 @@ import Testing
     @Test func aNewLeaderEpochEndsAWaitingTruncation() throws {
         try append(30)
         let isDone: Bool = try wait { hosted, reply in
-            _ = hosted.take(ReplicaAssignment(role: .follower(of: 2), leaderEpoch: 7))
+            _ = hosted.apply(ReplicaAssignment(role: .follower(of: 2), leaderEpoch: 7))
             let isWritten = HostThread.fill(hosted.log, batches: 1) {
                 hosted.follower.truncate(to: 12, then: reply)
                 #expect(!hosted.log.isTruncating)
-                _ = hosted.take(ReplicaAssignment(role: .leader, leaderEpoch: 8))
+                _ = hosted.apply(ReplicaAssignment(role: .leader, leaderEpoch: 8))
             }
             #expect(isWritten)
         }

@@ -42,9 +42,9 @@ import Testing
         #expect(!role.haveFollowersDeleted(before: 3), "the metadata may have it in sync")
         var eligible = assignment(1)
         eligible.eligibleLeaderReplicas = [2]
-        role.take(eligible, now: 0)
+        role.apply(eligible, now: 0)
         #expect(!role.haveFollowersDeleted(before: 3))
-        role.take(assignment(2), now: 0)
+        role.apply(assignment(2), now: 0)
         #expect(role.haveFollowersDeleted(before: 3))
     }
 
@@ -53,7 +53,7 @@ import Testing
         var role = leader()
         var inSync = assignment(1)
         inSync.inSyncReplicas = [1, 2]
-        role.take(inSync, now: 0)
+        role.apply(inSync, now: 0)
         role.revert(to: 6)
         #expect(role.committedOffset(durable: 9, minimumInSyncReplicas: 2) == 6)
         #expect(role.startOffset == 6)
@@ -66,7 +66,7 @@ import Testing
         #expect(proposal(&role, registered: 8) == [1])
         role.proposalEnded(isRefused: true, now: 0)
         #expect(role.committedOffset(durable: 20, minimumInSyncReplicas: 1) == 10)
-        role.take(assignment(1), now: 0)
+        role.apply(assignment(1), now: 0)
         #expect(role.committedOffset(durable: 20, minimumInSyncReplicas: 1) == 20)
     }
 }

@@ -302,14 +302,14 @@ final class ClassicGroup {
         let isStable = state == .stable
         if isStable { row.protocolData = protocolName?.text ?? "" }
         row.members = orderedMembers.map { member in
-            var answer = DescribeGroupsResponse.DescribedGroupMember()
-            answer.memberId = member.id.text
-            answer.groupInstanceId = member.instanceID?.text
-            answer.clientId = member.clientID
-            answer.clientHost = member.host
-            answer.memberAssignment = member.assignment
-            if isStable { answer.memberMetadata = protocolName.flatMap(member.metadata(for:)) ?? [] }
-            return answer
+            var described = DescribeGroupsResponse.DescribedGroupMember()
+            described.memberId = member.id.text
+            described.groupInstanceId = member.instanceID?.text
+            described.clientId = member.clientID
+            described.clientHost = member.host
+            described.memberAssignment = member.assignment
+            if isStable { described.memberMetadata = protocolName.flatMap(member.metadata(for:)) ?? [] }
+            return described
         }
         return row
     }

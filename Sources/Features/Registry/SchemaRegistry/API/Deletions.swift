@@ -26,7 +26,7 @@ struct Deletions {
         }
         return try delete(
             versions, "the subject '\(subject)'", softlyBy: .deleteSubject(subject, through: last),
-            answer: .array(versions.map { .integer($0.key.version) }))
+            response: .array(versions.map { .integer($0.key.version) }))
     }
 
     func version() throws(RegistryError) -> RegistryDecision {
@@ -47,7 +47,7 @@ struct Deletions {
         }
         return try delete(
             [version], "\(version.key)", softlyBy: .schema(version.key, version.softDeleted),
-            answer: .integer(version.key.version))
+            response: .integer(version.key.version))
     }
 
     func context() throws(RegistryError) -> RegistryDecision {
@@ -65,19 +65,19 @@ struct Deletions {
     private static let wasNotSoftDeleted = "was not deleted first before being permanently deleted"
 
     private func delete(
-        _ versions: [SchemaVersion], _ name: String, softlyBy record: RegistryRecord, answer: JSON
+        _ versions: [SchemaVersion], _ name: String, softlyBy record: RegistryRecord, response: JSON
     ) throws(RegistryError) -> RegistryDecision {
         let subject = call.subject
         try call.requireWritable(subject)
         guard isPermanent else {
             try call.requireUnreferenced(versions, byDeleted: false)
-            return call.answer(answer, storing: [record], "deleted \(name)")
+            return call.respond(response, storing: [record], "deleted \(name)")
         }
         var records = try call.tombstones(for: versions)
         if image.subjects[subject]?.count == versions.count {
             records += [.deleteSubject(subject, through: nil), .configuration(subject, nil), .mode(subject, nil)]
         }
-        return call.answer(answer, storing: records, "deleted \(name) permanently")
+        return call.respond(response, storing: records, "deleted \(name) permanently")
     }
 }
 

@@ -36,36 +36,36 @@ struct MirroredSchemaRecords {
             else { throw RegistryError(.badRequest, "a line is no record") }
             records.append(record)
         }
-        let news = try MirroredSchemaRecords(over: call.image).news(in: records)
-        guard !news.isEmpty else { return call.answer(.object([])) }
-        return call.answer(.object([]), storing: news, "copied \(news.count) records of another registry")
+        let added = try MirroredSchemaRecords(over: call.image).unknown(in: records)
+        guard !added.isEmpty else { return call.respond(.object([])) }
+        return call.respond(.object([]), storing: added, "copied \(added.count) records of another registry")
     }
 
     /// The records that change something.
     ///
     /// - Throws: if one would change what an id or a version means.
-    func news(in records: [RegistryRecord]) throws(RegistryError) -> [RegistryRecord] {
-        var news: [RegistryRecord] = []
+    func unknown(in records: [RegistryRecord]) throws(RegistryError) -> [RegistryRecord] {
+        var added: [RegistryRecord] = []
         var taken: [VersionKey: SchemaID] = [:]
         for record in records {
             switch record {
             case .schema(let key, let version?):
                 try requireSameMeaning(version, known: image[key]?.id ?? taken[key])
                 if taken.updateValue(version.id, forKey: key) == nil, image[key]?.isDeleted != version.isDeleted {
-                    news.append(record)
+                    added.append(record)
                 }
             case .configuration(let scope, let settings):
-                if image.configurations[scope] != settings { news.append(record) }
+                if image.configurations[scope] != settings { added.append(record) }
             case .context(let name, exists: true):
-                if name != SubjectName.defaultContext, !image.contexts.contains(name) { news.append(record) }
+                if name != SubjectName.defaultContext, !image.contexts.contains(name) { added.append(record) }
             case .highestIDs(let ids):
                 // Compaction keeps only the last of these records, so each has all contexts.
                 let all = image.highestIDs.merging(ids.filter { $0.value > 0 }, uniquingKeysWith: max)
-                if all != image.highestIDs { news.append(.highestIDs(all)) }
+                if all != image.highestIDs { added.append(.highestIDs(all)) }
             default: throw RegistryError(.badRequest, "a mirror stores no such record")
             }
         }
-        return news
+        return added
     }
 
     private func requireSameMeaning(_ version: SchemaVersion, known id: SchemaID?) throws(RegistryError) {

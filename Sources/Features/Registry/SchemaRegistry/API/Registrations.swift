@@ -30,7 +30,7 @@ struct Registrations {
             if searched == subject { refusal = RegistryError(.schemaNotFound, "Schema not found") }
             do throws(RegistryError) {
                 var candidate = try ProposedSchema(given, for: searched, call)
-                if let found = try match(&candidate, among: versions) { return call.answer(try describe(found)) }
+                if let found = try match(&candidate, among: versions) { return call.respond(try describe(found)) }
             } catch {
                 // The references need not exist in the other contexts.
                 guard searched != subject, [.invalidSchema, .forbidden].contains(error.code) else { throw error }
@@ -56,7 +56,7 @@ struct Registrations {
             guard isVerbose, error.code == .invalidSchema else { throw error }
             problems = [error.message]
         }
-        return call.answer(
+        return call.respond(
             JSON(members: [
                 "is_compatible": .bool(problems.isEmpty),
                 "messages": isVerbose ? .array(problems.map(JSON.string)) : nil,
@@ -80,7 +80,7 @@ struct Registrations {
         var candidate = try ProposedSchema(given, for: subject, call)
         // A version from before the subject got a default or an overriding rule must not be the response.
         if wantedID == nil, image.configuration(for: subject).prescribesContract { candidate.inheritContract() }
-        if let known = try match(&candidate, among: acceptable) { return call.answer(try describe(known)) }
+        if let known = try match(&candidate, among: acceptable) { return call.respond(try describe(known)) }
 
         try call.requireWritable(subject)
         guard (image.mode(for: subject) == .importing) == (wantedID != nil) else {
@@ -164,7 +164,7 @@ struct Registrations {
         where old.isDeleted && old.key < version.key && image.referrers(to: [old.key]).isEmpty {
             records.append(.schema(old.key, nil))
         }
-        return call.answer(
+        return call.respond(
             try describe(version), storing: records, "registered \(version.key) with the id \(version.id.number)")
     }
 

@@ -96,17 +96,17 @@ struct RegistryCall {
 
     // MARK: The response
 
-    func answer(_ json: JSON) -> RegistryDecision {
+    func respond(_ json: JSON) -> RegistryDecision {
         RegistryDecision(response: RegistryResponse(body: json.serialized))
     }
 
-    func answer(_ json: JSON, storing records: [RegistryRecord], _ summary: String) -> RegistryDecision {
+    func respond(_ json: JSON, storing records: [RegistryRecord], _ summary: String) -> RegistryDecision {
         RegistryDecision(
             response: RegistryResponse(body: json.serialized), records: image.encode(records), summary: summary)
     }
 
     /// A list of the items that `offset` and `limit` choose; a refusal if that has more than 32 MiB.
-    func answer<Item>(list items: [Item], _ json: (Item) -> JSON) -> RegistryDecision {
+    func respond<Item>(list items: [Item], _ json: (Item) -> JSON) -> RegistryDecision {
         let (offset, limit) = (parameter("offset").flatMap(Int.init) ?? 0, parameter("limit").flatMap(Int.init) ?? -1)
         var body = Array("[".utf8)
         for item in items.dropFirst(max(offset, 0)).prefix(limit > 0 ? limit : items.count) {

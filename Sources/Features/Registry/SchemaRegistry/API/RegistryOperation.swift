@@ -45,7 +45,7 @@ public struct RegistryOperation: Sendable {
             Route("GET", "/schemas/guids/*", .lookup, .filtered) { try SchemaQueries($0).byGUID() },
             Route("GET", "/schemas/guids/*/ids", .read, .filtered) { try SchemaQueries($0).idsOfGUID() },
             Route("GET", "/schemas/types", .read, .filtered) {
-                $0.answer(list: SchemaType.allCases) { .string($0.rawValue) }
+                $0.respond(list: SchemaType.allCases) { .string($0.rawValue) }
             },
             Route("GET", "/schemas", .read, .filtered) { SubjectQueries($0).schemas() },
             Route("GET", "/subjects", .read, .filtered) { SubjectQueries($0).subjects() },
@@ -70,8 +70,8 @@ public struct RegistryOperation: Sendable {
             Route("DELETE", "/subjects/*/versions/*", .write, .subject(.delete)) { try Deletions($0).version() },
             Route("GET", "/contexts", .read, .filtered) { SubjectQueries($0).contexts() },
             Route("DELETE", "/contexts/*", .write, .cluster) { try Deletions($0).context() },
-            Route("GET", "/", .read, .filtered) { $0.answer(.object([])) },
-            Route("POST", "/", .read, .filtered) { $0.answer(.object([])) },
+            Route("GET", "/", .read, .filtered) { $0.respond(.object([])) },
+            Route("POST", "/", .read, .filtered) { $0.respond(.object([])) },
             Route(MirroredSchemaRecords.method, "/", .write, .cluster) { try MirroredSchemaRecords.store($0) },
         ] + settingRoutes("") + settingRoutes("/*")
 

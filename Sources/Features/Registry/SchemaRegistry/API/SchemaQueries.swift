@@ -16,7 +16,7 @@ struct SchemaQueries {
 
     func byID() throws(RegistryError) -> RegistryDecision {
         let version = try named()
-        var decision = try answer(version)
+        var decision = try respond(version)
         // Otherwise the subject may just have got the id in another context.
         decision.isFinal = subject.isContext || version.key.subject == subject
         return decision
@@ -27,29 +27,29 @@ struct SchemaQueries {
     }
 
     func subjectsOfID() throws(RegistryError) -> RegistryDecision {
-        call.answer(list: Set(try uses().map(\.subject)).sorted()) { .string($0.description) }
+        call.respond(list: Set(try uses().map(\.subject)).sorted()) { .string($0.description) }
     }
 
-    func versionsOfID() throws(RegistryError) -> RegistryDecision { call.answer(list: try uses().sorted(), \.json) }
+    func versionsOfID() throws(RegistryError) -> RegistryDecision { call.respond(list: try uses().sorted(), \.json) }
 
     func byGUID() throws(RegistryError) -> RegistryDecision {
         guard let version = try idsWithGUID().first.flatMap(call.visibleVersion) else { throw notFound }
-        var decision = try answer(version)
+        var decision = try respond(version)
         decision.isFinal = true
         return decision
     }
 
     func idsOfGUID() throws(RegistryError) -> RegistryDecision {
-        call.answer(list: try idsWithGUID()) {
+        call.respond(list: try idsWithGUID()) {
             JSON(members: ["context": .string($0.context.text), "id": .integer($0.number)])
         }
     }
 
-    private func answer(_ version: SchemaVersion) throws(RegistryError) -> RegistryDecision {
+    private func respond(_ version: SchemaVersion) throws(RegistryError) -> RegistryDecision {
         // A client needs the context in order to follow references.
         let tellsSubject = version.key.subject == subject || !version.key.subject.isInDefaultContext
         let highest = call.flag("fetchMaxId") ? image.highestIDs[version.id.context] : nil
-        return call.answer(
+        return call.respond(
             try (tellsSubject ? version.key.json + JSON(members: ["deleted": .bool(version.isDeleted)]) : .null)
                 + call.formatted(version).json
                 + JSON(members: ["guid": .string(version.guid.hyphenated), "maxId": highest.map { .integer($0) }]))

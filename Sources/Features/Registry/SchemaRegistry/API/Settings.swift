@@ -19,13 +19,13 @@ struct Settings {
 
     func configuration() throws(RegistryError) -> RegistryDecision {
         let inForce = image.configuration(for: scope)
-        if isGlobal || call.flag("defaultToGlobal") { return call.answer(inForce.described) }
+        if isGlobal || call.flag("defaultToGlobal") { return call.respond(inForce.described) }
         guard let own = image.configurations[scope] else {
             throw RegistryError(
                 .noSubjectConfiguration, "Subject '\(scope)' does not have subject-level compatibility configured")
         }
         let level = JSON(members: [SubjectConfiguration.levelName: .string(inForce.level.rawValue)])
-        return call.answer(try SubjectConfiguration(own.json + level).json)
+        return call.respond(try SubjectConfiguration(own.json + level).json)
     }
 
     func setConfiguration() throws(RegistryError) -> RegistryDecision {
@@ -37,7 +37,7 @@ struct Settings {
         try changed.overrides.ruleSet?.check()
         try call.requireValid(scope)
         try call.requireWritable(scope)
-        return call.answer(
+        return call.respond(
             changed.json.renaming(SubjectConfiguration.levelName, to: "compatibility"),
             storing: [.configuration(scope, changed)], "changed the configuration of \(name)")
     }
@@ -45,7 +45,7 @@ struct Settings {
     func deleteConfiguration() throws(RegistryError) -> RegistryDecision {
         guard isGlobal || image.configurations[scope] != nil else { throw .notFound(scope) }
         try call.requireWritable(scope)
-        return call.answer(
+        return call.respond(
             (image.configurations[scope] ?? SubjectConfiguration()).described, storing: [.configuration(scope, nil)],
             "removed the configuration of \(name)")
     }
@@ -56,7 +56,7 @@ struct Settings {
         guard let mode = isGlobal || call.flag("defaultToGlobal") ? image.mode(for: scope) : image.modes[scope] else {
             throw RegistryError(.noSubjectMode, "Subject '\(scope)' does not have subject-level mode configured")
         }
-        return call.answer(describe(mode))
+        return call.respond(describe(mode))
     }
 
     func setMode() throws(RegistryError) -> RegistryDecision {
@@ -77,7 +77,7 @@ struct Settings {
             }
             records = try call.tombstones(for: versions)
         }
-        return call.answer(
+        return call.respond(
             describe(mode), storing: records + [.mode(scope, mode)], "set the mode of \(name) to \(mode.rawValue)")
     }
 
@@ -85,7 +85,7 @@ struct Settings {
         let isRecursive = call.flag("recursive")
         guard isGlobal || isRecursive || image.modes[scope] != nil else { throw .notFound(scope) }
         let scopes = isRecursive ? image.modes.keys.filter(scope.covers) : [scope]
-        return call.answer(
+        return call.respond(
             describe(image.mode(for: scope)), storing: scopes.map { .mode($0, nil) }, "removed the mode of \(name)")
     }
 

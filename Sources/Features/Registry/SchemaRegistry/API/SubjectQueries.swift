@@ -19,7 +19,7 @@ struct SubjectQueries {
         var contexts = image.contexts
         if !call.sees(.allContexts) { contexts.formIntersection(image.subjects.keys.filter(call.sees).map(\.context)) }
         let names = ([SubjectName.defaultContext] + contexts.sorted()).map(\.text)
-        return call.answer(list: names.filter { $0.hasPrefix(call.parameter("contextPrefix") ?? "") }, JSON.string)
+        return call.respond(list: names.filter { $0.hasPrefix(call.parameter("contextPrefix") ?? "") }, JSON.string)
     }
 
     func subjects() -> RegistryDecision {
@@ -28,21 +28,21 @@ struct SubjectQueries {
             let isLive = image.subjects[subject]?.contains { !$0.value.isDeleted } ?? false
             return isLive ? !wantsOnlyDeleted : includesDeleted
         }
-        return call.answer(list: subjects) { .string($0.description) }
+        return call.respond(list: subjects) { .string($0.description) }
     }
 
     func schemas() -> RegistryDecision {
         let count = call.flag("latestOnly") ? 1 : Int.max
         let versions = subjects(orPrefix: "").flatMap { listed($0).suffix(count) }
-        return call.answer(list: versions) { call.describe($0, $0.content) }
+        return call.respond(list: versions) { call.describe($0, $0.content) }
     }
 
     func versions() throws(RegistryError) -> RegistryDecision {
         let versions = try existing().filter { !wantsOnlyDeleted || $0.isDeleted }
-        return call.answer(list: versions) { .integer($0.key.version) }
+        return call.respond(list: versions) { .integer($0.key.version) }
     }
 
-    func version() throws(RegistryError) -> RegistryDecision { try answer(try named()) }
+    func version() throws(RegistryError) -> RegistryDecision { try respond(try named()) }
 
     func text() throws(RegistryError) -> RegistryDecision {
         RegistryDecision(response: RegistryResponse(body: Array(try call.formatted(try named()).text.utf8)))
@@ -52,7 +52,7 @@ struct SubjectQueries {
         let key = try call.version(of: [call.subject], includingDeleted: true).key
         let visible = image.referrers(to: [key]).filter { call.sees($0.key.subject) }
         let ids = visible.filter { includesDeleted || !$0.isDeleted }.map(\.id.number)
-        return call.answer(list: Set(ids).sorted()) { .integer($0) }
+        return call.respond(list: Set(ids).sorted()) { .integer($0) }
     }
 
     /// The latest version whose metadata has each property that a `key` and a `value` name.
@@ -63,11 +63,11 @@ struct SubjectQueries {
             wanted.allSatisfy { version.content.contract.metadata?.properties[$0.value] == $1.value }
         }
         guard let found else { throw RegistryError(.schemaNotFound, "Schema not found") }
-        return try answer(found)
+        return try respond(found)
     }
 
-    private func answer(_ version: SchemaVersion) throws(RegistryError) -> RegistryDecision {
-        call.answer(call.describe(version, try call.formatted(version)))
+    private func respond(_ version: SchemaVersion) throws(RegistryError) -> RegistryDecision {
+        call.respond(call.describe(version, try call.formatted(version)))
     }
 
     private func named() throws(RegistryError) -> SchemaVersion {

@@ -57,7 +57,7 @@ public struct RegistryMirror {
         let records =
             [.highestIDs(Dictionary(highest, uniquingKeysWith: max))] + contexts + configurations(except: own)
             + versions.map { .schema($0.key, $0) }
-        return MirroredSchemaRecords.requests(storing: try MirroredSchemaRecords(over: target).news(in: records))
+        return MirroredSchemaRecords.requests(storing: try MirroredSchemaRecords(over: target).unknown(in: records))
     }
 
     // MARK: Names
