@@ -25,7 +25,8 @@ extension Controller {
         if changes.count > Controller.maximumAclsPerRequest {
             alignment.remarks.append("further ACLs follow in the next round")
         }
-        // The rules are stored together with new topics, so nobody can use a copy who may not use its source.
+        // The rules are stored together with new topics, so that a mirror topic is never open to more principals than
+        // its source.
         return ControllerResult(
             records: alignment.records + changes.prefix(Controller.maximumAclsPerRequest).joined(),
             reply: alignment.remarks)
@@ -57,7 +58,7 @@ private struct TopicAlignment {
     var records: [MetadataRecord] = []
     var remarks: [String] = []
     /// How many more partitions this round may create.
-    var room = Controller.maximumPartitionsPerRequest
+    var partitionBudget = Controller.maximumPartitionsPerRequest
 
     private var image: ClusterImage { controller.image }
 
@@ -93,7 +94,7 @@ private struct TopicAlignment {
         guard controller.configuration.topics.internalTopics[name] == nil else {
             throw ControllerError(.policyViolation, "\(name) is the name of an internal topic")
         }
-        guard source.partitionCount <= room else {
+        guard source.partitionCount <= partitionBudget else {
             let limit = Controller.maximumPartitionsPerRequest
             throw ControllerError(
                 .policyViolation,
@@ -114,7 +115,7 @@ private struct TopicAlignment {
         let result = controller.createTopics(request, using: &generator)
         let row = result.reply.topics[0]
         guard row.errorCode == 0 else { throw ControllerError(ErrorCode(rawValue: row.errorCode), row.errorMessage) }
-        room -= Int(source.partitionCount)
+        partitionBudget -= Int(source.partitionCount)
         add(
             result.records + [
                 .mirror(
@@ -165,8 +166,8 @@ private struct TopicAlignment {
         guard source.partitionCount > topic.partitions.count else { return }
         var request = CreatePartitionsRequest.CreatePartitionsTopic()
         (request.count, request.assignments) = (source.partitionCount, nil)
-        let partitions = try controller.addPartitions(request, to: topic, atMost: room, using: &generator)
-        room -= partitions.count
+        let partitions = try controller.addPartitions(request, to: topic, atMost: partitionBudget, using: &generator)
+        partitionBudget -= partitions.count
         add(partitions)
     }
 

@@ -34,10 +34,19 @@ public struct ConfigurationKey: Sendable {
         hasEffect = true
     }
 
+    /// The same definition with another name and documentation.
+    func renamed(_ name: String, about summary: String) -> ConfigurationKey {
+        var key = ConfigurationKey(name, type, defaultText, allowed, update, summary)
+        key.hasEffect = hasEffect
+        return key
+    }
+
     /// Whether the value must not be shown.
     public var isSensitive: Bool { type == .password }
 
     /// Parses and checks a value.
+    ///
+    /// - Throws: if the text is not of the key's type, or outside of its allowed values.
     public func parse(_ text: String) throws(InvalidConfigurationValue) -> ConfigurationValue {
         switch type.parse(text).flatMap({ allowed.check($0, of: name) }) {
         case .success(let value): return value

@@ -47,7 +47,7 @@ public struct TopicSettings: Sendable {
             guard effective.source != .defaultValue, let value = try? key.definition.parse(effective.text) else {
                 continue
             }
-            configuration.set(key, to: value)
+            key.apply(&configuration, value)
         }
         return configuration
     }
@@ -89,6 +89,8 @@ extension TopicSettings {
     }
 
     /// Checks that the defaults of topics do not contradict each other.
+    ///
+    /// - Throws: if the least compaction lag is above the greatest, or remote storage is enabled.
     public func checkDefaults() throws(Refusal) { try checkTogether(defaults()) }
 
     private func checkTogether(_ topic: TopicConfiguration) throws(Refusal) {

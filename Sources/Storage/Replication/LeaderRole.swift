@@ -32,6 +32,7 @@ public struct LeaderRole: Sendable {
     ///   - node: the leader itself.
     ///   - now: milliseconds of a monotonic clock.
     init(_ assignment: ReplicaAssignment, node: NodeID, logStartOffset: Int64 = 0, logEndOffset: Int64, now: Int64) {
+        precondition(assignment.role == .leader, "only a leader tracks followers")
         self.node = node
         self.logStartOffset = logStartOffset
         leaderEpoch = assignment.leaderEpoch
@@ -44,7 +45,8 @@ public struct LeaderRole: Sendable {
     }
 
     /// The metadata has a newer state of the same leader epoch.
-    mutating func take(_ assignment: ReplicaAssignment, now: Int64) {
+    mutating func apply(_ assignment: ReplicaAssignment, now: Int64) {
+        precondition(assignment.leaderEpoch == leaderEpoch, "each leader epoch has a role of its own")
         guard assignment.partitionEpoch > partitionEpoch else { return }
         partitionEpoch = assignment.partitionEpoch
         inSyncReplicas = assignment.inSyncReplicas
@@ -93,8 +95,8 @@ public struct LeaderRole: Sendable {
 
     func contains(_ node: NodeID) -> Bool { followers.contains { $0.node == node } }
 
-    /// A follower asks for the records from `offset` on, which is not above the end of the leader's log. Its log was found to
-    /// agree with the leader's.
+    /// A follower fetches the records from `offset` on, which is not above the end of the leader's log. Its log was
+    /// found to agree with the leader's.
     ///
     /// - Parameter logStartOffset: where the follower's log starts.
     mutating func fetched(
@@ -149,7 +151,7 @@ public struct LeaderRole: Sendable {
         isActive: (NodeID, BrokerEpoch) -> Bool
     ) -> [(node: NodeID, epoch: BrokerEpoch)]? {
         var wanted: [(node: NodeID, epoch: BrokerEpoch)] = [(node, .unknown)]
-        // A proposal whose outcome is unknown is followed by another one, whose outcome tells.
+        // A proposal with an unknown outcome is followed by another one, which settles it.
         var hasChanged = !joining.isEmpty
         for place in followers.indices {
             followers[place].look(logEndOffset: logEndOffset, now: now)

@@ -15,10 +15,10 @@ public final class PartitionFeed {
         for subscriber in subscribers.members { subscriber.partitionMoved(bytes: bytes) }
     }
 
-    /// Tells all subscribers to ask again, and forgets them.
+    /// Notifies all subscribers that they have to fetch again, and removes them.
     func endAll() {
-        let told = subscribers.members
+        let removed = subscribers.members
         subscribers.removeAll()
-        for subscriber in told { subscriber.partitionClosed() }
+        for subscriber in removed { subscriber.partitionClosed() }
     }
 }

@@ -84,12 +84,13 @@ extension Log {
     @inline(__always)
     private func stage(_ batch: StorableBatch, marker: EndTransactionMarker?) {
         let header = batch.header
+        precondition(header.baseOffset >= logEndOffset, "a batch does not overlap the one before")
         let group = staged.count - 1
         segments.active.add(header, at: segments.active.size, indexInterval: configuration.indexIntervalBytes)
         if header.baseOffset > logEndOffset { staged[group].hasGap = true }
         logEndOffset = header.nextOffset
         if epochs.assign(LeaderEpoch(header.partitionLeaderEpoch), startOffset: header.baseOffset) {
-            areEpochsDirty = true
+            syncState.dirty.leaderEpochs = true
         }
         if header.hasProducerId, marker != nil || !header.attributes.isControl {
             staged[group].replacedProducers += producers.makeRoom(for: header.producerId)
@@ -159,12 +160,11 @@ extension Log {
         segments.segments[index].addTimeIndexEntry()
         segments.segments[index].isSealed = true
         segments.segments[index].needsSealing = true
-        waitingSnapshots.append(snapshot)
-        bytesSinceSnapshot = 0
+        snapshots.add(snapshot)
     }
 }
 
-// MARK: - Taking back
+// MARK: - Reverting
 
 extension Log {
     /// Reverts the staged writes from the one at index `first` on, the newest batch first.
@@ -178,11 +178,12 @@ extension Log {
             segments.active.revert(to: group.before.tail)
         }
         logEndOffset = oldest.before.logEndOffset
+        precondition(logEndOffset >= writtenOffset, "only batches that are not written are reverted")
         producers.revert(to: oldest.before.transactions)
         epochs = oldest.before.epochs
         // The savepoint may be older than the last deletion of records and the last write of the epochs' file.
         epochs.truncate(before: logStartOffset)
-        areEpochsDirty = true
+        syncState.dirty.leaderEpochs = true
         staged.removeSubrange(first...)
         generation += 1
     }

@@ -10,7 +10,7 @@ public enum DeletionReason: Sendable, Equatable {
     case startOffset
 }
 
-/// What a look at a log's retention may let go.
+/// Which segments a retention check may delete.
 public enum RetentionScope: Sendable {
     /// Segments whose records all lie before the log's start.
     case deletedRecords
@@ -48,12 +48,14 @@ public struct SegmentDeletion: Sendable {
     /// Some small files have to be written first. If the disk has no room for them, the room that the segments have
     /// reserved is released, and then their offset and time indexes are removed, which recovery can rebuild. If that is
     /// not enough this throws before any segment is renamed, and it can be tried again.
+    ///
+    /// - Throws: if a file cannot be written, renamed or synced.
     public func rename() throws(FileError) {
         do throws(FileError) {
             try prepare()
         } catch {
             guard error.isOutOfSpace else { throw error }
-            try makeRoom()
+            try freeSpace()
             try prepare()
         }
         for segment in segments {
@@ -69,7 +71,7 @@ public struct SegmentDeletion: Sendable {
         try place.fileSystem.syncDirectory(place.directory)
     }
 
-    private func makeRoom() throws(FileError) {
+    private func freeSpace() throws(FileError) {
         for segment in segments {
             for kind in [LogFiles.Kind.offsetIndex, .timeIndex] {
                 try place.fileSystem.removeIfPresent(place.path(segment.baseOffset, kind))
@@ -81,7 +83,7 @@ public struct SegmentDeletion: Sendable {
         }
     }
 
-    /// Makes the snapshot at the new first segment durable: without the deleted segments, nothing else tells their
+    /// Makes the snapshot at the new first segment durable: without the deleted segments, nothing else records their
     /// producers.
     private func keepProducers() throws(FileError) {
         let path = place.path(firstSegment, .snapshot)
@@ -101,6 +103,7 @@ public struct SegmentDeletion: Sendable {
         }
     }
 
+    /// - Throws: if a file cannot be removed.
     public func remove() throws(FileError) {
         for path in segments.flatMap(paths) + snapshotPaths {
             try place.fileSystem.removeIfPresent(path + LogFiles.deletedSuffix)
@@ -120,14 +123,14 @@ extension Log {
     public func confirmTimes(now: Int64) -> LogQueryResult<Void> {
         guard configuration.cleanupPolicy.contains(.delete), configuration.retentionMs >= 0,
             segments.segments.first?.isSealed == true
-        else { return .answer(()) }
+        else { return .ready(()) }
         let (limit, overflow) = now.subtractingReportingOverflow(configuration.retentionMs)
-        if overflow { return .answer(()) }
+        if overflow { return .ready(()) }
         return consult { (segments, mode) throws(ReadFailure) in try segments.confirmTimes(before: limit, mode) }
     }
 
     /// Whether `enforceRetention` has to wait for the end of a sync, a compaction or a truncation.
-    public var postponesRetention: Bool { isSyncInFlight || isCompacting || isTruncating }
+    public var postponesRetention: Bool { syncState.isSyncInFlight || isCompacting || isTruncating }
 
     /// Removes the segments that `cleanup.policy`, `retention.ms`, `retention.bytes` and the log's start allow to
     /// delete: whole segments, the oldest first, with all records below the high watermark. nil if there are none.
@@ -186,13 +189,9 @@ extension Log {
         generation += 1
         logStartOffset = newStart
         epochs.truncate(before: newStart)
-        areEpochsDirty = true
+        syncState.dirty.leaderEpochs = true
         let first = segments.segments[0].baseOffset
-        let obsolete = snapshotOffsets.filter { $0 < first }
-        snapshotOffsets.removeAll { $0 < first }
-        let newSnapshot = waitingSnapshots.first { $0.offset == first }
-        if newSnapshot != nil { snapshotOffsets.append(first) }
-        waitingSnapshots.removeAll { $0.offset <= first }
+        let (newSnapshot, obsolete) = snapshots.segmentsDeleted(before: first)
         return SegmentDeletion(
             segments: deleted, delayMs: configuration.fileDeleteDelayMs, snapshots: obsolete,
             newSnapshot: newSnapshot, firstSegment: first, emptySegment: segments.segments[0].exists ? nil : first,
@@ -209,12 +208,12 @@ extension Log {
         guard offset > logStartOffset, offset <= logEndOffset, !isTruncating else { return false }
         logStartOffset = offset
         epochs.truncate(before: offset)
-        areEpochsDirty = true
-        hasUnnotedStart = true
+        syncState.dirty.leaderEpochs = true
+        syncState.dirty.logStart = true
         return true
     }
 
-    /// The start of the log as its files tell it. Any other start must be in the directory's log start checkpoint.
+    /// The start of the log according to its files. Any other start must be in the directory's log start checkpoint.
     public var firstSegmentOffset: Int64 { segments.segments[0].baseOffset }
 }
 
@@ -226,7 +225,7 @@ extension Log {
 
     /// Closes all files but those with unsynced writes. They are opened again when they are needed.
     public func closeIdleFiles() {
-        guard staged.isEmpty, !isSyncInFlight else { return }
+        guard staged.isEmpty, !syncState.isSyncInFlight else { return }
         for index in segments.segments.indices where segments.segments[index].openFiles > 0 {
             if segments.segments[index].isDirty {
                 segments.segments[index].closeIndexes()

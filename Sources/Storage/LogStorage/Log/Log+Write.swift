@@ -18,10 +18,12 @@ public struct LogWrite {
 
     /// Performs the write. After an error the file has its old length, so that no part of the write remains. If it
     /// cannot be cut back, the error of the cut is thrown.
+    ///
+    /// - Throws: if the batches or the index entries cannot be written.
     public func perform() throws(FileError) {
         do {
             if let allocation {
-                // If no room can be reserved, the write itself may still succeed or tell the error.
+                // If the space cannot be reserved, the write itself may still succeed or report the error.
                 try? file.allocate(at: allocation.lowerBound, count: Int64(allocation.count))
             }
             try file.writeAll(pieces, at: position)
@@ -62,6 +64,8 @@ public struct OwnedLogWrite: Sendable {
     }
 
     /// As `LogWrite.perform`.
+    ///
+    /// - Throws: if the batches or the index entries cannot be written.
     public func perform() throws(FileError) {
         // The pieces point into the buffers, which `self` keeps alive.
         let pieces = buffers.map { buffer in buffer.withUnsafeBytes { $0 } }
@@ -92,6 +96,8 @@ extension Log {
 
     /// The next write; nil if there is none or one is under way. `writeCompleted` or `writeFailed` must follow, also
     /// when this call itself throws.
+    ///
+    /// - Throws: if a file cannot be opened or created, or the directory cannot be synced.
     public func takeWrite() throws(FileError) -> LogWrite? {
         guard !isWriteInFlight, !staged.isEmpty, failure == nil else { return nil }
         isWriteInFlight = true
@@ -111,6 +117,8 @@ extension Log {
     }
 
     /// As `takeWrite`, with a copy of the bytes.
+    ///
+    /// - Throws: if a file cannot be opened or created, or the directory cannot be synced.
     public func takeOwnedWrite() throws(FileError) -> OwnedLogWrite? {
         guard let write = try takeWrite() else { return nil }
         staged[0].keep()
@@ -124,24 +132,23 @@ extension Log {
         precondition(isWriteInFlight, "no write is under way")
         isWriteInFlight = false
         let group = staged.removeFirst()
+        precondition(group.before.logEndOffset == writtenOffset, "each write begins where the one before has ended")
         guard let index = segments.index(of: group.segment) else {
             preconditionFailure("a staged write has no segment")
         }
         if let indexFlush, indexFlush.abortedTransactions > 0, segments.segments[index].storedAbortedTransactions == 0 {
-            isDirectoryDirty = true
+            syncState.dirty.directory = true
         }
         segments.segments[index].written(upTo: group.end, flushed: indexFlush)
         if !segments.segments[index].exists {
             segments.segments[index].exists = true
-            isDirectoryDirty = true
-            areNamesDurable = false
+            syncState.segmentCreated()
         }
         if let snapshot = group.snapshot { sealed(index - 1, with: snapshot) }
         indexFlush = nil
-        writtenOffset = staged.first?.before.logEndOffset ?? logEndOffset
-        if PlantedBug.recoveryPointAheadOfSync.isOn { recoveryPoint = writtenOffset }
-        bytesSinceSnapshot += group.byteCount
-        if oldestUnsyncedWrite == nil { oldestUnsyncedWrite = now }
+        syncState.writeCompleted(upTo: staged.first?.before.logEndOffset ?? logEndOffset, now: now)
+        precondition(writtenOffset <= logEndOffset, "nothing is written that was not appended")
+        snapshots.written(bytes: group.byteCount)
     }
 
     /// The write failed, or `takeWrite` threw: everything staged is reverted. After a full disk or a lack of
@@ -155,7 +162,7 @@ extension Log {
         if let group = staged.first, let index = segments.index(of: group.segment), segments.segments[index].exists {
             segments.segments[index].isDirty = true
         }
-        isDirectoryDirty = true
+        syncState.dirty.directory = true
         revertStaged()
         if !error.isTransient { fence(error) }
         return WriteFailure(error: error, revertedTo: logEndOffset, isFenced: failure != nil)
@@ -203,7 +210,7 @@ extension Log {
         guard !hasGaps, staged.contains(where: \.hasGap) else { return }
         _ = try place.fileSystem.open("\(place.directory)/\(LogFiles.gapMarker)", .readWriteCreate)
         hasGaps = true
-        isDirectoryDirty = true
+        syncState.dirty.directory = true
     }
 
     /// The segment's file. `createdPath` is set if the file was created for this write and must not remain empty.
@@ -218,9 +225,9 @@ extension Log {
         }
         // After a power loss the name of this segment might exist without those of earlier ones, and the log would seem
         // to begin here.
-        if !areNamesDurable {
+        if !syncState.areNamesDurable {
             try place.fileSystem.syncDirectory(place.directory)
-            areNamesDurable = true
+            syncState.areNamesDurable = true
         }
         let log = try place.fileSystem.open(path, .replace)
         let createdPath = index > 0 ? path : nil
@@ -258,7 +265,7 @@ extension Log {
     /// The index entries to write along with a batch: none until enough of them have been collected.
     private func indexWrites(_ index: Int) throws(FileError) -> [(file: any File, write: IndexWrite)] {
         guard
-            segments.segments[index].hasIndexEntriesToStore || isSnapshotDue && configuration.flushMessages <= 1
+            segments.segments[index].hasIndexEntriesToStore || snapshots.isDue && configuration.flushMessages <= 1
         else { return [] }
         let segment = segments.segments[index]
         let writes = segment.indexWrites(place)

@@ -4,8 +4,8 @@ import Replication
 import Runtime
 import Synchronization
 
-/// One compaction on its way, as the shard and the thread that compacts see it: keeps to the limit of bytes in a second,
-/// ends when it is told to, and has the shard change its log.
+/// A compaction in progress, shared by the shard and the compacting thread. It enforces the rate limit, stops when it
+/// is cancelled, and has the shard apply its changes to the log.
 final class RunningCompaction: CompactionHost, Sendable {
     let key: PartitionKey
     private let home: Peers<TopicTable>.Sender
@@ -15,7 +15,7 @@ final class RunningCompaction: CompactionHost, Sendable {
     private let isStopped = Atomic<Bool>(false)
 
     /// The longest that it waits without looking whether it is to end.
-    private static let patience = Interval.milliseconds(50)
+    private static let pollInterval = Interval.milliseconds(50)
 
     /// - Parameter home: reaches the shard that has the log.
     init(_ key: PartitionKey, home: @escaping Peers<TopicTable>.Sender, bytesPerSecond: Double?) {
@@ -38,22 +38,22 @@ final class RunningCompaction: CompactionHost, Sendable {
             while !isStopped.load(ordering: .relaxed) {
                 let left = due - MonotonicTime.current()
                 if left <= .zero { break }
-                BlockingPool.pause(min(left, RunningCompaction.patience))
+                BlockingPool.pause(min(left, RunningCompaction.pollInterval))
             }
         }
         return !isStopped.load(ordering: .relaxed)
     }
 
-    func install(_ replacement: SegmentReplacement) -> Bool { ask { $0.install(replacement) } }
+    func install(_ replacement: SegmentReplacement) -> Bool { performOnShard { $0.install(replacement) } }
 
-    func settle(_ replacement: SegmentReplacement) { _ = ask { $0.settle(replacement) } }
+    func settle(_ replacement: SegmentReplacement) { _ = performOnShard { $0.settle(replacement) } }
 
     /// Waits until the shard has done it; false where the partition is gone.
-    private func ask(_ action: @escaping @Sendable (Log) -> Void) -> Bool {
+    private func performOnShard(_ action: @escaping @Sendable (Log) -> Void) -> Bool {
         while true {
             guard let outcome = try? Rendezvous<Bool>() else {
                 // Out of descriptors: the files of a replacement may be in the middle of their renaming.
-                BlockingPool.pause(RunningCompaction.patience)
+                BlockingPool.pause(RunningCompaction.pollInterval)
                 continue
             }
             home { [key] topics in

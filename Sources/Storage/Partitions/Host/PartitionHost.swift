@@ -56,16 +56,16 @@ public final class PartitionHost {
 
     // MARK: The end of a tick
 
-    /// Writes what was staged in this tick, begins the syncs, and tells what was committed.
+    /// Writes what was staged in this tick, begins the syncs, and acknowledges what was committed.
     public func finishTick() {
         resources.disk.endOfTick()
         let acknowledgements = resources.outcomes.takeAcknowledgements()
-        if let events { tell(acknowledgements, to: events) }
+        if let events { deliver(acknowledgements, to: events) }
         resources.outcomes.putBack(acknowledgements)
         if !resources.outcomes.changing.isEmpty { roles.proposeInSyncReplicas() }
     }
 
-    private func tell(_ acknowledgements: [Acknowledgement], to events: any PartitionEvents) {
+    private func deliver(_ acknowledgements: [Acknowledgement], to events: any PartitionEvents) {
         var elsewhere: [Acknowledgement] = []
         for acknowledgement in acknowledgements {
             if acknowledgement.token.shard == peers.index {
@@ -99,7 +99,7 @@ public final class PartitionHost {
 
     // MARK: Partitions of other shards
 
-    /// Has another shard append the batch; `events` hears what came of it.
+    /// Has another shard append the batch; the outcome is reported to `events`.
     public func append(
         _ records: UnsafeMutableRawBufferPointer, to partition: Int32, of topicID: UUID,
         on shard: ShardIndex,
@@ -115,18 +115,18 @@ public final class PartitionHost {
         }
     }
 
-    /// Asks `question` where the partition is, also where its log is not open there, and runs `then` here with what it replies, at
-    /// once or later.
+    /// Runs `query` on the partition's shard, also if its log is not open there, and then runs `then` on this shard
+    /// with the reply, at once or later.
     ///
     /// - Parameter mustLead: whether only the partition's leader can reply.
-    public func ask<Answer: Sendable>(
+    public func ask<Reply: Sendable>(
         _ shard: ShardIndex, _ topicID: UUID, _ partition: Int32, mustLead: Bool = true,
-        _ question:
-            @escaping @Sendable (Result<HostedPartition, NotServed>, @escaping (Answer) -> Void) -> Void,
-        then: @escaping (Answer) -> Void
+        _ query:
+            @escaping @Sendable (Result<HostedPartition, NotServed>, @escaping (Reply) -> Void) -> Void,
+        then: @escaping (Reply) -> Void
     ) {
         peers.ask(
-            shard, { host, reply in question(host.topics.served(topicID, partition, mustLead: mustLead), reply) },
+            shard, { host, reply in query(host.topics.served(topicID, partition, mustLead: mustLead), reply) },
             then: then)
     }
 
@@ -143,12 +143,12 @@ public final class PartitionHost {
 }
 
 extension ProduceOptions {
-    /// Tells the shard of the request what came of a batch that was not appended while the request was served.
+    /// Reports to the request's shard the outcome of a batch that was not appended while the request was served.
     public func report(_ outcome: ProducedPartition, from host: PartitionHost) {
         guard acks != 0 || outcome.error != .none else { return }
-        let tell = { @Sendable (home: PartitionHost) -> Void in
+        let notify = { @Sendable (home: PartitionHost) -> Void in
             home.events?.appended(token, outcome, isAnswered: acks != 0)
         }
-        if token.shard == host.peers.index { tell(host) } else { host.peers.tell(token.shard, tell) }
+        if token.shard == host.peers.index { notify(host) } else { host.peers.tell(token.shard, notify) }
     }
 }

@@ -12,21 +12,22 @@ final class PartitionOpener {
     /// Jobs on the pool at a time, and partitions in a job.
     private static let concurrentJobs = 4
     private static let jobSize = 32
-    /// After this time a log that could not be opened for want of room or of descriptors is tried again.
+    /// After this time a log that could not be opened for lack of disk space or descriptors is tried again.
     private static let retryInterval = Interval.seconds(5)
 
     private let resources: PartitionResources
     private let topics: TopicTable
     private let roster: PartitionRoster
-    /// Told of each partition that is open; set by the host.
+    /// Called for each partition that has been opened; set by the host.
     var opened: (HostedPartition) -> Void = { _ in }
     private var queue: [PartitionLifecycle] = []
     /// The next in the queue.
     private var position = 0
     private var jobs = 0
     private var isStopped = false
-    /// Tells which names are free.
-    private lazy var answers = resources.loop.makeMailbox(of: ClaimResult.self) { [unowned self] in answered($0) }
+    /// Receives the results of the claims of directory names.
+    private lazy var claimResults = resources.loop.makeMailbox(of: ClaimResult.self) { [unowned self] in claimEnded($0)
+    }
 
     init(_ resources: PartitionResources, _ topics: TopicTable, _ roster: PartitionRoster) {
         self.resources = resources
@@ -34,7 +35,7 @@ final class PartitionOpener {
         self.roster = roster
     }
 
-    /// Takes up new partitions of this shard, which are opened as soon as their names are free.
+    /// Adds new partitions of this shard, which are opened as soon as their names are free.
     func assign(_ partitions: [NameClaim]) {
         var claims: [DirectoryIndex: [NameClaim]] = [:]
         for name in partitions {
@@ -52,7 +53,7 @@ final class PartitionOpener {
             }
         }
         for (directory, claims) in claims {
-            resources.directoryManager(of: directory).mailbox.post(.claim(claims, reply: answers))
+            resources.directoryManager(of: directory).mailbox.post(.claim(claims, reply: claimResults))
         }
         openMore()
     }
@@ -74,8 +75,8 @@ final class PartitionOpener {
 
     // MARK: Names
 
-    private func answered(_ answer: ClaimResult) {
-        switch answer {
+    private func claimEnded(_ result: ClaimResult) {
+        switch result {
         case .granted(let names): for name in names { granted(name) }
         case .delayed(let names): for name in names { delayed(name) }
         }
@@ -128,7 +129,7 @@ final class PartitionOpener {
         let (environment, now) = (resources.environment, resources.loop.wallClockMs)
         resources.runOnPool({ openings.map { $0.run(environment, now: now) } }) { [self] logs in
             jobs -= 1
-            for log in logs { take(log) }
+            for log in logs { register(log) }
             openMore()
         }
     }
@@ -145,12 +146,12 @@ final class PartitionOpener {
                 }
                 return
             }
-            take(log)
+            register(log)
             then()
         }
     }
 
-    private func take(_ log: OpenedLog) {
+    private func register(_ log: OpenedLog) {
         guard let partition = roster[log.key] else { preconditionFailure("a partition stays while its log is opened") }
         switch log.outcome {
         case .failure(let error): failed(partition, error)
@@ -179,7 +180,7 @@ final class PartitionOpener {
     private func report(_ event: LogEvent, _ id: TopicPartition) {
         let message = "\(id): \(event)"
         switch event.level {
-        // 10,000 partitions that are as they were left are no news.
+        // Logged at debug level, since there may be 10,000 partitions that were opened without incident.
         case .info: resources.log.debug("\(message)")
         case .warning: resources.log.warning("\(message)")
         case .error: resources.log.error("\(message)")
@@ -199,7 +200,7 @@ final class PartitionOpener {
         }
         goOffline(partition)
         guard error.isTransient, !partition.isDeleted else { return }
-        if error.isOutOfSpace { resources.makeRoom(in: partition.directory) }
+        if error.isOutOfSpace { resources.freeSpace(in: partition.directory) }
         resources.loop.schedule(after: PartitionOpener.retryInterval) { [weak self] in
             guard let self, partition.state == .offline, !partition.isDeleted else { return }
             resources.environment.progress.failed(-1)

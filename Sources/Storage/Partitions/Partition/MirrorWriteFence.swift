@@ -1,14 +1,14 @@
 /// Keeps this cluster's producers out of a partition until the copy from another cluster has ended, and lets them in in order.
 struct MirrorWriteFence {
     /// For how long after a refusal a producer is expected to send the batch again. Clients wait for a second at most.
-    private static let patienceMs: Int64 = 10_000
+    private static let timeoutMs: Int64 = 10_000
     private static let capacity = 10_000
 
     /// What the metadata says about the copy.
     struct Terms {
         /// From which offset on it takes this cluster's records; `max` while the partition is being copied.
         let firstOwnOffset: Int64
-        /// What producers are told until then.
+        /// The error for producers until then.
         let refusal: ProduceErrorDetails
     }
 
@@ -32,7 +32,7 @@ struct MirrorWriteFence {
         }
         if awaited.count >= MirrorWriteFence.capacity { awaited.removeAll() }
         if producer >= 0 {
-            awaited[producer] = (epoch, min(sequence, earlier?.sequence ?? .max), now + MirrorWriteFence.patienceMs)
+            awaited[producer] = (epoch, min(sequence, earlier?.sequence ?? .max), now + MirrorWriteFence.timeoutMs)
         }
         return false
     }

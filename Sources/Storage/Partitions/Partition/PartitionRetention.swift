@@ -9,9 +9,9 @@ public import Runtime
 
 /// What lets go of a partition's oldest records: retention, and DeleteRecords.
 public struct PartitionRetention {
-    /// How long is waited before what the disk had no room for is tried again.
+    /// The delay before an operation that failed for lack of space is retried.
     private static let retryInterval = Interval.seconds(1)
-    /// How often a new log start is tried to be stored, while deleted segments make room for it.
+    /// How often storing a new log start offset is attempted, while deleted segments free space for it.
     private static let storeAttempts = 5
     /// How often a leader looks whether its followers have a new log start.
     private static let followerInterval = Interval.milliseconds(20)
@@ -30,7 +30,7 @@ public struct PartitionRetention {
     }
 
     /// A sync, a compaction or a truncation of the log has ended.
-    func logIsFree() { if let scope = hosted.beginning.takePostponedLook() { enforce(scope) } }
+    func logIsFree() { if let scope = hosted.beginning.takePostponedCheck() { enforce(scope) } }
 
     private func deleteSegments(_ scope: RetentionScope) {
         guard !resources.disk.isClosed else { return }
@@ -52,7 +52,7 @@ public struct PartitionRetention {
         if hosted.beginning.add(deletion) { renameNext() }
     }
 
-    /// Renames the files of the first deletion; where there is no room for what that needs, tries again until there is.
+    /// Renames the files of the first deletion, and retries as long as that fails for lack of space.
     private func renameNext() {
         guard !hosted.replica.isClosed, let deletion = hosted.beginning.deletions.first else { return }
         resources.runOnPool({ deletion.renamed() }) { error in
@@ -63,7 +63,7 @@ public struct PartitionRetention {
 
     private func renamed(_ deletion: SegmentDeletion, _ error: FileError?) {
         if let error, error.isTransient {
-            resources.makeRoom(in: hosted.directory)
+            resources.freeSpace(in: hosted.directory)
             resources.loop.schedule(after: PartitionRetention.retryInterval) { renameNext() }
             return
         }
@@ -160,7 +160,7 @@ public struct PartitionRetention {
                 return then(.success(start))
             }
             guard attempts > 1 else { return then(.failure(Refusal(error: .kafkaStorageError))) }
-            resources.makeRoom(in: hosted.directory)
+            resources.freeSpace(in: hosted.directory)
             resources.loop.schedule(after: PartitionRetention.retryInterval) {
                 storeStart(start, attempts: attempts - 1, then)
             }
@@ -169,10 +169,10 @@ public struct PartitionRetention {
 }
 
 extension PartitionResources {
-    /// Has a checkpoint stored at once; `then` hears whether a restart would find it.
+    /// Has a checkpoint stored at once; `then` gets whether a restart would find it.
     func keep(_ checkpoint: LogCheckpoint, then: @escaping (Bool) -> Void) {
-        let answered = loop.expect(then)
-        directoryManager(of: checkpoint.directory).mailbox.post(.keep(checkpoint, reply: answered))
+        let reply = loop.expect(then)
+        directoryManager(of: checkpoint.directory).mailbox.post(.keep(checkpoint, reply: reply))
     }
 }
 

@@ -68,7 +68,7 @@ public struct PartitionRoute {
     public internal(set) var hosted: HostedPartition? {
         didSet {
             if hosted != nil { isOffline = false }
-            hosted?.copier.take(copy)
+            hosted?.copier.apply(copy)
         }
     }
     /// Whether this shard has the partition and could not open its log; it tries again where that may help.
@@ -76,7 +76,7 @@ public struct PartitionRoute {
     /// The newest leader epoch in which this run of the broker has begun to follow the leader.
     var followedEpoch = LeaderEpoch.unknown
     /// nil unless the partition is, or was, a copy from another cluster.
-    var copy: MirrorWriteFence.Terms? { didSet { hosted?.copier.take(copy) } }
+    var copy: MirrorWriteFence.Terms? { didSet { hosted?.copier.apply(copy) } }
     /// What the metadata has of the partition.
     public internal(set) var state: PartitionState
     public var leader: NodeID { state.leader }
@@ -87,8 +87,8 @@ public struct PartitionRoute {
         self.state = state
     }
 
-    /// What a client is told of a partition whose log is not open: to ask again for one that is on its way, or that the disk does
-    /// not let it be served.
+    /// The error for a partition whose log is not open: a retriable one while it is being opened, a storage error if it
+    /// is offline.
     var refusal: ErrorCode { isOffline ? .kafkaStorageError : .notLeaderOrFollower }
 }
 
