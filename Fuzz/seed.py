@@ -50,9 +50,11 @@ def messages(seeds):
     vectors = [line.split() for line in stored.read_text().splitlines()]
     vectors = [(words[0], int(words[1]), words[2] if len(words) > 2 else "") for words in vectors if words[0] != "#"]
     if os.environ.get("WIRE_HOME"):
+        with_code = {name for name, _, _ in vectors}
         for line in Path(os.environ["WIRE_HOME"], "wire/vectors.jsonl").read_text().splitlines():
             vector = json.loads(line)
-            vectors.append((vector["message"], vector["version"], vector["bytes"]))
+            if vector["message"] in with_code:
+                vectors.append((vector["message"], vector["version"], vector["bytes"]))
     contents = sorted({name for name, _, _ in vectors if not name.endswith(("Request", "Response"))})
     for name, version, text in vectors:
         body = bytes.fromhex(text)

@@ -2,7 +2,7 @@
 enum ApiTableCode {
     static func file(_ schemas: [Schema]) -> String {
         var source = SourceText()
-        MessageCode.banner(of: "all requests in Schemas", into: &source)
+        MessageCode.banner(of: "all requests in Protocol", into: &source)
         let apis = schemas.compactMap { schema in
             schema.messages.first { $0.kind == .request }.flatMap { request in
                 schema.api.map { (api: $0, request: request) }

@@ -10,7 +10,7 @@ enum GeneratedFiles {
             "Sources/Wire/KafkaProtocol/Generated/ApiKey.swift": ApiTableCode.file(schemas),
             "Tests/Support/MessageCodecs/Generated/AllMessages.swift": MessageListCode.file(schemas),
         ]
-        for schema in schemas where !schema.isCodedByHand {
+        for schema in schemas where schema.code == .generated {
             files["Sources/Wire/\(schema.module)/Generated/\(schema.name).swift"] = MessageCode.file(schema)
         }
         return files

@@ -2,12 +2,12 @@
 enum MessageListCode {
     static func file(_ schemas: [Schema]) -> String {
         var source = SourceText()
-        MessageCode.banner(of: "all of Schemas", into: &source)
+        MessageCode.banner(of: "all of Protocol", into: &source)
         source.line("import KafkaProtocol")
         source.line("import KafkaMessages")
         source.line()
         source.line("package let allMessages: [any KafkaMessage.Type] = [")
-        for schema in schemas where !schema.isCodedByHand {
+        for schema in schemas where schema.code == .generated {
             for message in schema.messages { source.line("    \(message.name).self,") }
         }
         source.line("]")

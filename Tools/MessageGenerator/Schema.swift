@@ -124,12 +124,19 @@ struct Schema: Sendable {
         var listeners: [String]
     }
 
+    /// Where the Swift code of the messages comes from.
+    enum Code: Sendable {
+        case generated
+        case handwritten
+        /// Martlet neither reads nor writes the messages.
+        case omitted
+    }
+
     /// The name of the file without its extension.
     var name: String
     var api: Api?
     /// The Swift module that gets the code.
     var module: String
-    /// Whether the Swift code is written by hand. The schema then only describes the message.
-    var isCodedByHand: Bool
+    var code: Code
     var messages: [Message]
 }

@@ -44,7 +44,7 @@ struct SchemaParser {
     }
 
     private mutating func schema(name: String) throws(SchemaError) -> Schema {
-        var schema = Schema(name: name, api: nil, module: "KafkaMessages", isCodedByHand: false, messages: [])
+        var schema = Schema(name: name, api: nil, module: "KafkaMessages", code: .generated, messages: [])
         while let words = nextLine() {
             switch words[0] {
             case "api":
@@ -58,7 +58,10 @@ struct SchemaParser {
                 schema.module = String(words[1])
             case "coded":
                 guard words.dropFirst().elementsEqual(["by", "hand"]) else { throw error("expected: coded by hand") }
-                schema.isCodedByHand = true
+                schema.code = .handwritten
+            case "no":
+                guard words.dropFirst().elementsEqual(["code"]) else { throw error("expected: no code") }
+                schema.code = .omitted
             case "request", "response", "record", "data":
                 schema.messages.append(try message(words, in: schema))
             default:

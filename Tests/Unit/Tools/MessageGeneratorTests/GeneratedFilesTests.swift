@@ -15,7 +15,7 @@ struct GeneratedFilesTests {
     func checkedIn() throws {
         let schemas = packageFolder.appendingPathComponent("Protocol").path
         let files = try GeneratedFiles.make(from: Directory.read(schemas, suffix: ".message"))
-        #expect(files.count > 90)
+        #expect(files.count > 55)
         for (path, text) in files {
             let stored = try String(contentsOf: packageFolder.appendingPathComponent(path), encoding: .utf8)
             #expect(stored == text, "run `make generate`: \(path)")
@@ -26,6 +26,14 @@ struct GeneratedFilesTests {
                 #expect(files["Sources/Wire/\(module)/Generated/\(name)"] != nil, "\(name) is not generated any more")
             }
         }
+    }
+
+    @Test("An API without code keeps its key and its versions")
+    func noCode() throws {
+        let text = "api 52 Vote\nlisteners controller\nno code\nrequest 0-2 {}\nresponse 0-2 {}"
+        let files = try GeneratedFiles.make(from: [("52-Vote", text)])
+        let mentions = files.filter { $0.value.contains("Vote") }.map(\.key)
+        #expect(mentions == ["Sources/Wire/KafkaProtocol/Generated/ApiKey.swift"])
     }
 
     private func code(_ text: String) throws -> String {

@@ -27,6 +27,7 @@ struct CaptureTests {
             let lines = try String(contentsOfFile: "\(folder)/\(file)", encoding: .utf8).split(separator: "\n")
             for line in lines {
                 let row = try JSONDecoder().decode(Row.self, from: Data(line.utf8))
+                if Schemas.omitted.contains(row.api + "Request") { continue }
                 let frame = bytes(hex: row.hex)
                 let again = try row.direction == "request" ? request(frame) : response(frame, row)
                 #expect(again == frame, "\(file): \(row.api) v\(row.version) \(row.direction)")

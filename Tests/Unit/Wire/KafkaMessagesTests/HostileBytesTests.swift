@@ -89,7 +89,7 @@ struct HostileBytesTests {
         Schemas.forEachVersion { message, version, codec in
             let sample = Sample(message, version: version, content: .random, using: &random)
             guard !sample.bytes.isEmpty else { return }
-            for _ in 0..<160 {
+            for _ in 0..<200 {
                 var bytes = sample.bytes
                 for _ in 0...Int.random(in: 0..<4, using: &random) { mutate(&bytes, using: &random) }
                 let outcome = decode(bytes, version, with: codec)

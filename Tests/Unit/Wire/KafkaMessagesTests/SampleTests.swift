@@ -57,7 +57,7 @@ struct SampleTests {
     /// One vector of every message and version; lines are name, version, bytes.
     private static func write(to file: URL) throws {
         var random = SplitMix(seed: 43)
-        var text = "# Made from Schemas by SampleTests with WRITE_VECTORS=1.\n"
+        var text = "# Made from Protocol by SampleTests with WRITE_VECTORS=1.\n"
         Schemas.forEachVersion { message, version, _ in
             let sample = Sample(message, version: version, content: .random, using: &random)
             text += "\(message.name) \(version) \(hex(sample.bytes))\n"

@@ -24,6 +24,7 @@ struct WireVectorTests {
         var versions: [String: Set<Int16>] = [:]
         for line in lines {
             let vector = try JSONDecoder().decode(Vector.self, from: Data(line.utf8))
+            if Schemas.omitted.contains(vector.message) { continue }
             let input = bytes(hex: vector.bytes)
             // A line with unknown tags has the values of the line before.
             if vector.kind != "unknown tags" { expected = input }

@@ -8,12 +8,17 @@ import TestSupport
 enum Schemas {
     static let testFolder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
 
-    /// All messages of the notation.
-    static let messages: [Message] = {
+    /// The messages that have Swift code.
+    static let messages = all.filter { $0.code != .omitted }.flatMap(\.messages)
+
+    /// The names of the messages that are marked `no code`.
+    static let omitted = Set(all.filter { $0.code == .omitted }.flatMap(\.messages).map(\.name))
+
+    private static let all: [Schema] = {
         let folder = packageFolder.appendingPathComponent("Protocol")
         do {
             return try Directory.read(folder.path, suffix: ".message")
-                .flatMap { try SchemaParser.parse($0.text, name: $0.name).messages }
+                .map { try SchemaParser.parse($0.text, name: $0.name) }
         } catch {
             fatalError("\(error)")
         }
