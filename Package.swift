@@ -78,6 +78,7 @@ let supportTargets: [Target] = [
     tests("Support/TextFormats"),
     library("Support/RegularExpressions", ["CRe2"]),
     library("Support/Cryptography", ["COpenSSL"], links: openSSL),
+    library("Support/BugInjection"),
     library("Support/Files", ["Bytes", "CMartletSystem"]),
     tests("Support/Files"),
     library("Support/Runtime", ["Bytes", "CMartletSystem", "MartletCollections", "MartletLogging", "MartletMetrics"]),
@@ -283,6 +284,7 @@ let testTargets: [Target] = [
     .target(name: "CAllocations", path: "Tests/Support/CAllocations"),
     .target(name: "CThreadSanitizer", path: "Tests/Support/CThreadSanitizer"),
     testSupport("Support/TestSupport", ["Bytes"]),
+    testSupport("Support/SimulatedDisk", ["Bytes", "Files"], exclude: ["README.md"]),
     testSupport("Support/MessageCodecs", ["Bytes", "KafkaMessages", "KafkaProtocol"]),
     testSupport("Support/ReferenceKafka", ["MartletTesting", "TestSupport"]),
     testSupport("Support/ScriptedLinks", ["Bytes", "KafkaConnections", "Runtime"]),
@@ -316,7 +318,7 @@ let package = Package(
 let fuzzed: [Target.Dependency] = [
     "Bytes", "MartletConfiguration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "HTTPClient",
     "KafkaProtocol",
-    "LogStorage", "MessageCodecs", "Metadata", "Records", "SASL", "TLS", "TextFormats",
+    "LogStorage", "MessageCodecs", "Metadata", "Records", "SASL", "SimulatedDisk", "TLS", "TextFormats",
 ]
 if Context.environment["MARTLET_FUZZ"] != nil {
     package.targets.append(

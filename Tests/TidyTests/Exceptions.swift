@@ -37,7 +37,7 @@ enum Exceptions {
             "any thread takes the newest certificate, once for a connection"
         ),
         ("Sources/Support/MartletLogging/", "levels that can be changed while the program runs"),
-        ("Sources/Support/Files/", "the simulated disk, which tests share between threads"),
+        ("Sources/Support/BugInjection/", "which bug is on, only in a build with PLANTED_BUGS"),
         ("Sources/Support/Bytes/Buffer.swift", "one bit by which memory for another thread is handed over once"),
         (
             "Sources/Storage/Partitions/Environment/",

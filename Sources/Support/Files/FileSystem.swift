@@ -1,5 +1,5 @@
-/// What the storage engine needs of a disk. `RealFileSystem` is Linux; `SimulatedFileSystem` is a model of it that forgets
-/// what was not synced when it crashes. Calls block: they run on an event loop only where they are known to be short.
+/// What the storage engine needs of a disk. `RealFileSystem` is Linux; the tests have a model of it that loses
+/// unsynced data in a crash. Calls block: they run on an event loop only where they are known to be short.
 public protocol FileSystem: Sendable {
     func open(_ path: String, _ mode: OpenMode) throws(FileError) -> any File
     /// Creates the directory and those above it that are missing.

@@ -1,3 +1,4 @@
+import Files
 import Glibc
 import Synchronization
 
@@ -5,10 +6,10 @@ import Synchronization
 final class SimulatedFile: File {
     let path: String
     private let machine: SimulatedMachine
-    private let identifier: SimulatedDisk.Identifier
+    private let identifier: DiskState.Identifier
     private let isWritable: Bool
 
-    init(machine: SimulatedMachine, path: String, identifier: SimulatedDisk.Identifier, isWritable: Bool) {
+    init(machine: SimulatedMachine, path: String, identifier: DiskState.Identifier, isWritable: Bool) {
         self.machine = machine
         self.path = path
         self.identifier = identifier

@@ -1,4 +1,5 @@
 import Bytes
+import Files
 import Glibc
 import Synchronization
 
@@ -21,7 +22,7 @@ public final class SimulatedFileSystem: FileSystem {
     public init(seed: UInt64 = 0, capacity: Int? = nil) {
         machine = SimulatedMachine(
             SimulatedMachine.State(
-                disk: SimulatedDisk(), generator: SeededGenerator(seed: seed), capacity: capacity))
+                disk: DiskState(), generator: SeededGenerator(seed: seed), capacity: capacity))
     }
 
     private init(_ next: SimulatedMachine.State) { machine = SimulatedMachine(next) }
@@ -169,7 +170,7 @@ extension SimulatedFileSystem {
 
     public func lock(_ path: String) throws(FileError) -> (any FileLock)? {
         _ = try open(path, .readWriteCreate)
-        let name = SimulatedDisk.components(path).joined(separator: "/")
+        let name = DiskState.components(path).joined(separator: "/")
         let isFree = try machine.call(.lock, path) { state, _ throws(ErrorNumber) in state.locked.insert(name).inserted
         }
         return isFree ? SimulatedLock(machine: machine, name: name) : nil

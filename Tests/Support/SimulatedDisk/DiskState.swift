@@ -1,7 +1,7 @@
 import Glibc
 
 /// The names and contents of a simulated disk, without faults and without handles: a value that a crash copies.
-struct SimulatedDisk: Sendable {
+struct DiskState: Sendable {
     typealias Identifier = Int
 
     static let root: Identifier = 0
@@ -45,14 +45,14 @@ struct SimulatedDisk: Sendable {
 
 // MARK: - Names
 
-extension SimulatedDisk {
+extension DiskState {
     static func components(_ path: String) -> [String] {
         path.utf8.split(separator: UInt8(ascii: "/")).map { String(Substring($0)) }.filter { $0 != "." }
     }
 
     func find(_ path: String) -> Identifier? {
-        var found = SimulatedDisk.root
-        for name in SimulatedDisk.components(path) {
+        var found = DiskState.root
+        for name in DiskState.components(path) {
             guard let next = directories[found]?.names[name] else { return nil }
             found = next
         }
@@ -67,7 +67,7 @@ extension SimulatedDisk {
 
     /// The directory that holds the last name of the path, and that name; an errno if there is none.
     func parent(of path: String) -> Result<(directory: Identifier, name: String), ErrorNumber> {
-        var components = SimulatedDisk.components(path)
+        var components = DiskState.components(path)
         guard let name = components.popLast() else { return .failure(ErrorNumber(EISDIR)) }
         guard let directory = find(components.joined(separator: "/")) else { return .failure(ErrorNumber(ENOENT)) }
         return isDirectory(directory) ? .success((directory, name)) : .failure(ErrorNumber(ENOTDIR))
@@ -81,8 +81,8 @@ extension SimulatedDisk {
     }
 
     mutating func createDirectory(_ path: String, now: Int64) throws(ErrorNumber) {
-        var directory = SimulatedDisk.root
-        for name in SimulatedDisk.components(path) {
+        var directory = DiskState.root
+        for name in DiskState.components(path) {
             if let found = directories[directory]?.names[name] {
                 guard isDirectory(found) else { throw ErrorNumber(ENOTDIR) }
                 directory = found
@@ -158,7 +158,7 @@ extension SimulatedDisk {
 
 // MARK: - Contents
 
-extension SimulatedDisk {
+extension DiskState {
     /// Changes a file's content and keeps account of its room.
     mutating func withContent<Value>(
         _ identifier: Identifier, modifiedAt now: Int64?, _ body: (inout SimulatedContent) -> Value
@@ -208,7 +208,7 @@ extension SimulatedDisk {
 
 // MARK: - Durability
 
-extension SimulatedDisk {
+extension DiskState {
     mutating func syncDirectory(_ directory: Identifier) {
         let calls = Set(pending.filter { $0.directory == directory && $0.target == nil }.map(\.call))
         settle { $0.directory == directory || ($0.alsoDurableWith == directory && calls.contains($0.call)) }
@@ -239,7 +239,7 @@ extension SimulatedDisk {
     }
 
     /// The disk after a power loss: what was synced, and of the rest what chance kept.
-    func afterCrash(using generator: inout some RandomNumberGenerator, isJournaled: Bool) -> SimulatedDisk {
+    func afterCrash(using generator: inout some RandomNumberGenerator, isJournaled: Bool) -> DiskState {
         var left = self
         let calls = Set(pending.map(\.call)).sorted()
         var kept: Set<Int> = []
@@ -253,7 +253,7 @@ extension SimulatedDisk {
     }
 
     /// The disk after the end of the process: the page cache outlives it, its handles do not.
-    func afterKill() -> SimulatedDisk {
+    func afterKill() -> DiskState {
         var left = self
         for identifier in contents.keys { left.uses[identifier]?.visible = 0 }
         left.used = 0
@@ -265,10 +265,10 @@ extension SimulatedDisk {
     /// A disk on which all is durable, with what can be reached from the root by the given names.
     private func rebuilt(
         names: (Directory) -> [String: Identifier], content: (SimulatedContent) -> SimulatedContent
-    ) -> SimulatedDisk {
-        var disk = SimulatedDisk()
+    ) -> DiskState {
+        var disk = DiskState()
         disk.nextIdentifier = nextIdentifier
-        var open = [SimulatedDisk.root]
+        var open = [DiskState.root]
         while let identifier = open.popLast() {
             guard let directory = directories[identifier] else { continue }
             let kept = names(directory)

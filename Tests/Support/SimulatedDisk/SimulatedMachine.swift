@@ -1,11 +1,12 @@
 import Bytes
+import Files
 import Glibc
 import Synchronization
 
 /// What all handles of a `SimulatedFileSystem` share: the disk, its faults, and whether the power is gone.
 final class SimulatedMachine: Sendable {
     struct State: Sendable {
-        var disk: SimulatedDisk
+        var disk: DiskState
         var faults = SimulatedFaults()
         var generator: SeededGenerator
         var capacity: Int?

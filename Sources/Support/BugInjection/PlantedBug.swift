@@ -2,8 +2,8 @@
 import Synchronization
 #endif
 
-/// A mistake that a build with the flag `PLANTED_BUGS` makes where it is told to, one at a time, to show that the simulation
-/// would find it: see `make planted`. In every other build none is ever on, and the compiler leaves nothing of the question.
+/// A bug that can be turned on in a build with the flag `PLANTED_BUGS`, to show that a simulation finds it: see `make planted`.
+/// In every other build all are off, and the compiler removes the checks.
 public enum PlantedBug: CaseIterable, Sendable {
     // The log
     case acknowledgedBeforeSync
