@@ -80,7 +80,7 @@ let supportTargets: [Target] = [
     library("Support/Cryptography", ["COpenSSL"], links: openSSL),
     library("Support/BugInjection"),
     library("Support/Files", ["Bytes", "CMartletSystem"]),
-    tests("Support/Files"),
+    tests("Support/Files", ["SimulatedDisk"]),
     library("Support/Runtime", ["Bytes", "CMartletSystem", "MartletCollections", "MartletLogging", "MartletMetrics"]),
     tests("Support/Runtime", ["Bytes", "CAllocations", "CThreadSanitizer"]),
     library("Support/TLS", ["COpenSSL", "Files", "RegularExpressions", "Runtime"], links: openSSL),
@@ -109,15 +109,16 @@ let wireTargets: [Target] = [
 
 /// Logs and their replication.
 let storageTargets: [Target] = [
-    library("Storage/LogStorage", ["Bytes", "Files", "MartletCollections", "Records"]),
-    tests("Storage/LogStorage", ["Bytes", "Files", "Records", "Simulator"]),
-    library("Storage/DiskScheduler", ["Bytes", "Files", "LogStorage", "MartletMetrics", "Runtime"]),
-    library("Storage/Replication", ["Bytes", "Files", "LogStorage", "MartletCollections", "Metadata", "Records"]),
+    library("Storage/LogStorage", ["BugInjection", "Bytes", "Files", "MartletCollections", "Records"]),
+    tests("Storage/LogStorage", ["Bytes", "Files", "Records", "SimulatedDisk", "Simulator"]),
+    library("Storage/DiskScheduler", ["BugInjection", "Bytes", "Files", "LogStorage", "MartletMetrics", "Runtime"]),
+    library(
+        "Storage/Replication", ["BugInjection", "Bytes", "LogStorage", "MartletCollections", "Metadata", "Records"]),
     tests("Storage/Replication", ["Bytes", "Records", "Simulator"]),
     library(
         "Storage/Partitions",
         [
-            "Bytes", "DiskScheduler", "Files", "KafkaProtocol", "LogStorage", "MartletCollections",
+            "BugInjection", "Bytes", "DiskScheduler", "Files", "KafkaProtocol", "LogStorage", "MartletCollections",
             "MartletConfiguration", "MartletLogging", "Metadata", "Records", "Replication", "Runtime",
         ]),
     tests(
@@ -139,15 +140,15 @@ let clusterTargets: [Target] = [
     library(
         "Cluster/Controller",
         [
-            "Authorization", "Bytes", "Files", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata",
-            "Mirroring", "SASL",
+            "Authorization", "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration",
+            "Metadata", "Mirroring", "SASL",
         ]),
     tests(
         "Cluster/Controller",
         ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "Simulator"]),
-    library("Cluster/EmbeddedStore", ["Bytes", "CMartletSystem", "Files", "Metadata"]),
-    tests("Cluster/EmbeddedStore", ["Bytes", "Files", "Metadata", "Simulator"]),
-    library("Cluster/EtcdStore", ["Bytes", "CMartletSystem", "Files", "Metadata"]),
+    library("Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Files", "Metadata"]),
+    tests("Cluster/EmbeddedStore", ["Bytes", "Files", "Metadata", "SimulatedDisk", "Simulator"]),
+    library("Cluster/EtcdStore", ["BugInjection", "Bytes", "CMartletSystem", "Files", "Metadata"]),
     tests("Cluster/EtcdStore", ["Bytes", "Metadata", "Simulator"]),
     library("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"]),
     tests("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "MartletTesting", "Metadata", "Runtime", "TextFormats"]),
@@ -163,9 +164,9 @@ let serverTargets: [Target] = [
     library(
         "Server/Broker",
         [
-            "Authorization", "Bytes", "Controller", "Coordination", "Cryptography", "DiskScheduler", "EmbeddedStore",
-            "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer", "KafkaClientCore",
-            "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
+            "Authorization", "BugInjection", "Bytes", "Controller", "Coordination", "Cryptography", "DiskScheduler",
+            "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer",
+            "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
             "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Quotas",
             "Re2Patterns", "Records", "RegularExpressions", "Replication", "Runtime", "SASL", "SchemaCore",
             "SchemaRegistry", "TLS", "TransactionCoordinator",
@@ -175,7 +176,7 @@ let serverTargets: [Target] = [
         [
             "Bytes", "Files", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration",
             "MartletTesting", "Metadata", "Mirroring", "Partitions", "Records", "Replication", "Runtime",
-            "SchemaRegistry", "ScriptedLinks", "Simulator",
+            "SchemaRegistry", "ScriptedLinks", "SimulatedDisk", "Simulator",
         ]),
 ]
 
@@ -184,7 +185,7 @@ let featuresTargets: [Target] = [
     library(
         "Features/Groups/GroupCoordinator",
         [
-            "Bytes", "Coordination", "Files", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "BugInjection", "Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections",
             "MartletConfiguration", "Metadata",
         ]),
     tests(
@@ -197,7 +198,7 @@ let featuresTargets: [Target] = [
     library(
         "Features/Transactions/TransactionCoordinator",
         [
-            "Bytes", "Coordination", "Files", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "BugInjection", "Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections",
             "MartletConfiguration",
         ]),
     tests(
@@ -274,7 +275,7 @@ let testingTargets: [Target] = [
 let toolTargets: [Target] = [
     executable("Tools/MessageGenerator", exclude: ["README.md"]),
     tests("Tools/MessageGenerator"),
-    executable("Tools/PlantedBugs", ["Files", "MartletLogging", "Simulator"]),
+    executable("Tools/PlantedBugs", ["BugInjection", "Files", "MartletLogging", "Simulator"]),
     executable(
         "Tools/Simulate", ["MartletLogging", "Runtime", "Simulator"], exclude: ["CAMPAIGNS.md", "campaign.py"]),
 ]
@@ -292,10 +293,10 @@ let testTargets: [Target] = [
     testSupport(
         "Simulator",
         [
-            "Broker", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore", "EtcdStore", "Files",
+            "Broker", "BugInjection", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore", "EtcdStore", "Files",
             "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "Records", "Replication", "Runtime",
-            "SchemaRegistry", "TransactionCoordinator",
+            "SchemaRegistry", "SimulatedDisk", "TransactionCoordinator",
         ], exclude: ["README.md"]),
     .testTarget(name: "TidyTests", swiftSettings: strict),
 ]

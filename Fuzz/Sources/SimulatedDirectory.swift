@@ -1,5 +1,6 @@
 import Bytes
 import Files
+import SimulatedDisk
 
 /// A directory in memory that an input describes.
 struct SimulatedDirectory {

@@ -2,6 +2,7 @@ import Bytes
 import Files
 import LogStorage
 import Records
+import SimulatedDisk
 
 /// One log of a compacted topic through several lives on one simulated disk: keyed records with and without transactions,
 /// passes of compaction with tables too small for all keys, and power cuts at any call.

@@ -2,6 +2,7 @@ import Bytes
 import Files
 import LogStorage
 import Records
+import SimulatedDisk
 
 /// What happens to the log of a follower.
 extension LogModelRun {

@@ -2,6 +2,7 @@ import Bytes
 import Files
 import LogStorage
 import Records
+import SimulatedDisk
 
 extension LogModelRun {
     mutating func step(_ life: inout LogLife) throws {

@@ -2,6 +2,7 @@ import Bytes
 import Files
 import LogStorage
 import Records
+import SimulatedDisk
 
 /// One log on one simulated disk through several lives, with random operations, faults and ends.
 package struct LogModelRun: ModelRun {

@@ -4,6 +4,7 @@ import Files
 import LogStorage
 import Records
 import Replication
+import SimulatedDisk
 
 /// The partitions of two shards in one directory: logs, the leaders over them, and the sync rounds of the directory, through
 /// several lives on one simulated disk. What a producer was told is stored, and what a consumer could read, is there

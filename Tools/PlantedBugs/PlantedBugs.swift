@@ -1,3 +1,4 @@
+import BugInjection
 import Files
 import Glibc
 import MartletLogging

@@ -1,5 +1,5 @@
+import BugInjection
 import Bytes
-import Files
 import KafkaMessages
 import KafkaProtocol
 import MartletCollections

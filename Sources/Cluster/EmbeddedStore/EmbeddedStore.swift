@@ -1,3 +1,4 @@
+import BugInjection
 import Files
 
 /// The files of the embedded metadata log: a journal of all changes, and snapshots that replace its older part.

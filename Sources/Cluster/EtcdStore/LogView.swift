@@ -1,5 +1,5 @@
+import BugInjection
 import Bytes
-import Files
 import Metadata
 
 /// The head and the entries behind a position, as etcd had them at one moment.

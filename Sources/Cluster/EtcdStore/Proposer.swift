@@ -1,4 +1,4 @@
-import Files
+import BugInjection
 import Metadata
 
 /// Brings one proposal at a time into the log, and finds out what has become of it.

@@ -1,5 +1,5 @@
+import BugInjection
 public import Bytes
-import Files
 public import LogStorage
 
 /// The replica of a partition that this broker has: the log, the high watermark, and the requests and readers that wait until

@@ -3,6 +3,7 @@ import Files
 import MartletConfiguration
 import Metadata
 import Runtime
+import SimulatedDisk
 
 /// A whole broker with its clients, on one thread: processes of a simulation that talk over its network. The broker has several
 /// lives on one disk, and its clients outlive it. What they were promised holds in each life.

@@ -4,6 +4,7 @@ import MartletConfiguration
 import Replication
 import Runtime
 import SchemaRegistry
+import SimulatedDisk
 import Synchronization
 
 /// One life of a broker: a process of the simulation, from its start to its end.

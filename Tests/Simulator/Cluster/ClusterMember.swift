@@ -3,6 +3,7 @@ import Files
 import MartletConfiguration
 import Replication
 import Runtime
+import SimulatedDisk
 
 /// A machine of a simulated cluster: its disk, and the broker that runs on it now.
 final class ClusterMember {

@@ -1,6 +1,7 @@
 import Bytes
 import Files
 import LogStorage
+import SimulatedDisk
 
 /// One bit that has flipped in the batches of a replica.
 struct ReplicaDamage {

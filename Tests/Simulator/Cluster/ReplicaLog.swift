@@ -1,5 +1,6 @@
 import Files
 import Records
+import SimulatedDisk
 
 /// The batches that a replica has on the disk of a broker that has stopped.
 struct ReplicaLog {

@@ -1,6 +1,6 @@
+import BugInjection
 public import Bytes
 public import Coordination
-import Files
 import KafkaMessages
 public import Metadata
 

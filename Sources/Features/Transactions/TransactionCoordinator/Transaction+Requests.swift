@@ -1,6 +1,6 @@
+import BugInjection
 import Bytes
 import Coordination
-import Files
 import KafkaProtocol
 
 /// What a request comes to.

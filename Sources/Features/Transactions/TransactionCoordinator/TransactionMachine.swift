@@ -1,6 +1,6 @@
+import BugInjection
 public import Bytes
 public import Coordination
-import Files
 import KafkaProtocol
 
 /// The transactional ids of one partition of `__transaction_state`.

@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import Files
 import KafkaProtocol

@@ -1,6 +1,6 @@
+import BugInjection
 import Bytes
 import Coordination
-import Files
 import GroupCoordinator
 import KafkaProtocol
 import LogStorage

@@ -1,3 +1,4 @@
+import BugInjection
 import Files
 
 /// Why a segment is deleted.

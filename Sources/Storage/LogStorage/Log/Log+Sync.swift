@@ -1,3 +1,4 @@
+import BugInjection
 import Files
 
 /// What a sync left undone because the disk was full. Acknowledged records do not depend on any of it. The log's

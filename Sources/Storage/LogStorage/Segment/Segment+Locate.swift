@@ -1,4 +1,4 @@
-import Files
+import BugInjection
 import Records
 
 /// Finding batches by offset and by position, through the offset index and the headers behind its entries.

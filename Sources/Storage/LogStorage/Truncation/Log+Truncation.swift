@@ -1,3 +1,4 @@
+import BugInjection
 import Files
 
 /// Cutting a log that stays open, for a follower whose leader has other records, or none as old as its own.

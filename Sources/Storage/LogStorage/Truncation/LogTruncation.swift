@@ -1,3 +1,4 @@
+import BugInjection
 import Files
 
 /// The disk's part of `Log.beginTruncation`, `Log.beginRestart` and `Log.beginReplacement`, for the blocking pool.

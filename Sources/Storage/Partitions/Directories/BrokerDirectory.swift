@@ -1,3 +1,4 @@
+import BugInjection
 public import Bytes
 public import Files
 public import LogStorage

@@ -1,5 +1,5 @@
+import BugInjection
 public import Bytes
-import Files
 import LogStorage
 import MartletConfiguration
 import MartletLogging

@@ -1,4 +1,4 @@
-import Files
+import BugInjection
 import LogStorage
 import MartletCollections
 

@@ -1,3 +1,4 @@
+import BugInjection
 public import Bytes
 import DiskScheduler
 import Files

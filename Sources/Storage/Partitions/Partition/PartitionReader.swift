@@ -1,3 +1,4 @@
+import BugInjection
 public import Bytes
 import Files
 public import KafkaProtocol

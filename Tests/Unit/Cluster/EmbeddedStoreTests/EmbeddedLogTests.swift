@@ -2,6 +2,7 @@ import Bytes
 import EmbeddedStore
 import Files
 import Metadata
+import SimulatedDisk
 import Simulator
 import Testing
 

@@ -1,6 +1,7 @@
 import Bytes
 import EmbeddedStore
 import Files
+import SimulatedDisk
 import Testing
 
 @Suite struct EmbeddedStoreTests {

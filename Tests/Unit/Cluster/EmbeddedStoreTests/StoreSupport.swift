@@ -1,5 +1,6 @@
 import EmbeddedStore
 import Files
+import SimulatedDisk
 
 let directory = "/data/metadata"
 

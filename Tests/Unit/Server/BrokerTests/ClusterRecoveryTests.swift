@@ -6,6 +6,7 @@ import LogStorage
 import MartletConfiguration
 import Metadata
 import Runtime
+import SimulatedDisk
 import Simulator
 import Testing
 

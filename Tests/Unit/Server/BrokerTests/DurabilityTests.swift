@@ -2,6 +2,7 @@ import Broker
 import Files
 import KafkaProtocol
 import MartletConfiguration
+import SimulatedDisk
 import Testing
 
 @Suite struct DurabilityTests {

@@ -3,6 +3,7 @@ import Bytes
 import Files
 import KafkaProtocol
 import MartletConfiguration
+import SimulatedDisk
 import Testing
 
 /// A disk that fails once: afterwards no shard may acknowledge writes to it.

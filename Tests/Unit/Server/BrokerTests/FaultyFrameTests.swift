@@ -3,6 +3,7 @@ import Bytes
 import Files
 import KafkaProtocol
 import MartletConfiguration
+import SimulatedDisk
 import Testing
 
 /// Valid requests are answered even if malformed bytes follow them on the connection.

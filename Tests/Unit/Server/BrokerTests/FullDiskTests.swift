@@ -5,6 +5,7 @@ import Glibc
 import KafkaMessages
 import KafkaProtocol
 import MartletConfiguration
+import SimulatedDisk
 import Testing
 
 /// A full disk, and what an operator can do about it.

@@ -6,6 +6,7 @@ import KafkaProtocol
 import MartletConfiguration
 import MartletTesting
 import Records
+import SimulatedDisk
 import Testing
 
 @Suite struct GroupTests {

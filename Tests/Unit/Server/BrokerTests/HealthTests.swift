@@ -3,6 +3,7 @@ import Files
 import Glibc
 import MartletConfiguration
 import Runtime
+import SimulatedDisk
 import Testing
 
 /// The broker's health checks before, during and after its time of service.

@@ -5,6 +5,7 @@ import KafkaMessages
 import KafkaProtocol
 import MartletConfiguration
 import Runtime
+import SimulatedDisk
 import Testing
 
 /// Requests that fail must not disturb later requests.

@@ -4,6 +4,7 @@ import Files
 import MartletConfiguration
 import Metadata
 import Runtime
+import SimulatedDisk
 import Simulator
 import Testing
 

@@ -3,6 +3,7 @@ import Bytes
 import Files
 import MartletConfiguration
 import Runtime
+import SimulatedDisk
 import Simulator
 import Testing
 

@@ -1,6 +1,7 @@
 import Bytes
 import Files
 import LogStorage
+import SimulatedDisk
 import Testing
 
 struct LogDirectoryTests {

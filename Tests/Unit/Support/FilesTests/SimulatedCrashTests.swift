@@ -1,5 +1,6 @@
 import Bytes
 import Files
+import SimulatedDisk
 import Testing
 
 @Suite struct SimulatedCrashTests {

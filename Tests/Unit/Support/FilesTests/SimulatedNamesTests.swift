@@ -1,4 +1,5 @@
 import Files
+import SimulatedDisk
 import Testing
 
 @Suite struct SimulatedNamesTests {

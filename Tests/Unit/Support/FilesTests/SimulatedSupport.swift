@@ -1,5 +1,6 @@
 import Bytes
 import Files
+import SimulatedDisk
 
 extension FileSystem {
     /// Writes a file from its start, without a sync.

@@ -6,6 +6,7 @@ import KafkaProtocol
 import MartletConfiguration
 import Metadata
 import Runtime
+import SimulatedDisk
 import Simulator
 import Synchronization
 import Testing

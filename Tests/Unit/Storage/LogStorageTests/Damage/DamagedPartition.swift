@@ -2,6 +2,7 @@ import Bytes
 import Files
 import LogStorage
 import Records
+import SimulatedDisk
 import Simulator
 import Testing
 

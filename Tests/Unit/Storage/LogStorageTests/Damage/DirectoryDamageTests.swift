@@ -1,6 +1,7 @@
 import Bytes
 import Files
 import LogStorage
+import SimulatedDisk
 import Simulator
 import TestSupport
 import Testing

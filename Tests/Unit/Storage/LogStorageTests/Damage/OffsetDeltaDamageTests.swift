@@ -1,6 +1,7 @@
 import Files
 import LogStorage
 import Records
+import SimulatedDisk
 import Simulator
 import TestSupport
 import Testing
