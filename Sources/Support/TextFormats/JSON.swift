@@ -17,16 +17,6 @@ public enum JSON: Equatable, Sendable {
         }
     }
 
-    /// Parses `bytes`, which must be exactly one JSON value, nested at most 256 deep.
-    ///
-    /// - Parameter verbatimMembers: an array or object that is the value of a member with one of these names becomes a
-    ///   string with its original text.
-    public init(_ bytes: [UInt8], verbatimMembers: [String] = []) throws(JSONError) {
-        var reader = JSONReader(bytes: bytes, verbatimMembers: verbatimMembers)
-        self = try reader.value(depth: 0)
-        try reader.end()
-    }
-
     /// An object with these members in this order, without those that are nil.
     public init(members: KeyValuePairs<String, JSON?>) {
         self = .object(members.compactMap { name, value in value.map { Member(name, $0) } })

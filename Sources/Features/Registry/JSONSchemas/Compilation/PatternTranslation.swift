@@ -1,3 +1,5 @@
+import TextFormats
+
 /// A regular expression of ECMA-262, rewritten in RE2's syntax. Mistakes are passed on for RE2 to find.
 struct PatternTranslation {
     // Both lists begin and end with a class, so that a hyphen beside them never makes a range.

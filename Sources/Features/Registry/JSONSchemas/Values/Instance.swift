@@ -1,4 +1,5 @@
 import SchemaCore
+import TextFormats
 
 /// The position of a value's token in an `Instance`.
 typealias ValueIndex = Int
@@ -8,19 +9,21 @@ struct Instance {
     static let root: ValueIndex = 0
 
     private let text: [UInt8]
-    private let tokens: [Token]
+    private let tokens: [JSONToken]
 
     init(_ payload: some Collection<UInt8>) throws(PayloadError) {
         var text = Array(payload)
-        tokens = try text.withUnsafeMutableBufferPointer { text throws(PayloadError) in
-            try Tokenizer.tokens(overwriting: text)
+        do {
+            tokens = try JSONTokenizer.tokens(overwriting: &text)
+        } catch {
+            throw PayloadError(error)
         }
         self.text = text
     }
 
     var byteCount: Int { text.count }
 
-    func type(of value: ValueIndex) -> Types { tokens[value].type }
+    func type(of value: ValueIndex) -> Types { Types(tokens[value].kind) }
 
     /// The bytes of a scalar, the items of an array or the members of an object.
     func count(of value: ValueIndex) -> Int { Int(tokens[value].count) }
@@ -86,7 +89,7 @@ struct Instance {
     }
 
     struct Children: Sequence, IteratorProtocol {
-        fileprivate let tokens: [Token]
+        fileprivate let tokens: [JSONToken]
         fileprivate let nameTokens: Int
         fileprivate let end: ValueIndex
         fileprivate var position: ValueIndex
@@ -96,6 +99,19 @@ struct Instance {
             let child = position + nameTokens
             position = Int(tokens[child].next)
             return child
+        }
+    }
+}
+
+extension PayloadError {
+    fileprivate init(_ failure: JSONTokenizer.Failure) {
+        switch failure {
+        case .tooLarge: self.init("the payload is too large")
+        case .tooDeep: self.init("the payload is nested more than \(JSONTokenizer.maximumDepth) deep")
+        case .notUTF8(let string):
+            self.init("the payload is not JSON: expected a string in UTF-8 at column \(string.lowerBound + 1)")
+        case .expected(let what, let position):
+            self.init("the payload is not JSON: expected \(what.rawValue) at column \(position + 1)")
         }
     }
 }

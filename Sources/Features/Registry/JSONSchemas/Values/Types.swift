@@ -1,3 +1,5 @@
+import TextFormats
+
 /// A set of the names that `type` takes.
 struct Types: OptionSet {
     let rawValue: UInt8
@@ -16,4 +18,19 @@ struct Types: OptionSet {
     ]
 
     var names: String { Types.named.filter { contains($0.type) }.map(\.name).joined(separator: " or ") }
+}
+
+extension Types {
+    @inline(__always)
+    init(_ kind: JSONToken.Kind) {
+        switch kind {
+        case .null: self = .null
+        case .boolean: self = .boolean
+        case .integer: self = .integer
+        case .number: self = .number
+        case .string: self = .string
+        case .array: self = .array
+        case .object: self = .object
+        }
+    }
 }
