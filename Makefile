@@ -56,7 +56,7 @@ COMMIT_SOURCE := Sources/System/CProgram/commit.c
 
 # The first line is needed by the Swift toolchain, the second by Martlet.
 BUILD_PACKAGES := git binutils libc6-dev libstdc++-12-dev libncurses6 libsqlite3-0 libcurl4 libxml2 tzdata \
-	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libmd-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libssl-dev
+	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libssl-dev
 TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl zsh fish groff-base systemd etcd-server etcd-client iproute2 nftables protobuf-compiler
 
 # Installs the named Debian packages that are missing. Prints nothing if none is.

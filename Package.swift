@@ -55,7 +55,6 @@ let systemTargets: [Target] = [
     systemLibrary("System/CZstd"),
     systemLibrary("System/CLz4"),
     systemLibrary("System/CSnappy"),
-    systemLibrary("System/CMd"),
     systemLibrary("System/COpenSSL"),
     cLibrary("System/CProgram"),
     cLibrary("System/CMicrohttpd", ["CMartletSystem"]),
@@ -218,9 +217,9 @@ let featuresTargets: [Target] = [
     library(
         "Features/Registry/SchemaRegistry",
         [
-            "AvroSchemas", "Bytes", "CMd", "JSONSchemas", "MartletCollections", "MartletConfiguration",
+            "AvroSchemas", "Bytes", "Cryptography", "JSONSchemas", "MartletCollections", "MartletConfiguration",
             "ProtobufSchemas", "Records", "SchemaCore", "TextFormats",
-        ], links: [":libmd.a"]),
+        ]),
 ]
 
 /// The client of the commands and of mirrors.

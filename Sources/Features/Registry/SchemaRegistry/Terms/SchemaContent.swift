@@ -1,6 +1,6 @@
 import AvroSchemas
 import Bytes
-import CMd
+import Cryptography
 import JSONSchemas
 import ProtobufSchemas
 public import SchemaCore
@@ -93,11 +93,7 @@ public struct SchemaContent: Equatable, Sendable {
             withUnsafeBytes(of: reference.version.bigEndian) { input += $0 }
         }
         if contract != DataContract() { input += contract.digestInput.utf8 }
-        var state = MD5_CTX()
-        var digest: (high: UInt64, low: UInt64) = (0, 0)
-        MD5Init(&state)
-        MD5Update(&state, input, input.count)
-        withUnsafeMutableBytes(of: &digest) { MD5Final($0.baseAddress, &state) }
+        let digest = MD5.digest(of: input).withUnsafeBytes { $0.loadUnaligned(as: (high: UInt64, low: UInt64).self) }
         return UUID(high: UInt64(bigEndian: digest.high), low: UInt64(bigEndian: digest.low))
     }
 }
