@@ -69,7 +69,7 @@ let supportTargets: [Target] = [
     tests("Support/Bytes"),
     library("Support/MartletCollections"),
     tests("Support/MartletCollections"),
-    library("Support/MartletLogging", ["CMartletSystem"]),
+    library("Support/MartletLogging", ["CMartletSystem", "TextFormats"]),
     tests("Support/MartletLogging"),
     library("Support/MartletMetrics"),
     tests("Support/MartletMetrics"),

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// Converts between times as text and milliseconds since 1970.
 enum Instant {
     /// Parses `2026-11-25T20:45:56Z`. Fractions of a second (`.192`) and another zone (`+01:00`) are possible; the
@@ -5,9 +7,9 @@ enum Instant {
     static func milliseconds(_ text: String) -> Int64? {
         var reader = FieldReader(text)
         guard let year = reader.number(4), reader.take("-"), let month = reader.number(2), reader.take("-"),
-            let day = reader.number(2), (1...12).contains(month), (1...daysIn(month, year)).contains(day)
+            let day = reader.number(2), let date = CivilDate(year: Int(year), month: Int(month), day: Int(day))
         else { return nil }
-        let days = daysSince1970(year, month, day)
+        let days = Int64(date.daysSince1970)
         if reader.isAtEnd { return days * 86_400_000 }
         guard reader.take("T") || reader.take(" "), let hour = reader.number(2), hour < 24, reader.take(":"),
             let minute = reader.number(2), minute < 60
@@ -71,7 +73,8 @@ enum Instant {
     static func text(_ milliseconds: Int64) -> String {
         guard writable.contains(milliseconds) else { return "\(milliseconds)" }
         let (days, ofDay) = divide(milliseconds, 86_400_000)
-        let (year, month, day) = civilDate(days)
+        guard let date = CivilDate(daysSince1970: Int(days)) else { return "\(milliseconds)" }
+        let (year, month, day) = (date.year, Int64(date.month), Int64(date.day))
         let clock = "\(two(ofDay / 3_600_000)):\(two(ofDay / 60_000 % 60)):\(two(ofDay / 1_000 % 60))"
         let fraction = ofDay % 1_000
         return "\(year)-\(two(month))-\(two(day))T\(clock).\(fraction < 100 ? "0" : "")\(two(fraction))Z"
@@ -82,32 +85,6 @@ enum Instant {
     private static func divide(_ value: Int64, _ unit: Int64) -> (Int64, Int64) {
         let rest = (value % unit + unit) % unit
         return ((value - rest) / unit, rest)
-    }
-
-    private static func daysIn(_ month: Int64, _ year: Int64) -> Int64 {
-        switch month {
-        case 2: year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 29 : 28
-        case 4, 6, 9, 11: 30
-        default: 31
-        }
-    }
-
-    // Both conversions count years from March, so that the leap day is the last day of a year.
-
-    private static func daysSince1970(_ year: Int64, _ month: Int64, _ day: Int64) -> Int64 {
-        let fromMarch = month > 2 ? month - 3 : month + 9
-        let (era, yearOfEra) = divide(month > 2 ? year : year - 1, 400)
-        let dayOfYear = (153 * fromMarch + 2) / 5 + day - 1
-        return era * 146_097 + yearOfEra * 365 + yearOfEra / 4 - yearOfEra / 100 + dayOfYear - 719_468
-    }
-
-    private static func civilDate(_ daysSince1970: Int64) -> (year: Int64, month: Int64, day: Int64) {
-        let (era, dayOfEra) = divide(daysSince1970 + 719_468, 146_097)
-        let yearOfEra = (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let fromMarch = (5 * dayOfYear + 2) / 153
-        let month = fromMarch < 10 ? fromMarch + 3 : fromMarch - 9
-        return (era * 400 + yearOfEra + (month <= 2 ? 1 : 0), month, dayOfYear - (153 * fromMarch + 2) / 5 + 1)
     }
 }
 

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// Converts between the numbers of dates, times and timestamps and their texts (RFC 3339).
 enum TemporalFormat {
     enum Unit: Int {
@@ -42,27 +44,10 @@ enum TemporalFormat {
         return scanner.isAtEnd ? number : nil
     }
 
-    /// The days from 1970-01-01 to the first day of a year, which is not negative, in the Gregorian calendar.
-    private static func start(ofYear year: Int) -> Int {
-        let leapDays = (year + 3) / 4 - (year + 99) / 100 + (year + 399) / 400
-        return 365 * year + leapDays - 719_528
-    }
-
-    private static func monthLengths(inYear year: Int) -> [Int] {
-        let isLeap = start(ofYear: year + 1) - start(ofYear: year) == 366
-        return [31, isLeap ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
-    }
-
     private static func dateText(days: Int) -> String? {
-        guard (start(ofYear: 0)..<start(ofYear: 10_000)).contains(days) else { return nil }
-        var year = (days - start(ofYear: 0)) / 365
-        while start(ofYear: year) > days { year -= 1 }
-        var (month, day) = (1, days - start(ofYear: year) + 1)
-        for length in monthLengths(inYear: year) {
-            guard day > length else { break }
-            (month, day) = (month + 1, day - length)
-        }
-        return "\(String(year).padded(to: 4))-\(String(month).padded(to: 2))-\(String(day).padded(to: 2))"
+        guard let date = CivilDate(daysSince1970: days), (0...9999).contains(date.year) else { return nil }
+        return
+            "\(String(date.year).padded(to: 4))-\(String(date.month).padded(to: 2))-\(String(date.day).padded(to: 2))"
     }
 
     private static func timeText(_ time: Int, _ unit: Unit) -> String {
@@ -74,11 +59,9 @@ enum TemporalFormat {
 
     private static func days(_ scanner: inout DigitScanner) -> Int? {
         guard let year = scanner.number(digits: 4...4), scanner.take("-"),
-            let month = scanner.number(below: 13), month > 0, scanner.take("-")
+            let month = scanner.number(below: 13), scanner.take("-"), let day = scanner.number(below: 32)
         else { return nil }
-        let lengths = monthLengths(inYear: year)
-        guard let day = scanner.number(below: lengths[month - 1] + 1), day > 0 else { return nil }
-        return start(ofYear: year) + lengths.prefix(month - 1).reduce(0, +) + day - 1
+        return CivilDate(year: year, month: month, day: day)?.daysSince1970
     }
 
     private static func time(_ scanner: inout DigitScanner, _ unit: Unit) -> Int? {
