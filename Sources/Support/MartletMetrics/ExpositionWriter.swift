@@ -76,3 +76,14 @@ public struct ExpositionWriter {
         return escaped
     }
 }
+
+/// A label of a sample, which distinguishes it from others of its family: `topic="orders"`.
+public struct Dimension: Hashable, Sendable {
+    public let name: String
+    public let value: String
+
+    public init(_ name: String, _ value: String) {
+        self.name = name
+        self.value = value
+    }
+}
