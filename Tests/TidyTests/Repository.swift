@@ -6,7 +6,9 @@ struct Repository {
         .deletingLastPathComponent()
 
     /// Every Swift file below `Sources`, `Tests` and `Tools`.
-    static let swiftFiles: [SwiftFile] = ["Sources", "Tests", "Tools"].flatMap { folder in
+    static let swiftFiles: [SwiftFile] = ["Sources", "Tests", "Tools"].flatMap { readSwiftFiles(in: $0) }
+
+    static func readSwiftFiles(in folder: String) -> [SwiftFile] {
         let names = FileManager.default.enumerator(atPath: root.appending(path: folder).path)
         return (names?.compactMap { $0 as? String } ?? []).filter { $0.hasSuffix(".swift") }.sorted().map { name in
             SwiftFile(path: "\(folder)/\(name)", text: text(of: "\(folder)/\(name)"))

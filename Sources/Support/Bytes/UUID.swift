@@ -11,8 +11,6 @@ public struct UUID: Hashable, Sendable {
 
     /// Stands for "no id" on the wire.
     public static let zero = UUID(high: 0, low: 0)
-    /// The id of Kafka's own metadata topic; never given to another.
-    public static let metadataTopic = UUID(high: 0, low: 1)
 
     @inlinable public var isZero: Bool { high == 0 && low == 0 }
 

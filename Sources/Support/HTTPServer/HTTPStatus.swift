@@ -5,7 +5,6 @@ public struct HTTPStatus: RawRepresentable, Hashable, Sendable {
     public init(rawValue: UInt16) { self.rawValue = rawValue }
 
     public static let ok = HTTPStatus(rawValue: 200)
-    public static let noContent = HTTPStatus(rawValue: 204)
     public static let found = HTTPStatus(rawValue: 302)
     public static let badRequest = HTTPStatus(rawValue: 400)
     public static let unauthorized = HTTPStatus(rawValue: 401)
@@ -14,7 +13,6 @@ public struct HTTPStatus: RawRepresentable, Hashable, Sendable {
     public static let methodNotAllowed = HTTPStatus(rawValue: 405)
     public static let conflict = HTTPStatus(rawValue: 409)
     public static let contentTooLarge = HTTPStatus(rawValue: 413)
-    public static let unprocessableContent = HTTPStatus(rawValue: 422)
     public static let internalServerError = HTTPStatus(rawValue: 500)
     public static let notImplemented = HTTPStatus(rawValue: 501)
     public static let serviceUnavailable = HTTPStatus(rawValue: 503)

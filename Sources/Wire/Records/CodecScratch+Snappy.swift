@@ -5,7 +5,6 @@ import CSnappy
 /// magic is one plain block, as some clients write it.
 extension CodecScratch {
     private static let snappyMagic: [UInt8] = [0x82, 0x53, 0x4E, 0x41, 0x50, 0x50, 0x59, 0x00]
-    private static let snappyHeaderSize = 16
     private static let snappyVersion: Int32 = 1
     private static let snappyBlockSize = 32 << 10
     /// The most bytes that one byte of a block can unpack to: an element of 3 bytes copies up to 64.

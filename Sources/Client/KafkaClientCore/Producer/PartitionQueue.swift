@@ -33,7 +33,6 @@ struct PartitionQueue {
     }
 
     var isEmpty: Bool { waiting.isEmpty && inFlight.isEmpty && retrying.isEmpty }
-    var hasWaiting: Bool { !waiting.isEmpty }
 
     /// Whether a new identity has to be obtained before anything can be sent.
     var needsIdentity: Bool { isIdempotent && identity == nil && !waiting.isEmpty }

@@ -59,7 +59,7 @@ struct AllocationTests {
         var request = ByteWriter()
         var fetch = try FetchRequestWriter(
             version: 17, parameters: FetchParameters(), topicCount: 1, into: &request)
-        try fetch.beginTopic(name: "", topicId: .metadataTopic, partitionCount: 20, into: &request)
+        try fetch.beginTopic(name: "", topicId: UUID(high: 0, low: 1), partitionCount: 20, into: &request)
         for index: Int32 in 0..<20 {
             fetch.partition(FetchPartition(index: index, fetchOffset: 5, partitionMaxBytes: 100), into: &request)
         }
