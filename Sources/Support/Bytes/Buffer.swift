@@ -59,6 +59,7 @@ public final class Buffer: @unchecked Sendable {
 
     deinit { base.deallocate() }
 
+    /// - Throws: what `body` throws.
     @inlinable
     public func withUnsafeBytes<Result, Failure: Error>(
         _ body: (UnsafeRawBufferPointer) throws(Failure) -> Result
@@ -92,6 +93,7 @@ public struct Slice: Sendable {
         self.count = count
     }
 
+    /// - Throws: what `body` throws.
     @inlinable
     public func withUnsafeBytes<Result, Failure: Error>(
         _ body: (UnsafeRawBufferPointer) throws(Failure) -> Result

@@ -5,12 +5,16 @@ extension ByteCursor {
     public static let maximumUnknownTags: UInt32 = 64
 
     /// The length of a string that follows; nil is null.
+    ///
+    /// - Throws: if the length is truncated or invalid.
     @inlinable
     public mutating func stringLength(compact: Bool) throws(DecodeError) -> Int? {
         compact ? try compactLength() : classicLength(Int(try int16()))
     }
 
     /// The length of a byte field that follows; nil is null.
+    ///
+    /// - Throws: if the length is truncated or invalid.
     @inlinable
     public mutating func bytesLength(compact: Bool) throws(DecodeError) -> Int? {
         compact ? try compactLength() : classicLength(Int(try int32()))
@@ -28,6 +32,8 @@ extension ByteCursor {
 
     /// The element count of an array that follows; nil is null. A count that the remaining bytes cannot hold, at
     /// `minimumElementSize` bytes each, or that goes over `elementsLeft`, is refused before anything is allocated for it.
+    ///
+    /// - Throws: if the count is truncated, invalid or too large.
     @inlinable
     public mutating func arrayCount(compact: Bool, minimumElementSize: Int) throws(DecodeError) -> Int? {
         guard let count = compact ? try compactLength() : classicLength(Int(try int32())) else { return nil }
@@ -38,6 +44,8 @@ extension ByteCursor {
     }
 
     /// As in Kafka, a string has at most 32,767 bytes in the compact form too.
+    ///
+    /// - Throws: if the string is truncated, too long or not UTF-8.
     public mutating func nullableString(compact: Bool) throws(DecodeError) -> String? {
         guard let length = try stringLength(compact: compact) else { return nil }
         guard length <= Int(Int16.max) else { throw .invalidLength }
@@ -48,16 +56,19 @@ extension ByteCursor {
         return text
     }
 
+    /// - Throws: if the string is null, truncated, too long or not UTF-8.
     public mutating func string(compact: Bool) throws(DecodeError) -> String {
         guard let text = try nullableString(compact: compact) else { throw .unexpectedNull }
         return text
     }
 
+    /// - Throws: if the field is truncated, or its length invalid.
     public mutating func nullableBytes(compact: Bool) throws(DecodeError) -> [UInt8]? {
         guard let length = try bytesLength(compact: compact) else { return nil }
         return [UInt8](try take(length))
     }
 
+    /// - Throws: if the field is null or truncated, or its length invalid.
     public mutating func bytes(compact: Bool) throws(DecodeError) -> [UInt8] {
         guard let bytes = try nullableBytes(compact: compact) else { throw .unexpectedNull }
         return bytes
@@ -66,6 +77,8 @@ extension ByteCursor {
     /// Reads the tagged-field section of one structure. `known` gets each tag with a cursor over just its bytes and
     /// says whether it knows the tag; unknown ones are skipped. A known field that leaves bytes unread is refused.
     /// Tags out of order are read, as Kafka does. Arrays inside the fields count against `elementsLeft`.
+    ///
+    /// - Throws: if the section is malformed or has too many unknown tags, and what `known` throws.
     public mutating func taggedFields(
         _ known: (_ tag: UInt32, _ field: inout ByteCursor) throws(DecodeError) -> Bool
     ) throws(DecodeError) {
@@ -89,6 +102,8 @@ extension ByteCursor {
     }
 
     /// Skips a tagged-field section of which nothing is known.
+    ///
+    /// - Throws: if the section is malformed or has too many tags.
     @inlinable
     public mutating func skipTaggedFields() throws(DecodeError) {
         if remaining > 0, next.load(as: UInt8.self) == 0 {

@@ -1,5 +1,7 @@
 extension ByteCursor {
     /// An unsigned varint of at most 5 bytes and 32 bits, as used for lengths and tags (not zig-zag).
+    ///
+    /// - Throws: if the varint is truncated or too long.
     @inlinable
     public mutating func unsignedVarint() throws(DecodeError) -> UInt32 {
         let first = try uint8()
@@ -16,6 +18,8 @@ extension ByteCursor {
     }
 
     /// A zig-zag varint of at most 5 bytes, as used inside records.
+    ///
+    /// - Throws: if the varint is truncated or too long.
     @inlinable
     public mutating func varint() throws(DecodeError) -> Int32 {
         let raw = try unsignedVarint()
@@ -23,6 +27,8 @@ extension ByteCursor {
     }
 
     /// A zig-zag varint of at most 10 bytes.
+    ///
+    /// - Throws: if the varint is truncated or too long.
     @inlinable
     public mutating func varlong() throws(DecodeError) -> Int64 {
         var value: UInt64 = 0

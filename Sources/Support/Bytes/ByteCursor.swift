@@ -25,6 +25,8 @@ public struct ByteCursor {
     @inlinable public var rest: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: next, count: remaining) }
 
     /// The next `count` bytes, which stay where they are.
+    ///
+    /// - Throws: if `count` is negative or more than remains.
     @inlinable
     public mutating func take(_ count: Int) throws(DecodeError) -> UnsafeRawBufferPointer {
         guard count >= 0 else { throw .invalidLength }
@@ -33,6 +35,7 @@ public struct ByteCursor {
         return UnsafeRawBufferPointer(start: next, count: count)
     }
 
+    /// - Throws: if `count` is negative or more than remains.
     @inlinable
     public mutating func skip(_ count: Int) throws(DecodeError) {
         guard count >= 0 else { throw .invalidLength }
@@ -47,6 +50,7 @@ public struct ByteCursor {
         return Value(bigEndian: next.loadUnaligned(as: Value.self))
     }
 
+    /// - Throws: `truncated` if too few bytes remain.
     @inlinable public mutating func int8() throws(DecodeError) -> Int8 { try load(Int8.self) }
     @inlinable public mutating func uint8() throws(DecodeError) -> UInt8 { try load(UInt8.self) }
     @inlinable public mutating func int16() throws(DecodeError) -> Int16 { try load(Int16.self) }
@@ -56,12 +60,16 @@ public struct ByteCursor {
     @inlinable public mutating func int64() throws(DecodeError) -> Int64 { try load(Int64.self) }
     @inlinable public mutating func uint64() throws(DecodeError) -> UInt64 { try load(UInt64.self) }
 
+    /// - Throws: `truncated` if too few bytes remain.
     @inlinable
     public mutating func float64() throws(DecodeError) -> Double { Double(bitPattern: try load(UInt64.self)) }
 
     /// One byte; anything but zero is true.
+    ///
+    /// - Throws: `truncated` if too few bytes remain.
     @inlinable public mutating func bool() throws(DecodeError) -> Bool { try load(UInt8.self) != 0 }
 
+    /// - Throws: `truncated` if too few bytes remain.
     @inlinable
     public mutating func uuid() throws(DecodeError) -> UUID { UUID(high: try uint64(), low: try uint64()) }
 }

@@ -33,6 +33,7 @@ extension ByteWriter {
         length += 1
     }
 
+    /// - Throws: `tooLong` above 32,767 bytes.
     public mutating func write(_ text: String?, compact: Bool) throws(EncodeError) {
         guard let text else {
             compact ? writeUnsignedVarint(0) : write(Int16(-1))
@@ -50,6 +51,7 @@ extension ByteWriter {
         text.withUTF8 { write(UnsafeRawBufferPointer($0)) }
     }
 
+    /// - Throws: `tooLong` if the length does not fit its field.
     public mutating func write(_ bytes: [UInt8]?, compact: Bool) throws(EncodeError) {
         guard let bytes else {
             compact ? writeUnsignedVarint(0) : write(Int32(-1))
@@ -61,6 +63,8 @@ extension ByteWriter {
     }
 
     /// The element count of an array; nil is null.
+    ///
+    /// - Throws: `tooLong` if the count does not fit its field.
     public mutating func writeArrayCount(_ count: Int?, compact: Bool) throws(EncodeError) {
         guard let count else {
             compact ? writeUnsignedVarint(0) : write(Int32(-1))

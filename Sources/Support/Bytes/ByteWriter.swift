@@ -71,6 +71,8 @@ public struct ByteWriter: ~Copyable {
     public mutating func write(_ slice: Slice) { slice.withUnsafeBytes { write($0) } }
 
     /// Lets `body` write up to `limit` bytes behind those written so far; it returns how many it wrote.
+    ///
+    /// - Throws: what `body` throws.
     @inlinable
     public mutating func append<Failure: Error>(
         atMost limit: Int, _ body: (UnsafeMutableRawBufferPointer) throws(Failure) -> Int
@@ -106,6 +108,8 @@ public struct ByteWriter: ~Copyable {
     }
 
     /// The bytes written, valid until the next write.
+    ///
+    /// - Throws: what `body` throws.
     @inlinable
     public func withUnsafeBytes<Result, Failure: Error>(
         _ body: (UnsafeRawBufferPointer) throws(Failure) -> Result
@@ -114,6 +118,8 @@ public struct ByteWriter: ~Copyable {
     }
 
     /// The bytes written, to be changed in place (a checksum over what stands there, for instance).
+    ///
+    /// - Throws: what `body` throws.
     @inlinable
     public mutating func withUnsafeMutableBytes<Result, Failure: Error>(
         _ body: (UnsafeMutableRawBufferPointer) throws(Failure) -> Result

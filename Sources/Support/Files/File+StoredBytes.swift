@@ -6,6 +6,8 @@ extension File {
 
     /// Reads from the disk itself, and not from the page cache, where the file system can do that. What is only in the cache
     /// is written first. `body` gets fewer bytes if the file ends earlier.
+    ///
+    /// - Throws: if the read fails.
     public func withStoredBytes<Result>(
         at position: Int64, count: Int, _ body: (UnsafeRawBufferPointer) -> Result
     ) throws(FileError) -> Result {

@@ -105,7 +105,9 @@ public struct FileError: Error, Sendable, Equatable {
 }
 
 extension File {
-    /// Writes all pieces, or throws; a short write is continued.
+    /// Writes all pieces; a short write is continued.
+    ///
+    /// - Throws: if a write fails or makes no progress. Some bytes may have been written.
     public func writeAll(_ pieces: [UnsafeRawBufferPointer], at position: Int64) throws(FileError) {
         let total = pieces.reduce(0) { $0 + $1.count }
         var done = total == 0 ? 0 : try write(pieces, at: position)
@@ -117,6 +119,7 @@ extension File {
         }
     }
 
+    /// - Throws: if a write fails or makes no progress. Some bytes may have been written.
     public func writeAll(_ bytes: [UInt8], at position: Int64) throws(FileError) {
         try bytes.withUnsafeBufferPointer { (buffer) throws(FileError) in
             try writeAll([UnsafeRawBufferPointer(buffer)], at: position)

@@ -17,6 +17,8 @@ public final class HTTPClient {
     private var streaming: [HTTPExchange] = []
 
     /// Loads the library with the first client of the process.
+    ///
+    /// - Throws: if libcurl cannot be loaded or initialized.
     public init(on eventLoop: EventLoop) throws(HTTPClientError) {
         self.eventLoop = eventLoop
         if let reason = martlet_curl_load() {

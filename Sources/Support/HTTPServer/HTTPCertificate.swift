@@ -8,6 +8,7 @@ public final class HTTPCertificate: Sendable {
     /// The library's pointer. What it points to never changes.
     private let address: Int
 
+    /// - Throws: if the libraries cannot be loaded, or GnuTLS rejects the certificate or the key.
     public init(chainPEM: String, keyPEM: String) throws(HTTPServerError) {
         try HTTPServer.loadLibrary()
         guard let pointer = martlet_http_read_certificate(chainPEM, keyPEM) else {

@@ -35,6 +35,7 @@ public final class HTTPServer: Sendable {
     ///   - hosts: the addresses on which to listen. A host name stands for all its addresses, and port 0 for any free
     ///     port.
     ///   - tls: the indices of the hosts that speak TLS, and their certificate.
+    /// - Throws: if the library cannot be loaded, a host cannot be listened on, or a thread cannot be started.
     public static func start(
         on hosts: [HostPort], tls: (hosts: [Int], certificate: HTTPCertificate.Source)? = nil, routes: HTTPRoutes,
         limits: HTTPLimits = HTTPLimits()

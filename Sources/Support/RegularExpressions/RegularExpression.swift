@@ -7,6 +7,7 @@ public final class RegularExpression: @unchecked Sendable {
     /// - Parameters:
     ///   - memoryLimit: the bytes that the compiled expression and its caches for matching may use.
     ///   - captures: whether parentheses make groups for `groups(matching:)`.
+    /// - Throws: if the expression is invalid or needs more memory than the limit.
     public init(_ expression: String, memoryLimit: Int, captures: Bool = false) throws(RegularExpressionError) {
         var problem = MARTLET_RE2_NONE
         guard

@@ -1,14 +1,14 @@
 import Glibc
 
-/// What came of binding all addresses of a host.
+/// The result of binding all addresses of a host.
 struct BoundAddresses<Bound> {
     /// One for each address that could be bound, all with the same port.
     var bound: [Bound] = []
-    /// Addresses that could not, while another could, as those of a family that the machine does not have.
+    /// The addresses that could not be bound while another could, such as those of a family that the machine lacks.
     var failures: [SystemError] = []
 
-    /// Binds all the addresses on one port; with port 0 the kernel chooses a port that all of them have free. An address
-    /// whose port somebody else has fails all of them: a client would reach one or the other, as its address has it.
+    /// Binds all addresses on one port; with port 0 the kernel chooses a port that is free on all of them. If the port
+    /// is in use on one address, binding fails as a whole: otherwise clients would reach different programs.
     /// - Throws: that failure, or the first when no address could be bound.
     init(
         _ addresses: [SocketAddress], port portOf: (Bound) -> UInt16, close: (Bound) -> Void,
@@ -42,9 +42,9 @@ struct BoundAddresses<Bound> {
     }
 }
 
-/// A socket that listens, for a library that takes the connections itself.
+/// A listening socket, for a library that accepts connections itself.
 public struct ListeningSocket: Sendable {
-    /// Belongs to whoever uses it last; non-blocking.
+    /// Non-blocking. The library takes ownership of it.
     public let descriptor: Int32
     /// With the port that the kernel chose if it was 0.
     public let localAddress: SocketAddress

@@ -1,7 +1,7 @@
 import Glibc
 
 extension BlockingPool {
-    /// Lets the thread of a job wait, for a job that has to go slowly. Not for use on an event loop.
+    /// Puts the thread of a job to sleep, to throttle the job. Not for use on an event loop.
     public static func pause(_ interval: Interval) {
         guard interval > .zero else { return }
         if let simulation = Simulation.onThisThread {

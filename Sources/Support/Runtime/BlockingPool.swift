@@ -1,9 +1,9 @@
 import Synchronization
 
-/// Threads for what blocks: opening, recovering and syncing files, cold reads, name resolution. Threads are started when
-/// there is work for them, up to a limit, and stay; they end when the pool is let go, after the jobs it had accepted.
+/// Threads for blocking work: opening, recovering and syncing files, cold reads, name resolution. Threads are started
+/// on demand, up to a limit. They end when the pool is released and the accepted jobs are done.
 public final class BlockingPool: Sendable {
-    /// The pool had no room for the job.
+    /// The pool did not accept the job.
     public struct Refused: Error, Sendable, CustomStringConvertible {
         public let pool: String
         public var description: String { "the queue of the thread pool \(pool) is full" }
@@ -24,6 +24,7 @@ public final class BlockingPool: Sendable {
     /// - Parameters:
     ///   - threads: the most threads that run at once.
     ///   - queueCapacity: the most jobs that wait for a thread.
+    /// - Throws: if the kernel has no thread, memory or descriptor left.
     public init(name: String, threads: Int = 4, queueCapacity: Int = 4_096) throws(SystemError) {
         precondition(threads > 0 && queueCapacity > 0, "a pool without threads or queue runs nothing")
         workers = try PoolWorkers(name: name, threads: threads, queueCapacity: queueCapacity)
@@ -37,9 +38,12 @@ public final class BlockingPool: Sendable {
     public var statistics: Statistics { workers.statistics }
 
     /// Runs the job on one of the pool's threads. Jobs start in order.
+    ///
+    /// - Throws: if the queue is full, or the pool has been shut down.
     public func submit(_ job: @escaping @Sendable () -> Void) throws(Refused) { try workers.submit(job) }
 
-    /// Takes no more jobs and blocks until the accepted ones are done and the threads have ended. Not for use on an event loop.
+    /// Rejects further jobs, and blocks until the accepted ones are done and the threads have ended. Not for use on an
+    /// event loop.
     public func shutDown() {
         for thread in workers.stop() { thread.join() }
         Simulation.onThisThread?.wait { workers.isIdle }
@@ -49,6 +53,8 @@ public final class BlockingPool: Sendable {
 extension EventLoop {
     /// Runs `job` on the pool and then `completion` with its result on this event loop, in the input phase of a tick. If the
     /// event loop has ended by then, the result is dropped.
+    ///
+    /// - Throws: if the queue is full, or the pool has been shut down. Neither closure runs then.
     public func run<Result: Sendable>(
         on pool: BlockingPool, job: @escaping @Sendable () -> Result, then completion: @escaping (Result) -> Void
     ) throws(BlockingPool.Refused) {
@@ -64,7 +70,7 @@ extension EventLoop {
     }
 }
 
-/// Where another thread leaves a result for the event loop that asked for it.
+/// Passes a result from another thread to the event loop that requested it.
 final class JobResult<Value: Sendable>: Sendable {
     private let value = Mutex<Value?>(nil)
 

@@ -1,6 +1,6 @@
 import Glibc
 
-/// Reasons not to take input from a connection now.
+/// Reasons not to read from a connection now.
 struct InputStops: OptionSet {
     let rawValue: UInt8
 
@@ -12,15 +12,15 @@ struct InputStops: OptionSet {
     static let output = InputStops(rawValue: 4)
     /// The memory budget is used up.
     static let starved = InputStops(rawValue: 8)
-    /// No input will be taken any more.
+    /// Input has ended for good.
     static let ended = InputStops(rawValue: 16)
-    /// The connection's frames have had their time in this tick.
+    /// The connection has used up its time slice in this tick.
     static let yielded = InputStops(rawValue: 32)
 }
 
 /// What a connection has received and not yet delivered. At most one of `frame` and `backlog` is there.
 struct InputState {
-    /// A frame that is not whole: its length and what came of it. Its capacity grows with what arrives.
+    /// An incomplete frame: its length and the bytes received so far. Its capacity grows as bytes arrive.
     var frame: InputBuffer?
     /// The size of that frame with its length.
     var frameSize = 0
@@ -43,20 +43,20 @@ struct InputState {
 }
 
 extension Connection {
-    /// The most bytes that one read takes into scratch memory.
+    /// The most bytes that one read puts into scratch memory.
     static let readLimit = 512 << 10
     /// The least that a buffer for an incomplete frame grows by.
     private static let growthStep = 16 << 10
 
     // MARK: - Holding back
 
-    /// Delivers a held frame again, in the next tick, and goes on reading. Without a held frame it does nothing.
+    /// Delivers a held frame again in the next tick, and resumes reading. Does nothing without a held frame.
     public func resume() {
         if input.isDelivering { input.wasResumedInDelivery = true }
         start(.held)
     }
 
-    /// Takes no input until then (throttling). A later moment replaces an earlier one, not the other way round.
+    /// Stops reading until `moment` (throttling). A pause can be extended, but not shortened.
     public func pauseReading(until moment: MonotonicTime) {
         guard isOpen, moment > (pauseEnds ?? eventLoop.now) else { return }
         pauseEnds = moment
@@ -72,7 +72,7 @@ extension Connection {
     func stop(_ reason: InputStops) {
         guard !stops.contains(reason) else { return }
         stops.insert(reason)
-        // Who does not read does not get its frame whole either.
+        // A connection that is not read cannot complete its frame, so it gives up the overdraft.
         eventLoop.leaveOverdraft(self)
         markDirty()
     }
@@ -93,7 +93,7 @@ extension Connection {
         eventLoop.resumed.append(self)
     }
 
-    /// Goes on with what was received before input was stopped.
+    /// Delivers what was received before input was stopped.
     func continueInput() {
         isResumed = false
         guard state == .open, stops.isEmpty else { return }
@@ -103,13 +103,13 @@ extension Connection {
 
     // MARK: - Reading
 
-    /// The socket has something to read, or its end.
+    /// Called when the socket is readable, or at its end.
     func readable() {
         if readWantsOutput {
             readWantsOutput = false
             markDirty()
         }
-        // The backlog comes first: this tick still delivers it, and the poll tells of the socket again.
+        // The backlog is delivered first, in this tick; epoll reports the socket again.
         guard state == .open, stops.isEmpty, input.backlog == nil, let allowance = readAllowance() else { return }
         if input.frame != nil { readIntoFrame(andScratch: allowance) } else { readIntoScratch(allowance) }
     }
@@ -152,7 +152,7 @@ extension Connection {
         }
     }
 
-    /// The bytes that a read brought; nil if it brought none, which has been dealt with then.
+    /// The number of bytes read; nil if there are none, in which case the result has been handled.
     private func moved(_ result: TransportResult) -> Int? {
         eventLoop.statistics.reads += 1
         switch result {
@@ -173,15 +173,15 @@ extension Connection {
         return nil
     }
 
-    /// Takes no more input, drops what is not a whole frame, and tells the handler, which may still owe answers.
+    /// Stops reading, drops an incomplete frame, and notifies the handler, which may still have responses to send.
     func endInput(_ reason: CloseReason) {
         guard state == .open else { return }
         stopReceiving(reason)
         handler?.inputEnded(self)
     }
 
-    /// Takes no more input; output still leaves until `close`. For a handler that cannot go on with what it receives, and
-    /// still owes answers to earlier frames.
+    /// Stops reading; output is still sent until `close`. For a handler that cannot process further frames, but has
+    /// responses to earlier ones outstanding.
     public func stopReceiving() { stopReceiving(.closedHere) }
 
     private func stopReceiving(_ reason: CloseReason) {
@@ -191,7 +191,7 @@ extension Connection {
         dropInput()
     }
 
-    /// Gives up everything received and not delivered, and takes no more.
+    /// Discards all input that was not delivered, and stops reading.
     func dropInput() {
         stop(.ended)
         discardInput()
@@ -208,8 +208,8 @@ extension Connection {
 
     // MARK: - Delivering
 
-    /// Delivers the whole frames at the start of the bytes; how many bytes they were. Stops at the first frame that is
-    /// held, when input is stopped, and at a bad length, behind which no frame can be found: the input ends there.
+    /// Delivers the complete frames at the start of the bytes, and returns their size. Stops at a held frame, when
+    /// input is stopped, and at an invalid length, which ends the input.
     private func deliver(_ base: UnsafeMutableRawPointer, _ count: Int) -> Int {
         guard let handler else { return 0 }
         var offset = 0
@@ -222,7 +222,7 @@ extension Connection {
                 break
             }
             guard count - offset - 4 >= length, stops.isEmpty, state == .open else { break }
-            // A frame that came alone costs no reading of the clock.
+            // A single frame does not need the clock to be read.
             if offset > 0 || count > 4 + length, !hasTimeLeft(until: &sliceEnd) { break }
             input.framesReceived += 1
             input.isDelivering = true
@@ -252,7 +252,7 @@ extension Connection {
 
     private func hold() {
         stop(.held)
-        // Resumed before it said that it holds: the next tick delivers the frame again.
+        // `resume` was called before the handler returned `hold`: the next tick delivers the frame again.
         if input.wasResumedInDelivery { eventLoop.perform { self.start(.held) } }
     }
 
@@ -281,7 +281,7 @@ extension Connection {
         let count = input.backlogEnd - start
         markDirty()
         let delivered = deliver(buffer.base + start, count)
-        // A handler that closed the connection has let the backlog go already.
+        // If the handler closed the connection, the backlog has been released already.
         guard state == .open, input.backlog != nil else { return }
         if delivered < count, !stops.isEmpty {
             input.backlogOffset = start + delivered
@@ -321,7 +321,7 @@ extension Connection {
         chargeMemory()
     }
 
-    /// A whole frame that was not taken becomes the backlog, with what came behind it.
+    /// A complete frame that was not consumed becomes the backlog, with the bytes behind it.
     private func keepBacklog(
         _ buffer: InputBuffer, _ size: Int, followedBy rest: UnsafeMutableRawPointer?, _ restCount: Int
     ) {
@@ -338,7 +338,7 @@ extension Connection {
         eventLoop.retire(buffer)
     }
 
-    /// Room for a frame of which `filled` bytes came: never more than twice that, beyond a small step.
+    /// The capacity for a frame of which `filled` bytes have arrived: at most twice that, plus a small step.
     private func frameCapacity(filled: Int) -> Int {
         min(input.frameSize, max(filled * 2, filled + Connection.growthStep))
     }

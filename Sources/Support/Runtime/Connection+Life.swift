@@ -1,7 +1,7 @@
 import Bytes
 
 extension Connection {
-    /// The socket has something to say.
+    /// Handles the epoll events of the socket.
     func ready(_ events: UInt32) {
         guard state != .closed else { return }
         if events & EventPoll.trouble != 0, interest & EventPoll.input == 0 || state != .open { return shut(failure()) }
@@ -15,13 +15,13 @@ extension Connection {
         }
     }
 
-    /// Why the kernel reports trouble.
+    /// The reason for an error or hang-up event.
     private func failure() -> CloseReason {
         let code = Socket.pendingError(descriptor)
         return code == 0 ? (input.hasEnded ? closeReason : .closedByPeer) : .failed(code)
     }
 
-    /// Ends the tick for this connection: output leaves, and the poll hears what is waited for.
+    /// Ends the tick for this connection: flushes the output and updates the epoll interest set.
     func settle() {
         defer { isDirty = false }
         guard state != .closed else { return }
@@ -46,8 +46,8 @@ extension Connection {
         eventLoop.poll.change(descriptor, events: wanted, key: key)
     }
 
-    /// Everything is sent. What the peer still sends is read away first, as far as it is there: a socket closed with
-    /// unread bytes resets the connection, and the peer might lose what was sent to it.
+    /// Closes after all output is sent. Pending input is discarded first: closing a socket with unread bytes resets the
+    /// connection, and the peer might lose the last output.
     private func finish() {
         switch transport {
         case .secure(let layer): layer.finish()
@@ -63,7 +63,7 @@ extension Connection {
         shut(closeReason)
     }
 
-    /// Lets go of everything and tells the handler.
+    /// Releases the connection's resources and notifies the handler.
     func release() {
         if let timer { eventLoop.cancel(timer) }
         if let pauseTimer { eventLoop.cancel(pauseTimer) }
@@ -83,7 +83,7 @@ extension Connection {
 
     // MARK: - Memory
 
-    /// Tells the budget what the connection owns now.
+    /// Charges the connection's current memory to the budget.
     func chargeMemory() {
         let owned = input.memoryBytes + output.memoryBytes
         guard owned != charged else { return }
@@ -91,13 +91,13 @@ extension Connection {
         charged = owned
     }
 
-    /// How much a read may bring: anything within the budget. Beyond it, one that owns nothing still gets small requests
-    /// through, so that nobody is shut out by others who do not take their output; one that is inside a frame may fill
-    /// the memory that is there; and one connection of an event loop may exceed the budget, so that somebody's frame gets whole
-    /// and frees its memory. The others stop reading (nil).
+    /// How many bytes the next read may return; nil to stop reading. While the budget is exceeded, a connection that
+    /// owns no memory may still read small requests, so that peers that do not read cannot lock it out; one inside a
+    /// frame may fill its buffer; and one connection per event loop may overdraw the budget, so that some frame
+    /// completes and frees memory.
     func readAllowance() -> Int? {
         guard eventLoop.memory.isExceeded else {
-            // What is read may have to be kept, so a peer that may send only small frames gets only small reads.
+            // What is read may have to be kept, so reads are no larger than the frames that this peer may send.
             return min(Connection.readLimit, max(maximumFrameSize, Scratch.smallestRead))
         }
         if charged == 0, input.memoryBytes == 0 { return Scratch.smallestRead }
@@ -109,7 +109,7 @@ extension Connection {
 
     // MARK: - Times
 
-    /// When the connection must be looked at, if nothing happens on it.
+    /// The next timeout of the connection, if nothing happens on it.
     private var dueTime: MonotonicTime {
         if state == .flushing { return flushDeadline }
         var due = MonotonicTime.distantFuture
@@ -122,7 +122,7 @@ extension Connection {
         return due
     }
 
-    /// Sets the timer if it would come too late. It may come too early: that costs less than moving it for each frame.
+    /// Sets the timer if it would fire too late. Firing early costs less than moving it for each frame.
     func armTimer() {
         let due = dueTime
         guard due < timerDue else { return }

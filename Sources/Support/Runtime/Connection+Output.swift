@@ -2,8 +2,10 @@ import Bytes
 import Glibc
 
 extension Connection {
-    /// Appends to the connection's output. What is given in one tick leaves in one write at its end. The writer is the
-    /// connection's only within the closure; if that throws, what it wrote is taken back.
+    /// Appends to the connection's output, which is sent in one write at the end of the tick. The writer is valid only
+    /// within the closure; if the closure throws, what it wrote is discarded.
+    ///
+    /// - Throws: what `body` throws.
     @inlinable
     public func withOutput<Result, Failure: Error>(
         _ body: (inout ByteWriter) throws(Failure) -> Result
@@ -20,15 +22,15 @@ extension Connection {
         }
     }
 
-    /// Appends shared bytes without a copy; they stay alive until the socket took them.
+    /// Appends shared bytes without a copy; they are retained until they are sent.
     public func send(_ slice: Slice) {
         guard isOpen else { return }
         output.append(slice)
         outputWritten()
     }
 
-    /// Appends `count` bytes of an open file, from `position` on. `owner` keeps the descriptor open, and is let go when
-    /// the bytes are sent or the connection is closed. A file that ends early closes the connection.
+    /// Appends `count` bytes of an open file, from `position` on. `owner` keeps the descriptor open, and is released
+    /// when the bytes are sent or the connection is closed. If the file is shorter, the connection is closed.
     public func sendFile(_ owner: AnyObject, descriptor: Int32, position: Int64, count: Int) {
         guard isOpen else { return }
         precondition(position >= 0 && count >= 0, "a range before the start of a file")
@@ -50,11 +52,11 @@ extension Connection {
     func outputWritten() {
         guard isOpen else { return }
         markDirty()
-        // Without memory to spare it gets nothing more to do until this has left: otherwise each of many connections would
-        // own what one may.
+        // While the budget is exceeded, input stops until this output is sent: otherwise each of many connections could
+        // fill up to the high-water mark.
         let pending = output.pendingBytes
         guard pending > options.outputLowWater || eventLoop.memory.isExceeded else { return }
-        // At once, as many connections may write in one tick.
+        // Charged at once, since many connections may write in one tick.
         chargeMemory()
         if pending > options.outputHighWater || eventLoop.memory.isExceeded { stop(.output) }
     }
@@ -95,7 +97,7 @@ extension Connection {
         eventLoop.giveOutputBuffer(buffer)
     }
 
-    /// Reads on when little enough output waits.
+    /// Resumes reading when the pending output has fallen to the low-water mark.
     func checkLowWater() {
         guard stops.contains(.output),
             output.pendingBytes <= (eventLoop.memory.isExceeded ? 0 : options.outputLowWater)

@@ -9,13 +9,13 @@ public struct ConnectionID: Hashable, Sendable {
 /// A stream of frames to and from one peer. It belongs to its event loop, as does its handler.
 public final class Connection {
     enum State {
-        /// Frames come and go. Can become `inputEnded`, `flushing`, `closed`.
+        /// Frames are received and sent. Can become `inputEnded`, `flushing`, `closed`.
         case open
-        /// No frame will follow; answers still go out. Can become `flushing`, `closed`.
+        /// No frame will follow; responses are still sent. Can become `flushing`, `closed`.
         case inputEnded
         /// The last output goes out, then the connection closes. Can become `closed`.
         case flushing
-        /// Nothing moves any more; the event loop lets go of it at the end of the tick.
+        /// No more I/O; the event loop releases the connection at the end of the tick.
         case closed
     }
 
@@ -25,7 +25,7 @@ public final class Connection {
     /// The connection's event loop.
     public let eventLoop: EventLoop
     public let options: ConnectionOptions
-    /// The largest frame that is taken from now on; smaller, for instance, until the peer has authenticated itself.
+    /// The largest frame that is accepted from now on. It may be lower until the peer has authenticated.
     public var maximumFrameSize: Int
 
     let descriptor: Int32
@@ -34,9 +34,9 @@ public final class Connection {
     var handler: (any ConnectionHandler)?
 
     var state = State.open
-    /// Why the connection is closed, or will be: known as soon as no more input is taken.
+    /// Why the connection is closed, or will be. Set as soon as input ends.
     public internal(set) var closeReason = CloseReason.closedHere
-    /// What the event loop's poll waits for on the socket.
+    /// The epoll interest set of the socket.
     var interest: UInt32 = 0
     /// The connection is in the event loop's list of those to be settled at the end of the tick.
     var isDirty = false
@@ -45,7 +45,7 @@ public final class Connection {
 
     var input = InputState()
     var stops: InputStops = []
-    /// A read waits for the socket to become writable, as a secure layer may ask for.
+    /// A read waits for the socket to become writable, which TLS may require.
     var readWantsOutput = false
 
     var output = OutputQueue()
@@ -58,14 +58,14 @@ public final class Connection {
     /// Bytes charged to the memory budget.
     var charged = 0
 
-    /// When bytes moved last.
+    /// When bytes were last received or sent.
     var lastActivity: MonotonicTime
     let opened: MonotonicTime
     var timer: DeadlineToken?
     var timerDue = MonotonicTime.distantFuture
     var pauseEnds: MonotonicTime?
     var pauseTimer: DeadlineToken?
-    /// When the frame that is coming, or its last piece of some size, began.
+    /// When the incomplete frame began, or last grew by `frameProgressBytes`.
     var frameWindowStart = MonotonicTime.distantFuture
     var frameWindowBytes = 0
     var flushDeadline = MonotonicTime.distantFuture
@@ -97,8 +97,8 @@ public final class Connection {
     /// Bytes that wait for the socket.
     public var pendingOutputBytes: Int { output.pendingBytes }
 
-    /// Closes the connection: at once, or when all output that was given so far is on the socket. Nothing more is received
-    /// and later output is dropped. The handler hears of it at the end of a tick.
+    /// Closes the connection, at once or after the pending output is sent. Nothing more is received, and later output
+    /// is dropped. The handler is notified at the end of a tick.
     public func close(afterFlush: Bool = true) {
         guard isOpen else {
             if state == .flushing, !afterFlush { shut(.closedHere) }
@@ -112,7 +112,7 @@ public final class Connection {
         armTimer()
     }
 
-    /// Marks the connection as closed; the event loop lets go of it at the end of the tick.
+    /// Marks the connection as closed; the event loop releases it at the end of the tick.
     func shut(_ reason: CloseReason) {
         guard state != .closed else { return }
         state = .closed

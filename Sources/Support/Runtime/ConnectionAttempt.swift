@@ -20,7 +20,7 @@ public final class ConnectionAttempt {
         self.completion = completion
     }
 
-    /// Gives up: the completion is not called any more.
+    /// Cancels the attempt; the completion is not called.
     public func cancel() {
         completion = nil
         abandonSocket()
@@ -75,9 +75,9 @@ public final class ConnectionAttempt {
 }
 
 extension EventLoop {
-    /// Connects to an address. `completion` gets the connection, or why there is none, in the input phase of a later tick;
-    /// for a connection it answers with the handler, or with nil to close it. The option `firstFrameTimeout` is not used:
-    /// who connects waits for nothing before it has asked.
+    /// Connects to an address. `completion` gets the connection or the error in the input phase of a later tick, and
+    /// returns the connection's handler, or nil to close it. The option `firstFrameTimeout` does not apply, since the
+    /// peer sends nothing before the first request.
     @discardableResult
     public func connect(
         to address: SocketAddress, timeout: Interval = .seconds(10),

@@ -23,8 +23,10 @@ public final class ConnectionHandoff: Sendable {
 }
 
 extension EventLoop {
-    /// Takes over a connection that another event loop accepted; `accept` answers with its handler, or with nil to close it.
-    /// One that was adopted before is left alone.
+    /// Takes over a connection that another event loop accepted. `accept` returns its handler, or nil to close it. Does
+    /// nothing if the connection was adopted before.
+    ///
+    /// - Throws: if epoll rejects the socket.
     public func adopt(
         _ handoff: ConnectionHandoff, options: ConnectionOptions = ConnectionOptions(),
         accept: (Connection) -> (any ConnectionHandler)?

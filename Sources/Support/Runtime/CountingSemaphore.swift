@@ -22,7 +22,7 @@ final class CountingSemaphore: Sendable {
         while read(descriptor, &one, 8) < 0, errno == EINTR {}
     }
 
-    /// Waits until there is something to take, without taking it. False if time ran out before.
+    /// Waits until the count is positive, without decrementing it. Returns false after the timeout.
     func wait(within timeout: Interval) -> Bool {
         let deadline = MonotonicTime.current() + timeout
         while true {

@@ -36,7 +36,7 @@ struct DeadlineWheel {
     private var slots = ContiguousArray(repeating: Slot(), count: levels * 64)
     /// A bit for each slot of a level that holds something.
     private var occupied = ContiguousArray<UInt64>(repeating: 0, count: levels)
-    /// All deadlines up to this millisecond have been taken.
+    /// All deadlines up to this millisecond have fired.
     private var elapsed: Int64 = 0
     /// No occupied slot begins before this millisecond.
     private var earliest = Int64.max
@@ -86,7 +86,7 @@ struct DeadlineWheel {
         return nil
     }
 
-    /// When the wheel must be looked at again: not after the earliest deadline, but perhaps before it.
+    /// When the wheel must be checked again: at the earliest deadline, or before it.
     var nextDue: Int64? { count == 0 ? nil : earliest }
 
     /// The earliest deadline itself. Unlike `nextDue`, it takes time linear in the deadlines of a slot.

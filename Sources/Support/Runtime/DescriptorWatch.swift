@@ -7,7 +7,7 @@ public final class DescriptorWatch {
 
         public static let input = Events(rawValue: 1)
         public static let output = Events(rawValue: 2)
-        /// An error or a hang-up. It is reported whether or not it is asked for.
+        /// An error or a hang-up. It is always reported.
         public static let trouble = Events(rawValue: 4)
     }
 
@@ -64,6 +64,8 @@ extension DescriptorWatch.Events {
 
 extension EventLoop {
     /// Runs `action` in the input phase of each tick in which one of the events has happened on the descriptor.
+    ///
+    /// - Throws: if epoll rejects the descriptor.
     public func watch(
         _ descriptor: Int32, for events: DescriptorWatch.Events, _ action: @escaping (DescriptorWatch.Events) -> Void
     ) throws(SystemError) -> DescriptorWatch {

@@ -14,7 +14,7 @@ extension EventLoop {
             options: options)
         connection.interest = EventPoll.input
         if let key {
-            // The socket is in the poll already, waiting to be connected.
+            // The socket was added to epoll while it was connecting.
             slots.replace(key, with: .connection(connection))
             connection.key = key
             poll.change(descriptor, events: EventPoll.input, key: key)
@@ -61,9 +61,9 @@ extension EventLoop {
         let completion: () -> Void
     }
 
-    /// Ends all connections in order: listeners are closed, no connection takes another frame, each handler hears of it by
-    /// `inputEnded` and closes its connection when it has answered. What is still open at the deadline is closed as it is.
-    /// Then `completion` runs, in the input phase of a tick. New connections are ended likewise.
+    /// Shuts all connections down gracefully: listeners are closed, no further frame is read, and each handler gets
+    /// `inputEnded` and closes its connection when it has responded. Connections that are still open at the deadline
+    /// are closed at once. Then `completion` runs, in the input phase of a tick. New connections are ended likewise.
     public func drain(deadline: MonotonicTime, then completion: @escaping () -> Void) {
         precondition(draining == nil, "an event loop drains once")
         let timer = schedule(at: deadline) { [unowned self] in
@@ -71,7 +71,7 @@ extension EventLoop {
         }
         draining = Drain(deadline: timer, completion: completion)
         for listener in listeners { listener.close() }
-        // Put off, as it may be a connection's own handler that drains the event loop.
+        // Deferred, because the caller may be a connection's handler.
         perform { [unowned self] in
             for connection in connections.values.sorted(by: { $0.id.number < $1.id.number }) {
                 connection.endInput(.drained)
@@ -89,8 +89,8 @@ extension EventLoop {
 
     // MARK: - Memory budget
 
-    /// Lets starved connections read again if there is memory. If not, one that is inside a frame may go on beyond the
-    /// budget, and the others are looked at again soon.
+    /// Lets starved connections read again if there is memory. If not, one that is inside a frame may overdraw the
+    /// budget, and the others are checked again soon.
     func feedStarved() {
         guard memory.isExceeded else {
             let batch = starved
@@ -99,7 +99,7 @@ extension EventLoop {
             return
         }
         starved.removeAll { $0.state == .closed }
-        // One that rests for another reason as well would not read on.
+        // A connection that is stopped for another reason too would not use the overdraft.
         if overdraft == nil,
             let index = starved.firstIndex(where: { $0.input.frame != nil && $0.stops == .starved })
         {
@@ -109,7 +109,7 @@ extension EventLoop {
         }
         if starvationTimer == nil, !starved.isEmpty {
             statistics.starvations += 1
-            // Other event loops free memory without telling.
+            // Other event loops free memory without notifying this one.
             starvationTimer = schedule(after: .milliseconds(10)) { [unowned self] in starvationTimer = nil }
         }
     }
@@ -123,7 +123,7 @@ extension EventLoop {
     func leaveOverdraft(_ connection: Connection) {
         guard overdraft == connection.id else { return }
         overdraft = nil
-        // The next one has its turn at once.
+        // The next starved connection gets the overdraft at once.
         if !starved.isEmpty { requestTick() }
     }
 }

@@ -1,5 +1,5 @@
 extension EventLoop {
-    /// Runs `action` after each such time, as long as the event loop does.
+    /// Runs `action` at this interval until the event loop ends.
     public func `repeat`(every interval: Interval, _ action: @escaping () -> Void) {
         schedule(after: interval) { [unowned self] in
             action()
@@ -7,7 +7,7 @@ extension EventLoop {
         }
     }
 
-    /// Runs `job` on the pool and `completion` here with its result. A pool whose queue is full is asked again soon.
+    /// Runs `job` on the pool, and `completion` here with its result. If the pool's queue is full, it retries soon.
     public func run<Result: Sendable>(
         patientlyOn pool: BlockingPool, job: @escaping @Sendable () -> Result,
         then completion: @escaping (Result) -> Void
@@ -21,8 +21,8 @@ extension EventLoop {
         }
     }
 
-    /// Makes what another thread calls, once, with a response for this event loop: `then` runs here with it, in the input phase of a tick.
-    /// If the event loop has ended by then, the response is dropped.
+    /// Returns a callback that another thread may call once with a result. `then` gets the result on this event loop,
+    /// in the input phase of a tick. If the event loop has ended by then, the result is dropped.
     public func expect<Answer: Sendable>(_ then: @escaping (Answer) -> Void) -> @Sendable (Answer) -> Void {
         let result = JobResult<Answer>()
         let token = nextJob

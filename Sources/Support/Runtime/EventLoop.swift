@@ -5,7 +5,7 @@ import MartletCollections
 
 /// Sizes of an event loop.
 public struct EventLoopOptions: Sendable {
-    /// Memory into which whole small frames are read, used anew in every tick.
+    /// The size of the memory into which small frames are read. It is reused in every tick.
     public var scratchBytes = 4 << 20
     /// Buffers for large frames that are kept for reuse, while less than half of `memory` is used.
     public var keptInputBytes = 64 << 20
@@ -15,16 +15,16 @@ public struct EventLoopOptions: Sendable {
     public init() {}
 }
 
-/// Something that whoever runs the event loop may want to log.
+/// An event that the owner of the event loop may want to log.
 public enum EventLoopEvent: Sendable {
-    /// No descriptors are left: the listener takes no connection until one is closed, or a moment has passed.
+    /// No descriptors are left: the listener stops accepting until a connection is closed, or for a short time.
     case acceptingPaused(SocketAddress, SystemError)
     case acceptingResumed(SocketAddress)
-    /// One connection could not be taken, others can.
+    /// Accepting one connection failed; the listener continues.
     case acceptFailed(SocketAddress, SystemError)
 }
 
-/// One thread with an event loop, and everything that lives on it.
+/// One thread that waits with epoll, and the objects that belong to it.
 ///
 /// A tick is: wait for events; handle all input (sockets, mailboxes, deadlines, what was put off); run the end-of-tick
 /// participants; put output on the sockets; let go of closed connections. An event loop is not Sendable: who is not on its
@@ -39,7 +39,7 @@ public final class EventLoop {
     /// The time at the start of this tick.
     public private(set) var now: MonotonicTime
     public internal(set) var statistics = EventLoopStatistics()
-    /// Gets what happens to the event loop itself.
+    /// Receives the events of the event loop itself.
     public var onEvent: ((EventLoopEvent) -> Void)?
 
     let waker: EventLoopWaker
@@ -65,7 +65,7 @@ public final class EventLoop {
     var nextConnection: UInt64 = 0
     var connections: [ConnectionID: Connection] = [:]
     var listeners: [Listener] = []
-    /// Connections with output or another interest, settled at the end of the tick.
+    /// Connections with pending output or a changed interest set, which are flushed at the end of the tick.
     var dirty: [Connection] = []
     /// Connections whose input goes on in the next tick without an event.
     var resumed: [Connection] = []
@@ -76,8 +76,7 @@ public final class EventLoop {
     // Memory
     var memory: MemoryBudget { options.memory }
 
-    /// Counts bytes that are kept for peers outside their connections against the memory budget; negative when they are
-    /// let go.
+    /// Charges the memory budget for bytes that are kept for peers outside their connections; negative to release them.
     public func chargeMemory(_ bytes: Int) { memory.charge(bytes) }
 
     var scratch: Scratch
@@ -92,7 +91,7 @@ public final class EventLoop {
     var starved: [Connection] = []
     var starvationTimer: DeadlineToken?
     var overdraft: ConnectionID?
-    /// Room for the vectors of one read or write.
+    /// Storage for the vectors of one read or write.
     let pieces: UnsafeMutablePointer<iovec>
 
     init(name: String, options: EventLoopOptions, waker: EventLoopWaker, poll: EventPoll) {
@@ -140,7 +139,7 @@ public final class EventLoop {
         schedule(at: now + wait, action)
     }
 
-    /// Takes a deadline back; one that has passed, or was taken back before, is left alone.
+    /// Cancels a deadline. Does nothing if it has fired or was cancelled.
     public func cancel(_ token: DeadlineToken) { wheel.cancel(token) }
 
     // MARK: - Ticks
@@ -152,8 +151,8 @@ public final class EventLoop {
     /// Makes sure that another tick follows this one without waiting.
     public func requestTick() { isTickRequested = true }
 
-    /// Runs `action` in the input phase of the next tick, which follows without waiting (or in this one's, if that phase
-    /// has not come to what was put off yet).
+    /// Runs `action` in the input phase of the next tick, which follows without waiting; or of this tick, if its
+    /// deferred actions have not run yet.
     public func perform(_ action: @escaping () -> Void) { soon.append(action) }
 
     /// Runs `action` when the event loop ends, while its descriptors are still watched.
@@ -218,7 +217,7 @@ public final class EventLoop {
         if isBusy { return 0 }
         guard let due = wheel.nextDue else { return -1 }
         let moment = origin + .milliseconds(due)
-        // The clock of the tick is near enough for a wait that is long; a short one asks anew.
+        // The tick's time is precise enough for a long wait; for a short one the clock is read again.
         var wait = moment - now
         if wait < .milliseconds(100) { wait = moment - .current() }
         return wait > .zero ? Int32(clamping: (wait.nanoseconds + 999_999) / 1_000_000) : 0
@@ -239,7 +238,7 @@ public final class EventLoop {
     private func wake() {
         let bits = waker.take()
         if bits & EventLoopWaker.stopBit != 0 { isStopping = true }
-        // By index: a message may make a mailbox.
+        // By index, because handling a message may add a mailbox.
         var index = 0
         while index < mailboxes.count {
             if bits & mailboxes[index].bit != 0 { mailboxes[index].drain() }
@@ -287,7 +286,7 @@ public final class EventLoop {
         watchKeptBuffers()
     }
 
-    /// Looks after a while whether all the buffers that are kept are needed, as long as there are any.
+    /// Periodically releases cached buffers that were not used, as long as there are any.
     private func watchKeptBuffers() {
         guard keptTimer == nil, inputBuffers.keptBytes > 0 else { return }
         keptTimer = schedule(after: EventLoop.keptBufferInterval) { [unowned self] in
@@ -316,7 +315,7 @@ public final class EventLoop {
         scratch.deallocate()
         pieces.deallocate()
         poll.close()
-        // Closures hold the objects of the event loop, and these the event loop.
+        // Breaks the reference cycles between the event loop and its closures.
         wheel.removeAll()
         (mailboxes, participants, soon, endings, waitingJobs, onEvent) = ([], [], [], [], [:], nil)
         (dirty, resumed, starved, draining) = ([], [], [], nil)
@@ -339,7 +338,7 @@ public final class EventLoop {
         if buffer.isSmall, outputBuffers.count < 64 { outputBuffers.append(buffer) }
     }
 
-    /// A buffer for output that nobody will get.
+    /// A buffer for output that is discarded.
     func discardedOutput() -> OutputBuffer {
         let buffer = discarded ?? OutputBuffer()
         discarded = buffer

@@ -29,6 +29,8 @@ public final class EventLoopHandle: Sendable {
 extension EventLoop {
     /// Starts a thread with an event loop. `body` runs on it first and builds what lives there; then the loop runs until it is
     /// stopped.
+    ///
+    /// - Throws: if the kernel has no thread, memory or descriptor left.
     public static func start(
         name: String, options: EventLoopOptions = EventLoopOptions(), body: @escaping @Sendable (EventLoop) -> Void
     ) throws(SystemError) -> EventLoopHandle {
@@ -37,6 +39,8 @@ extension EventLoop {
 
     /// Starts a thread with an event loop that takes messages. `body` runs on it first, and builds what lives there. Messages may be
     /// posted at once: they wait until `body`, or what it begins, opens the inbox.
+    ///
+    /// - Throws: if the kernel has no thread, memory or descriptor left.
     public static func start<Message: Sendable>(
         name: String, options: EventLoopOptions = EventLoopOptions(), receiving _: Message.Type,
         body: @escaping @Sendable (EventLoop, Inbox<Message>) -> Void
@@ -72,6 +76,8 @@ extension EventLoop {
     }
 
     /// Runs an event loop on the calling thread until it is stopped: for command-line programs and tests.
+    ///
+    /// - Throws: if the kernel has no memory or descriptor left.
     public static func run(
         name: String = "main", options: EventLoopOptions = EventLoopOptions(), body: (EventLoop) -> Void
     ) throws(SystemError) {

@@ -1,4 +1,4 @@
-/// What an event loop has counted since it started.
+/// The counters of an event loop since its start.
 public struct EventLoopStatistics: Sendable {
     public var ticks = 0
     /// Time that ticks took, without the waits between them.

@@ -2,18 +2,18 @@ import CMartletSystem
 import Glibc
 import Synchronization
 
-/// What other threads wake an event loop with. A bit stands for each mailbox; the eventfd is written only when no bit was set,
-/// so a burst costs one write. A simulation looks at the bits, and has no eventfd.
+/// Lets other threads wake an event loop. Each mailbox has a bit; the eventfd is written only if no bit was set, so a
+/// burst costs one write. A simulation reads the bits, and has no eventfd.
 final class EventLoopWaker: Sendable {
     static let stopBit: UInt64 = 1 << 63
-    /// That of the mailbox with which the event loop was started.
+    /// The bit of the mailbox with which the event loop was started.
     static let firstMailboxBit: UInt64 = 1 << 62
     /// Mailboxes from this number on share its bit.
     static let lastMailboxBit = 61
 
     /// Negative in a simulation.
     let descriptor: Int32
-    /// In a simulation: that of the event loop's process.
+    /// In a simulation: the flag of the event loop's process.
     let activity: ActivityFlag?
     private let pending = Atomic<UInt64>(0)
 
@@ -39,7 +39,7 @@ final class EventLoopWaker: Sendable {
         _ = write(descriptor, &one, 8)
     }
 
-    /// The bits set since the last call. The eventfd is emptied first: a bit set after that either is in the response or
+    /// Returns and clears the bits. The eventfd is read first, so a bit that is set afterwards is either returned or
     /// writes the eventfd again.
     func take() -> UInt64 {
         if descriptor >= 0 {

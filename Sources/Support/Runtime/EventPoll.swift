@@ -1,12 +1,12 @@
 import CMartletSystem
 import Glibc
 
-/// An epoll instance and the events that its last wait brought. In a simulation `SimulatedPoll` stands for the kernel.
+/// An epoll instance and the events of its last wait. In a simulation `SimulatedPoll` replaces the kernel.
 struct EventPoll {
     static let input = EPOLLIN.rawValue
     static let output = EPOLLOUT.rawValue
     static let hangUp = EPOLLHUP.rawValue
-    /// Reported always, asked for or not.
+    /// Always reported.
     static let trouble = EPOLLERR.rawValue | hangUp
 
     static let capacity: Int32 = 256
@@ -15,7 +15,7 @@ struct EventPoll {
     private let events: UnsafeMutablePointer<epoll_event>
     private let simulated: SimulatedPoll?
 
-    /// The kernel's part, for a poll on any thread.
+    /// Creates the epoll instance. May be called on any thread.
     static func open() throws(SystemError) -> Int32 {
         let descriptor = epoll_create1(Int32(EPOLL_CLOEXEC))
         guard descriptor >= 0 else { throw .last("epoll_create1") }
@@ -74,7 +74,7 @@ struct EventPoll {
     }
 }
 
-/// Who gets an event: a place in the event loop's table, and which of its tenants was meant.
+/// Identifies the target of an event: a slot in the event loop's table, and the slot's generation.
 struct SlotKey: Hashable {
     var index: UInt32
     var generation: UInt32

@@ -7,14 +7,14 @@ public struct ExpiryClock: Sendable {
     private static let tolerance: Int64 = 60_000
     private static let probation: Int64 = 86_400_000
 
-    /// How far the wall clock is believed to be ahead of the monotonic one.
+    /// The accepted offset of the wall clock from the monotonic clock.
     private var offset: Int64
     /// When the jump was first seen, by the monotonic clock.
     private var doubtedSince: Int64?
 
     public init(wall: Int64, monotonic: Int64) { offset = wall - monotonic }
 
-    /// By how much the wall clock has jumped, forward if positive; 0 if it is believed.
+    /// By how much the wall clock has jumped, forward if positive; 0 once the jump is accepted.
     public mutating func jump(wall: Int64, monotonic: Int64) -> Int64 {
         let (jump, since) = (wall - monotonic - offset, doubtedSince ?? monotonic)
         guard abs(jump) > ExpiryClock.tolerance, monotonic - since < ExpiryClock.probation else {

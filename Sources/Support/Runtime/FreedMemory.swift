@@ -13,7 +13,7 @@ public enum FreedMemory {
     /// that must not wait.
     public static func release(above slack: Int) {
         guard Simulation.onThisThread == nil else { return }
-        // The difference of the two would not tell: buffers that were never touched are allocated, but not resident.
+        // The difference of the two would mislead: buffers that were never touched are allocated, but not resident.
         let allocated = martlet_allocated_bytes()
         guard
             abs(residentAnonymousBytes - lastResident.load(ordering: .relaxed)) > slack
@@ -31,7 +31,7 @@ public enum FreedMemory {
         martlet_trim_own_heap(Int32(clamping: slack))
     }
 
-    /// What is resident and in no file; 0 where it cannot be read.
+    /// The resident memory that is not backed by a file; 0 if it cannot be read.
     private static var residentAnonymousBytes: Int {
         let pages = ProcessStatistics.text(of: "/proc/self/statm").split(separator: " ").map { Int($0) ?? 0 }
         guard pages.count > 2 else { return 0 }

@@ -37,7 +37,7 @@ extension HostPort: CustomStringConvertible {
 /// A name for which no address was found.
 public struct ResolutionError: Error, Sendable, CustomStringConvertible {
     public let name: String
-    /// The resolver's words.
+    /// The resolver's error message.
     public let reason: String
 
     public var description: String { "no address for \(name): \(reason)" }
@@ -47,6 +47,8 @@ extension HostPort {
     /// All addresses of the host, each once, in the resolver's order. An empty host has the unspecified addresses.
     ///
     /// Blocks as long as the name service takes: on an event loop use a `BlockingPool`.
+    ///
+    /// - Throws: if no address is found.
     public func resolve() throws(ResolutionError) -> [SocketAddress] {
         if let numeric = SocketAddress(host, port: port) { return [numeric] }
         var hints = addrinfo()

@@ -22,7 +22,7 @@ struct InputBufferPool {
 
     private var kept: [InputBuffer] = []
     private(set) var keptBytes = 0
-    /// The fewest bytes that were kept since the unused ones were let go last.
+    /// The minimum of the cached bytes since unused buffers were last released.
     private var fewestKeptBytes = 0
     private let keptLimit: Int
 
@@ -64,7 +64,7 @@ struct InputBufferPool {
         }
     }
 
-    /// Lets go of as many kept buffers as were there all the time since the last call.
+    /// Releases the cached buffers that were not needed since the last call.
     mutating func releaseUnused() {
         var excess = fewestKeptBytes
         while let buffer = kept.first, buffer.capacity <= excess {
@@ -145,7 +145,7 @@ struct Scratch {
 
     var isUsedUp: Bool { capacity - used < Scratch.smallestRead }
 
-    /// Takes the first `count` bytes of what is free until the tick ends.
+    /// Reserves the first `count` free bytes until the tick ends.
     mutating func take(_ count: Int) { used += count }
 
     /// Ends the tick: all memory is free again.

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Whether several threads did what they were asked for. The thread that answers last goes on.
+/// Combines the success or failure of several threads. The thread that reports last runs the completion.
 public final class JointOutcome: Sendable {
     private struct State {
         var missing: Int

@@ -1,13 +1,13 @@
 import Glibc
 
-/// A socket that takes connections, for this event loop or for others.
+/// A socket that accepts connections, for this event loop or for others.
 public final class Listener {
     enum Use {
         case connections(ConnectionOptions, (Connection) -> (any ConnectionHandler)?)
         case handoffs((ConnectionHandoff) -> Void)
     }
 
-    /// Connections taken in one tick, so that a flood of them does not hold up those that are there.
+    /// The most connections accepted in one tick, so that a flood does not delay the existing ones.
     private static let burst = 64
     private static let pause = Interval.milliseconds(100)
 
@@ -21,7 +21,7 @@ public final class Listener {
     private let key: SlotKey
     private var isOpen = true
     private var pauseTimer: DeadlineToken?
-    /// Whether the pause was reported, and no connection was taken since.
+    /// Whether the pause was reported, and no connection was accepted since.
     private var isExhausted = false
 
     fileprivate init(eventLoop: EventLoop, descriptor: Int32, address: SocketAddress, key: SlotKey, use: Use) {
@@ -32,7 +32,7 @@ public final class Listener {
         localAddress = Socket.localAddress(descriptor) ?? address
     }
 
-    /// Takes no more connections. What waits in the kernel's queue is reset.
+    /// Stops listening. Connections in the kernel's queue are reset.
     public func close() {
         guard isOpen else { return }
         isOpen = false
@@ -55,7 +55,7 @@ public final class Listener {
             case EAGAIN: return
             case EINTR, ECONNABORTED, EPROTO, EPERM, ENETDOWN, ENOPROTOOPT, EHOSTDOWN, ENONET, EHOSTUNREACH,
                 ENETUNREACH:
-                // That one peer's connection has failed already.
+                // Only this peer's connection has failed.
                 eventLoop.onEvent?(.acceptFailed(localAddress, .last("accept on \(localAddress)")))
             default: pauseAccepting(.last("accept on \(localAddress)"))
             }
@@ -102,7 +102,7 @@ public final class Listener {
         eventLoop.poll.change(descriptor, events: EventPoll.input, key: key)
     }
 
-    /// Begins to take connections.
+    /// Starts accepting connections.
     fileprivate func startAccepting() {
         guard isOpen, pauseTimer == nil else { return }
         eventLoop.poll.change(descriptor, events: EventPoll.input, key: key)
@@ -113,8 +113,7 @@ public final class Listener {
 }
 
 extension EventLoop {
-    /// Listens on the address and makes a connection of whoever comes: `accept` answers with its handler, or with nil to
-    /// close it.
+    /// Listens on the address. For each new connection, `accept` returns its handler, or nil to close it.
     /// - Parameter isAccepting: false to let them wait until `startAccepting`.
     /// - Throws: what the kernel said, with the address.
     @discardableResult
@@ -125,7 +124,9 @@ extension EventLoop {
         try listen(on: address, backlog, isAccepting, .connections(options, accept))
     }
 
-    /// Listens on the address and hands whoever comes to `hand`, which may post it to another event loop.
+    /// Listens on the address, and passes each accepted socket to `hand`, which may post it to another event loop.
+    ///
+    /// - Throws: if the address cannot be bound or listened on.
     @discardableResult
     public func listen(
         on address: SocketAddress, backlog: Int32 = 1_024, isAccepting: Bool = true,
@@ -152,16 +153,16 @@ extension EventLoop {
         return listener
     }
 
-    /// Has all listeners take connections, also those that were opened without that.
+    /// Starts accepting on all listeners, including those opened with `isAccepting: false`.
     public func startAccepting() {
         for listener in listeners { listener.startAccepting() }
     }
 
-    /// What came of listening on all addresses of a host.
+    /// The result of listening on all addresses of a host.
     public struct HostListeners {
         /// One for each address that could be bound, all with the same port.
         public var listeners: [Listener] = []
-        /// Addresses that could not, while another could: worth a warning.
+        /// The addresses that could not be bound while another could.
         public var failures: [SystemError] = []
     }
 

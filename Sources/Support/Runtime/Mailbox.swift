@@ -36,7 +36,7 @@ final class MailboxQueue<Message: Sendable>: Sendable {
         return place > 0
     }
 
-    /// Has the event loop look for messages.
+    /// Wakes the event loop to check for messages.
     func wake() { waker.signal(bit) }
 
     /// Swaps the waiting messages with the empty array `batch`.
@@ -45,7 +45,7 @@ final class MailboxQueue<Message: Sendable>: Sendable {
     }
 
     func close() {
-        // The messages are let go outside the lock: their release may run anything.
+        // The messages are released outside the lock, because a deinitializer may run any code.
         let dropped = state.withLock { (state) -> [Message] in
             state.isOpen = false
             defer { state.messages = [] }
@@ -55,7 +55,7 @@ final class MailboxQueue<Message: Sendable>: Sendable {
     }
 }
 
-/// The receiving side of the mailbox with which an event loop was started, until something takes its messages.
+/// The receiving side of the mailbox with which an event loop was started. Messages wait until it is opened.
 public struct Inbox<Message: Sendable> {
     let eventLoop: EventLoop
     let queue: MailboxQueue<Message>
@@ -70,7 +70,7 @@ public struct Inbox<Message: Sendable> {
     }
 }
 
-/// The receiving side, seen by the event loop's loop.
+/// The receiving side, as the event loop sees it.
 struct MailboxReceiver {
     let bit: UInt64
     let drain: () -> Void

@@ -1,7 +1,7 @@
 import Synchronization
 
-/// Bytes that connections may own together, over all event loops: frames that are not whole, frames held back, output that
-/// peers have not taken. When it is used up, event loops stop reading until it is not.
+/// The memory that the connections of all event loops may own together: incomplete frames, held frames and pending
+/// output. While it is used up, event loops stop reading.
 public final class MemoryBudget: Sendable {
     public let limit: Int
     private let bytes = Atomic<Int>(0)

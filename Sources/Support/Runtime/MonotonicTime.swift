@@ -9,7 +9,7 @@ public struct Interval: Hashable, Sendable {
     public init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
     public static let zero = Interval(nanoseconds: 0)
-    /// Longer than anything that is waited for.
+    /// Longer than any timeout.
     public static let forever = Interval(nanoseconds: .max)
 
     @inlinable public static func nanoseconds(_ count: Int64) -> Interval { Interval(nanoseconds: count) }
@@ -53,10 +53,10 @@ public struct MonotonicTime: Hashable, Sendable {
     @inlinable
     public init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
-    /// Later than anything that is waited for.
+    /// Later than any deadline.
     public static let distantFuture = MonotonicTime(nanoseconds: .max)
 
-    /// Asks the kernel's clock. On an event loop use `EventLoop.now`, which is read once a tick.
+    /// Reads the kernel's clock. On an event loop use `EventLoop.now`, which is read once a tick.
     public static func current() -> MonotonicTime { MonotonicTime(nanoseconds: martlet_monotonic_ns()) }
 
     static func wallClockMilliseconds() -> Int64 { martlet_wall_ns() / 1_000_000 }

@@ -2,14 +2,14 @@ import Bytes
 import Glibc
 import MartletCollections
 
-/// A write buffer that connections borrow from their event loop while they have something to say.
+/// A write buffer that a connection borrows from its event loop while it has pending output.
 @usableFromInline
 final class OutputBuffer {
     @usableFromInline var writer = ByteWriter(capacity: 4_096)
 
     @inlinable init() {}
 
-    /// Whether it is worth keeping for others, who mostly need less.
+    /// Whether it is small enough to be reused.
     var isSmall: Bool { writer.capacity <= 512 << 10 }
 }
 
@@ -33,23 +33,23 @@ struct OutputQueue {
 
     enum Step {
         case drained
-        /// The socket takes no more.
+        /// The socket's buffer is full.
         case blocked(TransportResult)
-        /// The socket would take more, but others want their turn.
+        /// The connection has used up its allowance for this tick.
         case yielded
         case failed(Int32)
-        /// A file ended before the range that was promised from it.
+        /// A file ended before the end of the range to be sent.
         case fileEnded
     }
 
-    /// Bytes that one connection may put out before the next has its turn.
+    /// The bytes that one connection may send before the next is served.
     private static let allowance = 4 << 20
     private static let maximumPieces = 64
 
     var buffer: OutputBuffer?
     /// Bytes of the output buffer that are on the socket already.
     private var sent = 0
-    /// Bytes of the output buffer, from its start, that `items` speak of; what follows comes after all items.
+    /// The bytes at the start of the output buffer that `items` cover. The rest is sent after all items.
     private var itemised = 0
     private var items = Deque<Item>()
     /// Bytes of slices that wait.
@@ -58,7 +58,7 @@ struct OutputQueue {
     private var fileBytes = 0
 
     private var writtenBytes: Int { (buffer?.writer.count ?? 0) - sent }
-    /// Everything that waits.
+    /// All pending output.
     var pendingBytes: Int { writtenBytes + sliceBytes + fileBytes }
     /// The memory of what waits: the output buffer, full or not, and slices.
     var memoryBytes: Int { (buffer?.writer.capacity ?? 0) + sliceBytes }
@@ -100,7 +100,7 @@ struct OutputQueue {
 
     // MARK: - Sending
 
-    /// Puts out as much as the socket takes. `pieces` is room for `maximumPieces` vectors.
+    /// Sends as much as the socket accepts. `pieces` has space for `maximumPieces` vectors.
     mutating func flush(
         _ transport: Transport, _ descriptor: Int32, _ pieces: UnsafeMutablePointer<iovec>,
         _ statistics: inout EventLoopStatistics
@@ -215,7 +215,7 @@ struct OutputQueue {
         return (count, bytes, false)
     }
 
-    /// Takes `count` sent bytes off the front; whether they came from a file.
+    /// Removes `count` sent bytes from the front. Returns whether they came from a file.
     private mutating func consume(_ count: Int) -> Bool {
         var count = count
         while count > 0, !items.isEmpty {

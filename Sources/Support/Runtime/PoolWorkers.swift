@@ -56,7 +56,7 @@ final class PoolWorkers: Sendable {
         activity?.raise()
     }
 
-    /// Starts one more thread where all that there are have something to do.
+    /// Starts another thread if all existing ones are busy.
     private func startThread(_ state: inout State, _ work: CountingSemaphore) {
         let isEveryThreadBusy = state.statistics.running + state.jobs.count >= state.threads.count
         guard isEveryThreadBusy, state.threads.count < limit,
@@ -69,7 +69,7 @@ final class PoolWorkers: Sendable {
         repeat { work.wait() } while runJob()
     }
 
-    /// Runs the job that waits longest. False if there is none.
+    /// Runs the oldest job. Returns false if there is none.
     private func runJob() -> Bool {
         let job = state.withLock { (state) -> (@Sendable () -> Void)? in
             guard let job = state.jobs.popFirst() else { return nil }
@@ -105,7 +105,7 @@ extension PoolWorkers: Stepper {
 
     var isOver: Bool { state.withLock { $0.isStopping && $0.jobs.isEmpty && $0.statistics.running == 0 } }
 
-    /// A job that waits for others, which go on meanwhile, keeps its thread.
+    /// A job that blocks, while other steps run, still occupies its thread.
     var nextStep: MonotonicTime {
         state.withLock { !$0.jobs.isEmpty && $0.statistics.running < limit ? .atOnce : .distantFuture }
     }

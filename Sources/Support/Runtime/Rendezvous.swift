@@ -1,11 +1,12 @@
 import Synchronization
 
-/// One value, handed from one thread to another that blocks for it: the response of a thread with a loop to one without. Not
-/// for use on an event loop. In a simulation the others go on while one waits.
+/// One value, passed to a thread without an event loop, which blocks for it. Not for use on an event loop. In a
+/// simulation other steps run during the wait.
 public final class Rendezvous<Value: Sendable>: Sendable {
     private let value = Mutex<Value?>(nil)
     private let arrived: CountingSemaphore
 
+    /// - Throws: if the kernel has no descriptor left.
     public init() throws(SystemError) { arrived = try CountingSemaphore() }
 
     /// Hands the value over. The first value counts.
@@ -18,7 +19,7 @@ public final class Rendezvous<Value: Sendable>: Sendable {
         if isFirst { arrived.signal() }
     }
 
-    /// Blocks until there is a value; any number of threads may ask.
+    /// Blocks until there is a value. Any number of threads may wait.
     public func wait() -> Value {
         while true {
             if let value = value.withLock({ $0 }) { return value }

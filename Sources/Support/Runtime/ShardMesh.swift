@@ -18,7 +18,7 @@ public final class ShardMesh<Root: AnyObject> {
         self.loop = loop
     }
 
-    /// Tells how each shard is reached, this one included; before the first message.
+    /// Sets how each shard is reached, this one included. Call it before the first message.
     public func connect(_ root: Root, _ shards: [Post]) {
         self.root = root
         self.shards = shards
@@ -42,7 +42,7 @@ public final class ShardMesh<Root: AnyObject> {
     }
 }
 
-/// One part of every shard of a broker: the same kind of object, which each shard has for itself.
+/// The instances of one object that every shard of a broker has.
 public struct Peers<Part> {
     /// The shard that these are the peers of.
     public let index: ShardIndex
@@ -63,7 +63,7 @@ public struct Peers<Part> {
             })
     }
 
-    /// Runs `message` on a shard; on this one later as well.
+    /// Runs `message` on a shard. It is asynchronous for this shard too.
     public func tell(_ shard: ShardIndex, _ message: @escaping @Sendable (Part) -> Void) { sender(shard)(message) }
 
     /// Runs `message` on every shard but this one.
@@ -71,8 +71,8 @@ public struct Peers<Part> {
         for other in 0..<count() where other != index.rawValue { tell(ShardIndex(other), message) }
     }
 
-    /// Has `question` run on a shard, and `then` here with what it replies, at once or later. Nothing is sent where that is this
-    /// shard.
+    /// Runs `question` on a shard, and `then` here with its reply, at once or later. For this shard it is a direct
+    /// call.
     public func ask<Answer: Sendable>(
         _ shard: ShardIndex, _ question: @escaping @Sendable (Part, @escaping (Answer) -> Void) -> Void,
         then: @escaping (Answer) -> Void
@@ -82,7 +82,8 @@ public struct Peers<Part> {
         tell(shard) { question($0, answered) }
     }
 
-    /// Asks every shard, this one included, and goes on here with the responses, by shard.
+    /// Runs the question on every shard, this one included, and continues here with the replies in the order of the
+    /// shards.
     public func askAll<Answer: Sendable>(
         _ question: @escaping @Sendable (Part) -> Answer, then: @escaping ([Answer]) -> Void
     ) {
@@ -93,7 +94,7 @@ public struct Peers<Part> {
     }
 }
 
-/// Answers that come one by one, in the order in which they were asked for.
+/// Collects results that arrive one by one, in the order in which they were requested.
 public final class ResultCollector<Answer> {
     private var answers: [Answer?]
     private var outstanding: Int

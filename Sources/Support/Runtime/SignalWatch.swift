@@ -28,6 +28,8 @@ extension EventLoop {
     /// Runs `action` in the input phase for each of these signals that the process gets, as long as the event loop runs. The
     /// signals are blocked on this thread; every other thread must block them too (`ProcessSetup.block`), or may be ended
     /// by them.
+    ///
+    /// - Throws: if the signalfd cannot be created or watched.
     public func onSignal(_ signals: [Int32], _ action: @escaping (_ signal: Int32) -> Void) throws(SystemError) {
         ProcessSetup.block(signals)
         var set = ProcessSetup.signalSet(signals)

@@ -9,7 +9,7 @@ enum EventTarget {
     case descriptor(DescriptorWatch)
 }
 
-/// The tenants of the event loop's event slots. An event for a tenant that has left is recognised by its generation.
+/// The targets of the event loop's epoll events. A stale event is recognised by its slot's generation.
 struct SlotTable {
     private struct Slot {
         var generation: UInt32 = 1

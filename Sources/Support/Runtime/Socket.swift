@@ -1,8 +1,8 @@
 import CMartletSystem
 import Glibc
 
-/// The calls that make, question and close sockets. All sockets are non-blocking and closed on exec. On the thread of a
-/// simulation they belong to its network.
+/// The system calls that create, query and close sockets. All sockets are non-blocking and closed on exec. On the
+/// thread of a simulation they belong to its network.
 enum Socket {
     private static let kind = Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
     private static let acceptFlags = Int32(SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
@@ -23,7 +23,7 @@ enum Socket {
         if let simulation = Simulation.onThisThread { return try simulation.network.listen(on: address) }
         let descriptor = try open(address, for: "listen on")
         set(descriptor, SOL_SOCKET, SO_REUSEADDR, 1)
-        // Each family has its own listener, so that what binds, and what a peer is called, does not depend on the system.
+        // Each family has its own listener, so that bindings and peer addresses do not depend on the system's settings.
         if address.isIPv6 { set(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, 1) }
         guard address.withSystemAddress({ bind(descriptor, $0, $1) }) == 0, Glibc.listen(descriptor, backlog) == 0
         else {
@@ -57,7 +57,7 @@ enum Socket {
         return (descriptor, descriptor >= 0 ? SocketAddress(storage) : nil)
     }
 
-    /// Sends small writes at once, and notices a peer whose machine is gone.
+    /// Disables Nagle's algorithm, and enables keep-alive.
     static func prepareConnection(_ descriptor: Int32) {
         if Simulation.onThisThread != nil { return }
         set(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, 1)
@@ -79,7 +79,7 @@ enum Socket {
         return code
     }
 
-    /// Tells the peer that nothing follows.
+    /// Shuts down the sending side.
     static func endOutput(_ descriptor: Int32) {
         if let simulation = Simulation.onThisThread { return simulation.network.endOutput(descriptor) }
         shutdown(descriptor, Int32(SHUT_WR))

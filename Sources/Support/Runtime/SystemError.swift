@@ -15,17 +15,17 @@ public struct SystemError: Error, Hashable, Sendable {
     /// EADDRINUSE: another socket has the address.
     public var isAddressInUse: Bool { code == EADDRINUSE }
 
-    /// ECONNREFUSED: the machine answers that nobody listens at the address.
+    /// ECONNREFUSED: nothing listens at the address.
     public var isRefused: Bool { code == ECONNREFUSED }
 
-    /// The error that the last call of this thread left behind.
+    /// The error in this thread's `errno`.
     static func last(_ operation: String) -> SystemError { SystemError(operation, code: errno) }
 }
 
 extension SystemError: CustomStringConvertible {
     public var description: String { "\(operation): \(SystemError.text(of: code))" }
 
-    /// The kernel's words for an error number.
+    /// The message for an error number.
     public static func text(of code: Int32) -> String {
         withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { room in
             guard let start = room.baseAddress, strerror_r(code, start, room.count) == 0 else {

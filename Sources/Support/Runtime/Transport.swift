@@ -1,7 +1,7 @@
 import CMartletSystem
 import Glibc
 
-/// What became of a read or a write.
+/// The result of a read or a write.
 public enum TransportResult: Equatable, Sendable {
     /// So many bytes were moved, at least one.
     case bytes(Int)
@@ -15,9 +15,9 @@ public enum TransportResult: Equatable, Sendable {
     case failed(Int32)
 }
 
-/// A layer between a connection and its socket that changes the bytes, as TLS does. It owns what it needs of the peer's
-/// and its own state, works on a non-blocking descriptor that the connection owns, and shakes hands within its first
-/// reads and writes. Only the connection's event loop calls it.
+/// A layer between a connection and its socket that transforms the bytes, as TLS does. It works on a non-blocking
+/// descriptor that the connection owns, and performs its handshake within its first reads and writes. Only the
+/// connection's event loop calls it.
 public protocol SecureTransport: AnyObject {
     func read(into buffer: UnsafeMutableRawBufferPointer) -> TransportResult
     /// May take a part of the bytes. After `wantsInput` or `wantsOutput` it is called again with the same bytes.
@@ -25,7 +25,7 @@ public protocol SecureTransport: AnyObject {
     func write(_ bytes: UnsafeRawBufferPointer, more: Bool) -> TransportResult
     /// Bytes that can be read without the socket becoming readable.
     var hasBufferedInput: Bool { get }
-    /// Tells the peer that nothing follows, without waiting for it.
+    /// Signals the end of the output to the peer, without waiting for a reply.
     func finish()
 }
 
@@ -105,7 +105,7 @@ enum Transport {
         }
     }
 
-    /// Reads input away that nobody will get; false when there is none.
+    /// Reads and discards input. Returns false if there is none.
     func discardInput(_ descriptor: Int32, _ room: UnsafeMutableRawBufferPointer) -> Bool {
         guard case .simulated = self else { return recv(descriptor, room.baseAddress, room.count, 0) > 0 }
         var piece = iovec(iov_base: room.baseAddress, iov_len: room.count)

@@ -10,6 +10,7 @@ public struct PrincipalMapping: Sendable {
 
     private var rules: [Rule] = []
 
+    /// - Throws: if a rule is malformed.
     public init(_ text: String) throws(TLSError) {
         var rest = text[...]
         while true {

@@ -18,12 +18,15 @@ public final class TLSContext: Sendable {
     var pointer: OpaquePointer { object.pointer }
 
     /// A context that verifies servers by the trust store, or by the system's authorities if there is none.
+    ///
+    /// - Throws: if a store cannot be used, or the settings leave no protocol or cipher suite.
     public convenience init(client settings: TLSSettings) throws(TLSError) {
         try self.init(settings, TLS_client_method())
         if settings.trustStore.isEmpty { SSL_CTX_set_default_verify_paths(pointer) }
         try verifyPeers(SSL_VERIFY_PEER, by: try settings.authorities())
     }
 
+    /// - Throws: if a store is missing or cannot be used, or the settings leave no protocol or cipher suite.
     public convenience init(server settings: TLSSettings) throws(TLSError) {
         try self.init(settings, TLS_server_method())
         guard !identities.isEmpty else {

@@ -4,6 +4,8 @@ import Runtime
 /// A small certificate authority. All keys are on the curve P-256.
 extension TLSIdentity {
     /// Makes a root that may sign certificates and revocation lists, but no other authority.
+    ///
+    /// - Throws: if OpenSSL cannot create the key or the certificate.
     public static func authority(named name: String, days: Int32) throws(TLSError) -> TLSIdentity {
         try make(
             NID_commonName, name, days: days, issuer: nil,
@@ -12,6 +14,8 @@ extension TLSIdentity {
 
     /// Makes a key and a certificate with the subject `CN=name`, for a client and for a server on these hosts.
     /// With `isOrganization` the subject is `O=name`.
+    ///
+    /// - Throws: if OpenSSL cannot create the key or the certificate.
     public func issue(to name: String, isOrganization: Bool = false, hosts: [String], days: Int32) throws(TLSError)
         -> TLSIdentity
     {

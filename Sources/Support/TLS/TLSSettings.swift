@@ -33,6 +33,7 @@ public struct TLSSettings: Equatable, Sendable {
     /// Reads the files, so it blocks.
     ///
     /// - Parameter lookup: returns the value of a setting; nil if it is not set.
+    /// - Throws: if a setting is invalid or conflicts with another, or a file cannot be read.
     public init(_ lookup: (String) -> String?) throws(TLSError) {
         func text(_ name: String) -> String? { lookup(name).flatMap { $0.isEmpty ? nil : $0 } }
         func list(_ name: String) -> [String] {
@@ -72,6 +73,8 @@ public struct TLSSettings: Equatable, Sendable {
     }
 
     /// The same settings, with only the revocation lists read anew.
+    ///
+    /// - Throws: if the file of the lists cannot be read.
     public func renewingRevocationLists() throws(TLSError) -> TLSSettings {
         var renewed = self
         renewed.revocationLists = try TLSSettings { name in revocationLists.first { $0.setting == name }?.path }
@@ -80,6 +83,8 @@ public struct TLSSettings: Equatable, Sendable {
     }
 
     /// Each key of the key store with its certificates, in the order of the store; empty without a key store.
+    ///
+    /// - Throws: if the store cannot be parsed, has no key, or lacks the certificate of a key.
     public func identities() throws(TLSError) -> [TLSIdentity] {
         let store = try KeyStore(keyStore, password: keyStorePassword, keyPassword: keyPassword)
         guard let setting = keyStore.first?.setting else { return [] }
@@ -93,6 +98,8 @@ public struct TLSSettings: Equatable, Sendable {
     }
 
     /// The certificates of the trust store; empty without one.
+    ///
+    /// - Throws: if the store cannot be parsed or has no certificate.
     public func authorities() throws(TLSError) -> [Certificate] {
         let certificates = try KeyStore(trustStore, password: trustStorePassword).certificates
         if let source = trustStore.first, certificates.isEmpty {

@@ -30,6 +30,7 @@ public final class TestBroker {
     ///     `log.dirs` is `directory`, and `group.initial.rebalance.delay.ms` is 0, so that the first member of a group
     ///     gets its partitions at once.
     ///   - directory: an existing data directory, which is kept; nil for a temporary one.
+    /// - Throws: if a setting is invalid, or the broker cannot start.
     public init(settings: [String: String] = [:], directory: String? = nil) throws {
         self.settings = settings
         reservedPort = try ReservedPort()
@@ -39,6 +40,8 @@ public final class TestBroker {
     }
 
     /// Starts again after `stop(keepingData:)`, on the same port.
+    ///
+    /// - Throws: if the broker cannot start.
     public func start() throws {
         precondition(server == nil, "the broker is running already")
         var all = ["group.initial.rebalance.delay.ms": "0"].merging(settings) { _, own in own }

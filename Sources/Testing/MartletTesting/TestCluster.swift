@@ -57,6 +57,8 @@ public final class TestCluster {
     public func kill(_ id: Int) { broker(id).kill() }
 
     /// Starts a broker again after `stop` or `kill`. After `kill` that takes some seconds, until the cluster has noticed.
+    ///
+    /// - Throws: if the broker cannot start.
     public func start(_ id: Int) throws {
         try broker(id).start()
         try waitForEachOther()

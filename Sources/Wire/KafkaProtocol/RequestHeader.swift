@@ -29,6 +29,7 @@ public struct RequestHeader: Sendable {
     }
 
     /// - Parameter headerVersion: what `ApiKey.requestHeaderVersion` says.
+    /// - Throws: if the bytes are truncated or malformed.
     public init(from cursor: inout ByteCursor, headerVersion: Int16) throws(DecodeError) {
         requestApiKey = try cursor.int16()
         requestApiVersion = try cursor.int16()
@@ -45,6 +46,7 @@ public struct RequestHeader: Sendable {
     }
 
     /// - Parameter headerVersion: what `ApiKey.requestHeaderVersion` says.
+    /// - Throws: if the client id is too long.
     public func encode(into writer: inout ByteWriter, headerVersion: Int16) throws(EncodeError) {
         writer.write(requestApiKey)
         writer.write(requestApiVersion)
@@ -63,6 +65,7 @@ public struct ResponseHeader: Sendable {
     public init(correlationId: Int32) { self.correlationId = correlationId }
 
     /// - Parameter headerVersion: what `ApiKey.responseHeaderVersion` says.
+    /// - Throws: if the bytes are truncated or malformed.
     public init(from cursor: inout ByteCursor, headerVersion: Int16) throws(DecodeError) {
         correlationId = try cursor.int32()
         if headerVersion >= 1 { try cursor.skipTaggedFields() }

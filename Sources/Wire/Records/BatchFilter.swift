@@ -42,7 +42,7 @@ public struct BatchFilter: ~Copyable {
 
     /// Keeps the records for which `isKept` answers true, asked once for each, in order.
     ///
-    /// Throws where the batch cannot be unpacked or its records are not what the format says.
+    /// - Throws: if the batch cannot be decompressed, or its records are malformed.
     public mutating func filter(
         _ batch: RecordBatchView, horizon: Horizon, isKept: (RecordView) -> Bool
     ) throws(CodecError) -> Outcome {
@@ -56,6 +56,8 @@ public struct BatchFilter: ~Copyable {
 
     /// Like the other `filter`, but asks about a group of records at a time: `choose` appends one response for each
     /// record to the empty array.
+    ///
+    /// - Throws: if the batch cannot be decompressed, or its records are malformed.
     public mutating func filter(
         _ batch: RecordBatchView, horizon: Horizon, choose: (_ group: [RecordView], _ answers: inout [Bool]) -> Void
     ) throws(CodecError) -> Outcome {
@@ -79,6 +81,8 @@ public struct BatchFilter: ~Copyable {
     }
 
     /// The batch that `filter` rebuilt last.
+    ///
+    /// - Throws: what `body` throws.
     public func withFiltered<Result, Failure: Error>(
         _ body: (UnsafeRawBufferPointer) throws(Failure) -> Result
     ) throws(Failure) -> Result {

@@ -21,7 +21,8 @@ public struct BatchRebuilder {
 
     /// The new batch, with the stamp of the facts applied.
     ///
-    /// Throws only for batches whose records were not read when they were verified.
+    /// - Throws: if the records cannot be decompressed or are malformed, which happens only if verification did not
+    ///   read them.
     public func rebuild(_ batch: RecordBatchView, _ facts: BatchFacts) throws(CodecError) -> Buffer {
         guard let source = batch.header.attributes.compression else { throw .corrupt }
         defer { scratch.trim() }

@@ -25,6 +25,8 @@ public struct BatchVerifier {
     /// another batch may follow it and are not to be stored.
     ///
     /// The field is not changed: the caller applies the stamp of the facts.
+    ///
+    /// - Throws: the reason why the batch is rejected.
     public func verify(_ field: UnsafeRawBufferPointer) throws(BatchRejection) -> BatchFacts {
         let bytes: UnsafeRawBufferPointer
         do {

@@ -44,7 +44,8 @@ public final class CodecScratch {
 
     /// Unpacks `bytes`. What it returns is valid until this scratch is used again, and is `bytes` itself for `none`.
     ///
-    /// Throws `tooLarge` as soon as packed bytes have come to more than `limit`; what is not packed is as large as it is.
+    /// - Throws: if the bytes are corrupt, and `tooLarge` as soon as the output exceeds `limit`. The limit does not
+    ///   apply to `none`.
     public func decompress(
         _ bytes: UnsafeRawBufferPointer, _ compression: Compression, limit: Int
     ) throws(CodecError) -> UnsafeRawBufferPointer {

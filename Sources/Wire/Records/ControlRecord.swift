@@ -16,7 +16,7 @@ public enum ControlRecordType: Int16, Sendable {
 
     /// The type that the key of a control record names; nil for one that is not known, which readers pass over.
     ///
-    /// Throws if the key is not that of a control record.
+    /// - Throws: if the key is not that of a control record.
     public init?(key: UnsafeRawBufferPointer?) throws(DecodeError) {
         guard let key else { throw .unexpectedNull }
         var cursor = ByteCursor(key)
@@ -46,6 +46,8 @@ public struct EndTransactionMarker: Equatable, Sendable {
     }
 
     /// Reads a record of a control batch; nil for other kinds. Values of later versions begin like the first.
+    ///
+    /// - Throws: if the key or the value is null or malformed.
     public init?(_ record: RecordView) throws(DecodeError) {
         switch try ControlRecordType(key: record.key) {
         case .abort: outcome = .abort

@@ -18,6 +18,8 @@ public struct FetchedBatches {
     }
 
     /// The next batch; nil after the last. After an error there is nothing to go on with.
+    ///
+    /// - Throws: if a batch is malformed or has a wrong checksum.
     public mutating func next() throws(FetchedBatchError) -> StorableBatch? {
         let header: RecordBatchHeader
         do {

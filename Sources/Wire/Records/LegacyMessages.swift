@@ -14,6 +14,7 @@ public enum LegacyMessages {
     /// end is left out.
     ///
     /// - Parameter limit: how many bytes a compressed set may unpack to.
+    /// - Throws: if an old message is corrupt.
     public static func upgrade(
         _ bytes: UnsafeRawBufferPointer, scratch: CodecScratch, limit: Int
     ) throws(DamagedLegacyMessage) -> Buffer? {

@@ -2,7 +2,9 @@
 public struct MutableRecordBatchView {
     public let bytes: UnsafeMutableRawBufferPointer
 
-    /// The batch at the start of `bytes`; throws as `RecordBatchView` does.
+    /// The batch at the start of `bytes`.
+    ///
+    /// - Throws: as `RecordBatchView` does.
     @inlinable
     public init(_ bytes: UnsafeMutableRawBufferPointer) throws(RecordBatchError) {
         let size = try RecordBatchView(UnsafeRawBufferPointer(bytes)).bytes.count

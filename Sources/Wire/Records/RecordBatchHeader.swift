@@ -45,7 +45,7 @@ public struct RecordBatchHeader: Equatable, Sendable {
 
     /// Reads the header at the start of `bytes`, which need not hold the records.
     ///
-    /// Throws `truncated` for fewer than 61 bytes, `unsupportedMagic` and `invalidLength`; nothing else is judged.
+    /// - Throws: `truncated` for fewer than 61 bytes, `unsupportedMagic` and `invalidLength`. Nothing else is checked.
     @inlinable
     public init(_ bytes: UnsafeRawBufferPointer) throws(RecordBatchError) {
         guard bytes.count >= RecordBatchHeader.size, let base = bytes.baseAddress else { throw .truncated }

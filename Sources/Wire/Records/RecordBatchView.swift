@@ -6,7 +6,7 @@ public struct RecordBatchView {
 
     /// The batch at the start of `bytes`; what follows it is left out.
     ///
-    /// Throws as the header does, and `truncated` where the batch is longer than `bytes`.
+    /// - Throws: if the header is invalid, and `truncated` if the batch is longer than `bytes`.
     @inlinable
     public init(_ bytes: UnsafeRawBufferPointer) throws(RecordBatchError) {
         header = try RecordBatchHeader(bytes)
@@ -47,7 +47,7 @@ public struct RecordBatches {
 
     /// The next whole batch, nil after the last.
     ///
-    /// Throws `unsupportedMagic` or `invalidLength`, after which there is nothing to go on with.
+    /// - Throws: `unsupportedMagic` or `invalidLength`. The iteration cannot continue then.
     @inlinable
     public mutating func next() throws(RecordBatchError) -> RecordBatchView? {
         do {

@@ -23,7 +23,7 @@ public struct RecordIterator {
 
     /// The next record, nil after the last.
     ///
-    /// Throws where a record is not what the format says, where records are missing, and where bytes follow the last.
+    /// - Throws: if a record is malformed or missing, or bytes follow the last.
     @inlinable
     public mutating func next() throws(DecodeError) -> RecordView? {
         guard left > 0 else {

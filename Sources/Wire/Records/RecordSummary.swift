@@ -13,7 +13,9 @@ public struct RecordSummary: Equatable, Sendable {
     public let hasConsecutiveOffsets: Bool
 
     /// Walks over `records`, which are as they are before compression, and checks the structure of each to its end.
-    /// Timestamps are `baseTimestamp` and a record's delta. Throws as `RecordIterator` does.
+    /// Timestamps are `baseTimestamp` and a record's delta.
+    ///
+    /// - Throws: if a record is malformed or missing, or bytes follow the last.
     @inlinable
     public init(
         of records: UnsafeRawBufferPointer, count: Int32, baseTimestamp: Int64

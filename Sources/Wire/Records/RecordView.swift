@@ -14,6 +14,8 @@ public struct RecordView {
     public let headers: RecordHeaders
 
     /// Reads the body of a record, which must fill `bytes`.
+    ///
+    /// - Throws: if the record is malformed or does not fill `bytes`.
     @inlinable
     public init(body bytes: UnsafeRawBufferPointer) throws(DecodeError) {
         var cursor = RecordCursor(bytes)

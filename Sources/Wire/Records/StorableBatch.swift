@@ -7,7 +7,9 @@ public struct StorableBatch {
 
     @inlinable public var header: RecordBatchHeader { current }
 
-    /// The batch that fills `bytes`. Throws as the header does, and `truncated` where the batch has another size.
+    /// The batch that fills `bytes`.
+    ///
+    /// - Throws: if the header is invalid, and `truncated` if the batch has another size than `bytes`.
     @inlinable
     public init(_ bytes: UnsafeMutableRawBufferPointer) throws(RecordBatchError) {
         current = try RecordBatchHeader(UnsafeRawBufferPointer(bytes))

@@ -14,6 +14,9 @@ public struct BearerRules: Equatable, Sendable {
     public init() {}
 
     /// Checks the signature and the claims of `token` at `nowMs`, in milliseconds since 1970. The caller limits its size.
+    ///
+    /// - Throws: if the token is malformed, is not signed by one of `keys`, is not valid at `nowMs`, or has the wrong
+    ///   issuer, audience or no user.
     public func identity(token: String, keys: JSONWebKeySet, nowMs: Int64) throws(SaslError) -> SaslIdentity {
         try identity(signedClaims: keys.claims(of: token), nowMs: nowMs)
     }

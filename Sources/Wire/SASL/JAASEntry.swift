@@ -4,6 +4,8 @@ public struct JAASEntry: Equatable, Sendable {
     public private(set) var options: [String: String] = [:]
 
     /// Reads exactly one entry. Errors do not quote the text.
+    ///
+    /// - Throws: if the text is malformed.
     public init(_ text: String) throws(SaslError) {
         var reader = JAASReader(rest: ArraySlice(text.utf8))
         guard let module = reader.value(), let flag = reader.value(),

@@ -20,6 +20,8 @@ public struct JSONWebKeySet: Equatable, Sendable {
     public init() {}
 
     /// Leaves out keys for encryption, shared secrets, RSA keys below 2,048 bits, and what is not understood.
+    ///
+    /// - Throws: if `text` is not a JSON Web Key Set.
     public init(_ text: [UInt8]) throws(SaslError) {
         guard text.count <= Self.maximumBytes, let entries = (try? JSON(text))?["keys"]?.elements else {
             throw SaslError("not a JSON Web Key Set")

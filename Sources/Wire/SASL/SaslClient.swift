@@ -9,6 +9,8 @@ public enum SaslCredentials: Equatable, Sendable, CustomStringConvertible {
     case bearer(token: String)
 
     /// Takes the options `username`, `password` and `tokenauth` of an entry, for PLAIN or SCRAM.
+    ///
+    /// - Throws: for OAUTHBEARER, and if the user name or the password is missing.
     public init(_ mechanism: SaslMechanism, _ entry: JAASEntry) throws(SaslError) {
         guard mechanism != .oauthBearer else { throw SaslError("OAUTHBEARER needs a token") }
         guard let user = entry.options["username"], let password = entry.options["password"] else {

@@ -121,6 +121,8 @@ public struct NamedCredential: Equatable, Sendable {
     }
 
     /// Reads entries that are separated by commas.
+    ///
+    /// - Throws: if an entry is malformed.
     public static func list(_ text: String) throws(SaslError) -> [NamedCredential] {
         try text.utf8.split(separator: .comma).enumerated().map { (index, entry) throws(SaslError) in
             if let named = NamedCredential(Array(entry.drop { $0 == UInt8(ascii: " ") })) { return named }

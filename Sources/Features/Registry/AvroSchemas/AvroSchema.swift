@@ -13,6 +13,7 @@ public struct AvroSchema: ParsedSchema {
     /// fields are not checked. See `validateAsNew()`.
     ///
     /// - Parameter dependencies: the schemas whose named types `text` may use, each after those that it needs.
+    /// - Throws: if `text` is not a valid schema.
     public init(_ text: String, dependencies: [SchemaDependency]) throws(SchemaError) {
         graph = try SchemaParser.parse(text, dependencies: dependencies)
         var writer = SchemaWriter(graph, normalizes: false)
@@ -24,6 +25,8 @@ public struct AvroSchema: ParsedSchema {
     /// Checks what Confluent's registry also demands of a schema that is registered without an id or tested for
     /// compatibility (`schema.validate.new.schemas`): namespaces and aliases are identifiers, and defaults fit. As in
     /// Java's Avro, an identifier may have letters of any script.
+    ///
+    /// - Throws: if one of these rules is violated.
     public func validateAsNew() throws(SchemaError) {
         var rules = NewSchemaRules(graph)
         try rules.check()
@@ -52,15 +55,18 @@ public struct AvroSchema: ParsedSchema {
 
     public func recordName(messageIndexes: [Int]) -> String? { graph[graph.root].naming?.name.description }
 
+    /// - Throws: if the payload is not a value of this schema.
     public func validate(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) {
         try validator.validate(payload)
     }
 
+    /// - Throws: if the payload is not a value of this schema.
     public func decode(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) -> JSON {
         var decoder = PayloadDecoder(graph, payload: payload)
         do { return try decoder.decode() } catch { throw error.located(in: graph) }
     }
 
+    /// - Throws: if the value does not fit this schema.
     public func encode(_ value: JSON, messageIndexes: [Int]) throws(PayloadError) -> [UInt8] {
         var encoder = PayloadEncoder(graph)
         do { return try encoder.encode(value) } catch { throw error.located(in: graph) }

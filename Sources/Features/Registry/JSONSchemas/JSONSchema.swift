@@ -31,11 +31,13 @@ public struct JSONSchema: ParsedSchema {
 
     public func recordName(messageIndexes: [Int]) -> String? { title }
 
+    /// - Throws: if the payload is not a value of this schema.
     public func validate(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) {
         var validator = Validator(graph: graph, instance: try Instance(payload))
         try validator.run()
     }
 
+    /// - Throws: if the payload is not a value of this schema.
     public func validate(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int], within steps: Int)
         throws(PayloadError) -> Bool
     {
@@ -45,10 +47,13 @@ public struct JSONSchema: ParsedSchema {
     }
 
     /// The payload's JSON. It is not validated, so that people can look at a record that breaks its schema.
+    ///
+    /// - Throws: if the payload is not JSON.
     public func decode(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) -> JSON {
         do { return try JSON(Array(payload)) } catch { throw PayloadError("the payload is not JSON: \(error)") }
     }
 
+    /// - Throws: if the value does not fit this schema.
     public func encode(_ value: JSON, messageIndexes: [Int]) throws(PayloadError) -> [UInt8] {
         let payload = value.serialized
         var validator = Validator(graph: graph, instance: try Instance(payload))

@@ -73,12 +73,15 @@ public struct ProtobufSchema: ParsedSchema {
         return found
     }
 
+    /// - Throws: if the payload is not a value of this schema.
     public func validate(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) {
         try model.validate(payload, as: position(at: messageIndexes))
     }
 
     /// The payload in the JSON mapping of proto3, with the field names of the schema. This runs libprotobuf in the
     /// caller's process, so it is not for brokers.
+    ///
+    /// - Throws: if the indexes name no message, or the payload cannot be converted.
     public func decode(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) -> JSON {
         let position = try convertiblePosition(at: messageIndexes)
         try model.validate(payload, as: position)
@@ -87,6 +90,8 @@ public struct ProtobufSchema: ParsedSchema {
     }
 
     /// The payload for a value in the JSON mapping of proto3. Like `decode`, this is not for brokers.
+    ///
+    /// - Throws: if the indexes name no message, or the value does not fit it.
     public func encode(_ value: JSON, messageIndexes: [Int]) throws(PayloadError) -> [UInt8] {
         try converter.payload(of: value.serialized, as: model.messages[convertiblePosition(at: messageIndexes)])
     }

@@ -43,9 +43,12 @@ public protocol ParsedSchema: Sendable {
 extension ParsedSchema {
     public var estimatedMemoryBytes: Int { 4_096 + 8 * canonicalText.utf8.count }
 
+    /// - Throws: never in this default implementation.
     public func validateAsNew() throws(SchemaError) {}
 
     /// For the kinds that take one pass over a payload.
+    ///
+    /// - Throws: if the payload is not a value of this schema.
     public func validate(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int], within steps: Int)
         throws(PayloadError) -> Bool
     {

@@ -1,11 +1,11 @@
-/// A simulated socket, as far as the poll knows it that waits for its events.
+/// A simulated socket, as its poll sees it.
 class PolledSocket {
     weak var poll: SimulatedPoll?
     private(set) var isOpen = true
     /// False from when its poll has found no events until the next `change`.
     var mayHaveEvents = true
 
-    /// Its events may be others than before.
+    /// Notes that its events may have changed.
     final func change() {
         mayHaveEvents = true
         poll?.hasNews = true
@@ -29,7 +29,7 @@ struct Arrivals {
         }
     }
 
-    /// Tells the sockets at which something has arrived.
+    /// Notifies the sockets at which something has arrived.
     mutating func pass(to now: MonotonicTime) {
         while let first = moments.first, first.due <= now {
             first.socket.change()

@@ -15,7 +15,7 @@ public struct NetworkFaults {
         cut.insert(Link(source: source.hostText, target: target.hostText))
     }
 
-    /// One machine is refused by the other's firewall, although the process that it asks for is there.
+    /// The target's firewall rejects connections from the source, although its process is listening.
     public mutating func refuse(from source: SocketAddress, to target: SocketAddress) {
         refusing.insert(Link(source: source.hostText, target: target.hostText))
     }

@@ -271,7 +271,7 @@ final class SimulatedNetwork {
     /// The time is `now` from here on.
     func pass(to now: MonotonicTime) { arrivals.pass(to: now) }
 
-    /// What a poll would say of the socket.
+    /// The epoll events of the socket.
     func events(_ descriptor: Int32) -> UInt32 { sockets[descriptor].map(events(of:)) ?? 0 }
 
     func events(of socket: Socket) -> UInt32 {
@@ -351,7 +351,7 @@ final class SimulatedNetwork {
                 bytes, now: now + faults.delay(from: end.local, to: end.peer), using: &generator)
             expectNext(at: other)
         } else if end.incoming.hasEnded {
-            // Nobody is there any more, which the next call is told.
+            // The peer is gone; the next call reports that.
             fail(end, EPIPE)
         }
         return .bytes(bytes.count)

@@ -16,7 +16,7 @@ final class SimulatedPoll {
     private let network: SimulatedNetwork
     private let waker: EventLoopWaker
     private var watches: [Watch] = []
-    /// Whether a socket may have other events than when they were last asked for.
+    /// Whether the events of a socket may have changed since the last poll.
     var hasNews = true {
         didSet { if hasNews { waker.activity?.raise() } }
     }
@@ -55,7 +55,7 @@ final class SimulatedPoll {
         return events
     }
 
-    /// Puts all events into the room, from a place on that the seed gives.
+    /// Writes all events to `buffer`, starting with one that the seed chooses.
     func take(into room: UnsafeMutablePointer<epoll_event>) -> Int {
         // As in the kernel, a descriptor that is closed is forgotten.
         watches.removeAll { !$0.isOpen }

@@ -4,7 +4,7 @@ import Synchronization
 /// A process of a `Simulation`.
 public final class SimulatedProcess {
     public let name: String
-    /// That of its machine; the port says nothing.
+    /// The address of its machine; the port is ignored.
     public let address: SocketAddress
     /// How far its wall clock is ahead of the simulation's.
     public var clockError = Interval.zero
@@ -99,7 +99,7 @@ final class SimulatedLoop: Stepper {
     private let poll: SimulatedPoll
     private var state: State
     private var isInStep = false
-    /// When it has something to do, as long as its poll has no news and nobody wakes it.
+    /// When it has work next, unless its poll gets events or it is woken.
     private var due = MonotonicTime.atOnce
 
     init(
@@ -117,7 +117,7 @@ final class SimulatedLoop: Stepper {
     }
 
     var nextStep: MonotonicTime {
-        // Its thread waits for others.
+        // Its thread is blocked.
         if isInStep || isHanging { return .distantFuture }
         if waker.isSignalled { return .atOnce }
         if poll.hasNews {

@@ -18,7 +18,7 @@ struct SimulatedStream {
     /// Bytes under way or not read.
     private(set) var pendingBytes = 0
     private(set) var hasEnded = false
-    /// What its reader and writer are told once; 0 for nothing.
+    /// The error that is reported once to its reader or writer; 0 for none.
     private(set) var error: Int32 = 0
 
     var hasBytes: Bool { position < arrived.count }

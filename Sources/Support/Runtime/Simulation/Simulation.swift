@@ -10,7 +10,7 @@ public final class Simulation {
     static let descriptorLimit = 4_096
     static let processorCount = 3
 
-    /// The clock that never goes back. It stands still within a step.
+    /// The monotonic clock. It does not advance within a step.
     public private(set) var now = Simulation.beginning
     private static let beginning = MonotonicTime(nanoseconds: 1_000_000_000_000)
     public var duration: Interval { now - Simulation.beginning }
@@ -23,9 +23,9 @@ public final class Simulation {
     private var generator: SeededGenerator
     private var processes: [SimulatedProcess] = []
     private var current: SimulatedProcess?
-    /// Whose step it is.
+    /// The loop or pool whose step is running.
     private var stepping: (any Stepper)?
-    /// Those that have something to do now.
+    /// The loops and pools that have work now.
     private var ready: [(process: SimulatedProcess, stepper: any Stepper)] = []
 
     public init(seed: UInt64) { generator = SeededGenerator(seed: seed) }

@@ -43,6 +43,7 @@ public struct FetchPartition: Equatable, Sendable, WireElement {
         self.partitionMaxBytes = partitionMaxBytes
     }
 
+    /// - Throws: if the bytes are truncated or malformed.
     @inlinable
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         index = try cursor.int32()

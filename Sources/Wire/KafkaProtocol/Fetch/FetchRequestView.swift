@@ -25,6 +25,7 @@ public struct FetchRequestView {
     /// - Parameters:
     ///   - body: the frame behind the request header.
     ///   - maximumElements: topics and partitions that it may have in all, and as many forgotten ones.
+    /// - Throws: if the version is not supported, or the body is malformed or has too many elements.
     @inlinable
     public init(
         _ body: UnsafeRawBufferPointer, version: Int16, maximumElements: Int = .max
@@ -85,6 +86,7 @@ public struct FetchRequestView {
         public let topicId: UUID
         public let partitions: WireSequence<FetchPartition>
 
+        /// - Throws: if the bytes are truncated or malformed.
         @inlinable
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 12
@@ -107,6 +109,7 @@ public struct FetchRequestView {
         public let topicId: UUID
         public let partitions: WireSequence<ForgottenPartition>
 
+        /// - Throws: if the bytes are truncated or malformed.
         @inlinable
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 12
@@ -124,6 +127,7 @@ public struct FetchRequestView {
     public struct ForgottenPartition: WireElement {
         public let index: Int32
 
+        /// - Throws: if the bytes are truncated or malformed.
         @inlinable
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             index = try cursor.int32()

@@ -12,6 +12,7 @@ public struct FetchRequestWriter {
 
     private var compact: Bool { version >= 12 }
 
+    /// - Throws: if the version is not supported, or a value cannot be encoded in it.
     public init(
         version: Int16, parameters: FetchParameters, topicCount: Int, into writer: inout ByteWriter
     ) throws(EncodeError) {
@@ -34,6 +35,7 @@ public struct FetchRequestWriter {
     /// - Parameters:
     ///   - name: used before version 13.
     ///   - topicId: used from version 13 on.
+    /// - Throws: if the name is too long, or a count does not fit 32 bits.
     public mutating func beginTopic(
         name: String, topicId: UUID, partitionCount: Int, into writer: inout ByteWriter
     ) throws(EncodeError) {
@@ -68,6 +70,7 @@ public struct FetchRequestWriter {
         writer.writeLength(count, compact: compact)
     }
 
+    /// - Throws: if a value cannot be encoded in this version.
     public mutating func forgottenTopic(
         name: String, topicId: UUID, partitions: [Int32], into writer: inout ByteWriter
     ) throws(EncodeError) {
@@ -78,6 +81,7 @@ public struct FetchRequestWriter {
         if compact { writer.writeUnsignedVarint(0) }
     }
 
+    /// - Throws: if a value cannot be encoded in this version.
     public func end(
         rackId: String = "", clusterId: String? = nil, into writer: inout ByteWriter
     ) throws(EncodeError) {

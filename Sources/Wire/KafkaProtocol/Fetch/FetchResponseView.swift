@@ -19,6 +19,7 @@ public struct FetchResponseView {
     /// Reads all of the response once.
     ///
     /// - Parameter body: the frame behind the response header.
+    /// - Throws: if the version is not supported, or the bytes are truncated or malformed.
     public init(_ body: UnsafeRawBufferPointer, version: Int16) throws(DecodeError) {
         guard FetchRequestView.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 12
@@ -44,6 +45,7 @@ public struct FetchResponseView {
         public let topicId: UUID
         public let partitions: WireSequence<Partition>
 
+        /// - Throws: if the bytes are truncated or malformed.
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 12
             (name, topicId) = try cursor.topic(version: version, compact: compact)
@@ -62,6 +64,7 @@ public struct FetchResponseView {
         /// The record batches where they lie in the frame, the last perhaps cut off; nil is null.
         public let records: UnsafeRawBufferPointer?
 
+        /// - Throws: if the bytes are truncated or malformed.
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 12
             var header = FetchResponsePartition(index: try cursor.int32())

@@ -102,6 +102,7 @@ public struct FetchResponseWriter {
     }
 
     /// - Parameter nodeEndpoints: where the leaders named in partitions can be reached, from version 16 on.
+    /// - Throws: if a string of an endpoint is too long.
     @inlinable
     public func end(nodeEndpoints: [NodeEndpoint] = [], into writer: inout ByteWriter) throws(EncodeError) {
         precondition(topicsLeft == 0, "fewer topics than announced")

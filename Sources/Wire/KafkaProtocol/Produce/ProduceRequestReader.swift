@@ -30,6 +30,7 @@ public struct ProduceRequestReader {
     /// - Parameters:
     ///   - body: the frame behind the request header.
     ///   - maximumElements: topics and partitions that it may have in all.
+    /// - Throws: if the version is not supported, or the bytes are truncated or malformed.
     @inlinable
     public init(
         _ body: UnsafeRawBufferPointer, version: Int16, maximumElements: Int = .max
@@ -52,6 +53,8 @@ public struct ProduceRequestReader {
     }
 
     /// Returns the next topic, or nil at the end of the request.
+    ///
+    /// - Throws: if the request is malformed or has too many elements.
     @inlinable
     public mutating func nextTopic() throws(DecodeError) -> Topic? {
         precondition(partitionsLeft == 0, "the partitions of a topic are read before the next topic")
@@ -70,6 +73,8 @@ public struct ProduceRequestReader {
     }
 
     /// Returns the next partition of the topic, or nil after the last one.
+    ///
+    /// - Throws: if the request is malformed or has too many elements.
     @inlinable
     public mutating func nextPartition() throws(DecodeError) -> Partition? {
         guard partitionsLeft > 0 else { return nil }

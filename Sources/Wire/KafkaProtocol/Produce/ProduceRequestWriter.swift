@@ -11,6 +11,7 @@ public struct ProduceRequestWriter {
 
     private var compact: Bool { version >= 9 }
 
+    /// - Throws: if the version is not supported, or the transactional id is too long.
     public init(
         version: Int16, transactionalId: String? = nil, acks: Int16, timeoutMs: Int32, topicCount: Int,
         into writer: inout ByteWriter
@@ -27,6 +28,7 @@ public struct ProduceRequestWriter {
     /// - Parameters:
     ///   - name: used before version 13.
     ///   - topicId: used from version 13 on.
+    /// - Throws: if the name is too long, or a count does not fit 32 bits.
     public mutating func beginTopic(
         name: String, topicId: UUID, partitionCount: Int, into writer: inout ByteWriter
     ) throws(EncodeError) {

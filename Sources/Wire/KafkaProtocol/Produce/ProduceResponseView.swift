@@ -15,6 +15,7 @@ public struct ProduceResponseView {
     /// Reads all of the response once.
     ///
     /// - Parameter body: the frame behind the response header.
+    /// - Throws: if the version is not supported, or the bytes are truncated or malformed.
     public init(_ body: UnsafeRawBufferPointer, version: Int16) throws(DecodeError) {
         guard ProduceRequestReader.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 9
@@ -38,6 +39,7 @@ public struct ProduceResponseView {
         public let topicId: UUID
         public let partitions: WireSequence<ProduceResponsePartition>
 
+        /// - Throws: if the bytes are truncated or malformed.
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 9
             (name, topicId) = try cursor.topic(version: version, compact: compact)
@@ -52,6 +54,7 @@ public struct ProduceResponseView {
 }
 
 extension ProduceResponsePartition: WireElement {
+    /// - Throws: if the bytes are truncated or malformed.
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         let compact = version >= 9
         self.init(index: try cursor.int32())

@@ -33,6 +33,7 @@ public struct ProduceResponseWriter {
         writer.writeLength(partitionCount, compact: compact)
     }
 
+    /// - Throws: if an error message is too long.
     @inlinable
     public mutating func partition(
         _ partition: ProduceResponsePartition, into writer: inout ByteWriter
@@ -109,6 +110,7 @@ public struct ProduceResponseWriter {
     }
 
     /// - Parameter nodeEndpoints: where the leaders named in partitions can be reached.
+    /// - Throws: if a string of an endpoint is too long.
     @inlinable
     public func end(
         throttleTimeMs: Int32 = 0, nodeEndpoints: [NodeEndpoint] = [], into writer: inout ByteWriter
