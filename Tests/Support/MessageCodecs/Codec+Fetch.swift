@@ -34,7 +34,8 @@ extension Codec {
         let view = try FetchResponseView(bytes, version: version)
         var writer = ByteWriter()
         var response = FetchResponseWriter(
-            version: version, errorCode: view.errorCode, sessionId: view.sessionId, topicCount: view.topics.count,
+            version: version, throttleTimeMs: view.throttleTimeMs, errorCode: view.errorCode, sessionId: view.sessionId,
+            topicCount: view.topics.count,
             into: &writer)
         for topic in view.topics {
             response.beginTopic(
@@ -45,7 +46,6 @@ extension Codec {
             response.endTopic(into: &writer)
         }
         try response.end(nodeEndpoints: view.nodeEndpoints, into: &writer)
-        response.setThrottleTime(view.throttleTimeMs, in: &writer)
         return Reencoded(bytes: writer.bytes, trailing: view.trailingByteCount)
     }
 }

@@ -8,7 +8,6 @@ import Bytes
 /// out.
 public struct FetchResponseWriter {
     @usableFromInline let version: Int16
-    @usableFromInline let throttlePosition: Int
     @usableFromInline var topicsLeft: Int
     @usableFromInline var partitionsLeft = 0
 
@@ -22,19 +21,12 @@ public struct FetchResponseWriter {
         precondition(version >= 4 && version <= 18, "a response has the version of a request that was read")
         self.version = version
         topicsLeft = topicCount
-        throttlePosition = writer.count
         writer.write(throttleTimeMs)
         if version >= 7 {
             writer.write(errorCode.rawValue)
             writer.write(sessionId)
         }
         writer.writeLength(topicCount, compact: version >= 12)
-    }
-
-    /// Changes the throttle time, which may only be known when the size of the response is.
-    @inlinable
-    public func setThrottleTime(_ throttleTimeMs: Int32, in writer: inout ByteWriter) {
-        writer.overwrite(throttleTimeMs, at: throttlePosition)
     }
 
     /// - Parameters:

@@ -81,7 +81,8 @@ struct FetchTests {
         partition.divergingEpoch = .init(epoch: 2, endOffset: 50)
         partition.snapshotId = .init(endOffset: 40, epoch: 1)
         var writer = ByteWriter()
-        var response = FetchResponseWriter(version: 18, errorCode: .none, sessionId: 8, topicCount: 1, into: &writer)
+        var response = FetchResponseWriter(
+            version: 18, throttleTimeMs: 33, errorCode: .none, sessionId: 8, topicCount: 1, into: &writer)
         response.beginTopic(
             name: UnsafeRawBufferPointer(start: nil, count: 0), topicId: id, partitionCount: 1, into: &writer)
         response.beginPartition(partition, recordsLength: 200, into: &writer)
@@ -89,7 +90,6 @@ struct FetchTests {
         response.endPartition(partition, into: &writer)
         response.endTopic(into: &writer)
         try response.end(into: &writer)
-        response.setThrottleTime(33, in: &writer)
         let records = [UInt8](repeating: 0x55, count: 200)
         let before = wire(
             int32(33), int16(0), int32(8), 2, idBytes, 2, int32(4), int16(0), int64(80), int64(79), int64(10), 2,
