@@ -10,9 +10,9 @@ public struct ByteWriter: ~Copyable {
     @inlinable public var count: Int { length }
 
     public init(capacity: Int = 256) {
-        let room = max(capacity, 16)
-        base = UnsafeMutableRawPointer.allocate(byteCount: room, alignment: 16)
-        self.capacity = room
+        let space = max(capacity, 16)
+        base = UnsafeMutableRawPointer.allocate(byteCount: space, alignment: 16)
+        self.capacity = space
         length = 0
     }
 

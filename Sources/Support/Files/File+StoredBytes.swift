@@ -12,16 +12,18 @@ extension File {
         at position: Int64, count: Int, _ body: (UnsafeRawBufferPointer) -> Result
     ) throws(FileError) -> Result {
         let (block, lead) = (Self.blockSize, Int(position % Int64(Self.blockSize)))
-        let room = UnsafeMutableRawBufferPointer.allocate(
+        let buffer = UnsafeMutableRawBufferPointer.allocate(
             byteCount: (lead + count + block - 1) / block * block, alignment: block)
-        defer { room.deallocate() }
+        defer { buffer.deallocate() }
         let start = position - Int64(lead)
-        let end = if let end = try readDirectly(into: room, at: start) { end } else { try read(into: room, at: start) }
-        return body(UnsafeRawBufferPointer(rebasing: room.prefix(end).dropFirst(lead).prefix(count)))
+        let end =
+            if let end = try readDirectly(into: buffer, at: start) { end } else { try read(into: buffer, at: start) }
+        return body(UnsafeRawBufferPointer(rebasing: buffer.prefix(end).dropFirst(lead).prefix(count)))
     }
 
     /// nil if the file system has no direct reads.
-    private func readDirectly(into room: UnsafeMutableRawBufferPointer, at position: Int64) throws(FileError) -> Int? {
+    private func readDirectly(into buffer: UnsafeMutableRawBufferPointer, at position: Int64) throws(FileError) -> Int?
+    {
         guard let descriptor else { return nil }
         do throws(FileError) {
             // By its descriptor, because the file may have another name by now, or none.
@@ -29,7 +31,7 @@ extension File {
                 open("/proc/self/fd/\(descriptor)", O_RDONLY | O_CLOEXEC | __O_DIRECT)
             }
             defer { close(direct) }
-            return try call("pread", path) { pread(direct, room.baseAddress, room.count, off_t(position)) }
+            return try call("pread", path) { pread(direct, buffer.baseAddress, buffer.count, off_t(position)) }
         } catch  where error.code == EINVAL || error.isMissing {
             return nil
         }

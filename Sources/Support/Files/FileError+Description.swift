@@ -19,8 +19,8 @@ extension FileError: CustomStringConvertible {
     ]
 
     private static func text(of code: Int32) -> String {
-        withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { room in
-            guard let start = room.baseAddress, strerror_r(code, start, room.count) == 0 else {
+        withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { buffer in
+            guard let start = buffer.baseAddress, strerror_r(code, start, buffer.count) == 0 else {
                 return "error \(code)"
             }
             return String(cString: start)

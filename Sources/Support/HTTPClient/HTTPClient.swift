@@ -115,7 +115,7 @@ public final class HTTPClient {
     }
 
     private func received(_ number: UInt64, _ bytes: UnsafeRawBufferPointer) -> Bool {
-        guard let exchange = exchanges[number], exchange.take(bytes) else { return false }
+        guard let exchange = exchanges[number], exchange.append(bytes) else { return false }
         if exchange.isStreamed { streaming.append(exchange) }
         return true
     }
@@ -138,7 +138,7 @@ public final class HTTPClient {
     }
 }
 
-/// Why a request has no complete answer.
+/// Why a request has no complete response.
 public struct HTTPClientError: Error, Sendable, Equatable, CustomStringConvertible {
     public let description: String
 

@@ -139,7 +139,7 @@ public final class HTTPExchange {
     }
 
     /// Returns false if the body is too large.
-    func take(_ bytes: UnsafeRawBufferPointer) -> Bool {
+    func append(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard bytes.count <= request.largestBody - received.count else { return false }
         received.append(contentsOf: bytes)
         return true
@@ -147,9 +147,9 @@ public final class HTTPExchange {
 
     func outcome(_ result: martlet_curl_result) -> Result<HTTPClientResponse, HTTPClientError> {
         if let error = result.error { return .failure(HTTPClientError(String(cString: error))) }
-        var answer = HTTPClientResponse(status: Int(result.status), body: received)
-        answer.redirect = result.redirect.map { String(cString: $0) }
-        return .success(answer)
+        var response = HTTPClientResponse(status: Int(result.status), body: received)
+        response.redirect = result.redirect.map { String(cString: $0) }
+        return .success(response)
     }
 
     func deliverPart() {

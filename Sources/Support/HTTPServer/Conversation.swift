@@ -48,7 +48,7 @@ final class Conversation {
                 return dispatch(request, to: route, connection)
             }
             return append(bytes, limit: route.maximumBodyBytes)
-        case .dispatched(let exchange): return sendAnswer(of: exchange, connection)
+        case .dispatched(let exchange): return sendResponse(of: exchange, connection)
         case .refused: return true
         }
     }
@@ -94,11 +94,11 @@ final class Conversation {
         state = .dispatched(exchange)
         core.isAtWork(connection, true)
         route.handler(request, HTTPResponder(exchange))
-        return sendAnswer(of: exchange, connection)
+        return sendResponse(of: exchange, connection)
     }
 
-    private func sendAnswer(of exchange: Exchange, _ connection: LibraryConnection) -> Bool {
-        guard var response = exchange.takeAnswer(orSuspend: connection) else { return true }
+    private func sendResponse(of exchange: Exchange, _ connection: LibraryConnection) -> Bool {
+        guard var response = exchange.popResponse(orSuspend: connection) else { return true }
         if case .bytes(let body) = response.body, body.count > 64 << 10 {
             if core.reserve(body.count) {
                 reservedBytes = body.count

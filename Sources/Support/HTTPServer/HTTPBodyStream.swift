@@ -75,26 +75,27 @@ public final class HTTPBodyStream: Sendable {
         let drained = state.withLock { (state) -> (@Sendable () -> Void)? in
             state.isClosed = true
             state.resume()
-            return state.takeWaiter()
+            return state.removeWaiter()
         }
         drained?()
     }
 
-    /// Copies the next bytes into `room`, and returns their number. If there are none, the connection is suspended
+    /// Copies the next bytes into `buffer`, and returns their number. If there are none, the connection is suspended
     /// until there are, or the end of the body is returned.
-    func read(into room: UnsafeMutableRawBufferPointer) -> Int {
+    func read(into buffer: UnsafeMutableRawBufferPointer) -> Int {
         let (count, drained) = state.withLock { (state) -> (Int, (@Sendable () -> Void)?) in
             guard state.count > 0 else { return (state.ending(), nil) }
-            let count = min(room.count, state.count)
+            let count = min(buffer.count, state.count)
             state.bytes.withUnsafeBytes { bytes in
-                room.copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes[state.position..<state.position + count]))
+                buffer.copyMemory(
+                    from: UnsafeRawBufferPointer(rebasing: bytes[state.position..<state.position + count]))
             }
             state.position += count
             if state.position == state.bytes.count {
                 state.bytes.removeAll(keepingCapacity: true)
                 state.position = 0
             }
-            return (count, state.count < capacity ? state.takeWaiter() : nil)
+            return (count, state.count < capacity ? state.removeWaiter() : nil)
         }
         drained?()
         return count
@@ -107,7 +108,7 @@ extension HTTPBodyStream.State {
         suspended = nil
     }
 
-    fileprivate mutating func takeWaiter() -> (@Sendable () -> Void)? {
+    fileprivate mutating func removeWaiter() -> (@Sendable () -> Void)? {
         defer { whenDrained = nil }
         return whenDrained
     }

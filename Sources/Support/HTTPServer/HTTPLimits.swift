@@ -10,7 +10,7 @@ public struct HTTPLimits: Sendable {
     public var spareConnections: Int { max(connections / 8, 2) }
     /// The approximate size of a request line and its headers, in bytes.
     public var headerBytes = 16 << 10
-    /// While answers that clients have not read yet hold more bytes than this, further ones above 64 KiB become status 503.
+    /// While responses that clients have not read yet hold more bytes than this, further ones above 64 KiB become status 503.
     public var unsentBytes = 64 << 20
     /// While the bodies of requests hold more bytes than this, a connection is closed when its body grows above 64 KiB.
     public var bodyBytes = 64 << 20

@@ -8,21 +8,21 @@ public final class HTTPResponder: Sendable {
 
     init(_ exchange: Exchange) { self.exchange = exchange }
 
-    deinit { exchange.answer(.text("No response was given.\n", status: .internalServerError)) }
+    deinit { exchange.respond(.text("No response was given.\n", status: .internalServerError)) }
 
-    /// Answers the request. Returns false if the response comes too late, because there was another one or the server
+    /// Responds to the request. Returns false if the response comes too late, because there was another one or the server
     /// stops.
     @discardableResult
-    public func respond(_ response: HTTPResponse) -> Bool { exchange.answer(response) }
+    public func respond(_ response: HTTPResponse) -> Bool { exchange.respond(response) }
 }
 
 /// A request that was given to a handler: *awaited* until the handler has returned → *suspended* until there is an
-/// answer → *answered* until the server's thread sends the response → *sent* → *ended*.
+/// `respond` → *responded* until the server's thread sends the response → *sent* → *ended*.
 final class Exchange: Sendable {
     private enum State {
         case awaited
         case suspended(LibraryConnection)
-        case answered(HTTPResponse)
+        case responded(HTTPResponse)
         case sent(HTTPResponse.Body)
         case ended
     }
@@ -30,14 +30,14 @@ final class Exchange: Sendable {
     private let state = Mutex(State.awaited)
 
     @discardableResult
-    func answer(_ response: HTTPResponse) -> Bool {
+    func respond(_ response: HTTPResponse) -> Bool {
         let isTaken = state.withLock { (state) -> Bool in
             switch state {
-            case .awaited: state = .answered(response)
+            case .awaited: state = .responded(response)
             case .suspended(let connection):
-                state = .answered(response)
+                state = .responded(response)
                 connection.resume()
-            case .answered, .sent, .ended: return false
+            case .responded, .sent, .ended: return false
             }
             return true
         }
@@ -46,10 +46,10 @@ final class Exchange: Sendable {
     }
 
     /// Returns the response. If there is none yet, returns nil and suspends the connection until there is one.
-    func takeAnswer(orSuspend connection: LibraryConnection) -> HTTPResponse? {
+    func popResponse(orSuspend connection: LibraryConnection) -> HTTPResponse? {
         state.withLock { state in
             switch state {
-            case .answered(let response):
+            case .responded(let response):
                 // Only a stream is needed again; the library has a copy of bytes.
                 if case .stream = response.body { state = .sent(response.body) } else { state = .sent(.bytes([])) }
                 return response
@@ -66,7 +66,7 @@ final class Exchange: Sendable {
     /// Ends the exchange because the server stops: a waiting request is answered with status 503, and a stream is cut
     /// off.
     func cancel() {
-        answer(.text("The server is stopping.\n", status: .serviceUnavailable))
+        respond(.text("The server is stopping.\n", status: .serviceUnavailable))
         let body = state.withLock { (state) -> HTTPResponse.Body? in
             if case .sent(let body) = state { body } else { nil }
         }
@@ -79,7 +79,7 @@ final class Exchange: Sendable {
             defer { state = .ended }
             switch state {
             case .sent(let body): return body
-            case .answered(let response): return response.body
+            case .responded(let response): return response.body
             case .awaited, .suspended, .ended: return nil
             }
         }

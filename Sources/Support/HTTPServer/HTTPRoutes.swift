@@ -1,6 +1,6 @@
 /// The handlers of the server, by method and path.
 public struct HTTPRoutes: Sendable {
-    /// Answers a request, at once or later, from any thread. The handler itself runs on the server's thread, so it must
+    /// Responds to a request, at once or later, from any thread. The handler itself runs on the server's thread, so it must
     /// not block.
     public typealias Handler = @Sendable (HTTPRequest, HTTPResponder) -> Void
 

@@ -6,7 +6,7 @@ import Synchronization
 /// An HTTP server, with a thread for each address on which it listens.
 ///
 /// Handlers run on these threads and must not block. A handler that needs something from another thread sends a
-/// message, keeps the responder, and answers when the reply arrives.
+/// message, keeps the responder, and responds when the reply arrives.
 public final class HTTPServer: Sendable {
     /// The addresses on which the server listens, one for each given host, with the actual ports.
     public let endpoints: [HostPort]

@@ -69,7 +69,7 @@ final class ServerCore: Sendable {
     func admits() -> Bool {
         let (isAdmitted, victim) = state.withLock { (state) -> (Bool, Int32?) in
             guard state.connections.count >= limits.connections else { return (true, nil) }
-            guard let victim = state.connections.takeIdlest() else {
+            guard let victim = state.connections.removeIdlest() else {
                 state.statistics.refusedConnections += 1
                 return (false, nil)
             }
@@ -171,7 +171,7 @@ struct ConnectionTable {
 
     /// Removes the connection that has been without a request for longest, and returns its socket. Returns nil if all
     /// connections have a request.
-    mutating func takeIdlest() -> Int32? {
+    mutating func removeIdlest() -> Int32? {
         let resting = entries.filter { $0.value.restingSince != nil }
         guard let victim = resting.min(by: { ($0.value.restingSince ?? 0) < ($1.value.restingSince ?? 0) }) else {
             return nil

@@ -162,7 +162,7 @@ struct TrieNode<Key: Hashable & Sendable, Value: Sendable>: Sendable {
             slots.insert(.entry(entry), at: index)
             return true
         }
-        var child = takeChild(at: index, for: entry, shift: shift + TrieNode.bits)
+        var child = detachChild(at: index, for: entry, shift: shift + TrieNode.bits)
         let isNew = child?.set(entry, shift: shift + TrieNode.bits) ?? false
         if let child { slots[index] = .node(child) }
         return isNew
@@ -171,7 +171,7 @@ struct TrieNode<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     /// Puts the entry into a slot, and returns what was there as a node; nil if that was an entry with the same key. A child
     /// that no other version shares has one owner then, and changes in place.
     @inlinable
-    mutating func takeChild(at index: Int, for entry: TrieEntry<Key, Value>, shift: UInt) -> TrieNode? {
+    mutating func detachChild(at index: Int, for entry: TrieEntry<Key, Value>, shift: UInt) -> TrieNode? {
         switch exchange(&slots[index], with: .entry(entry)) {
         case .node(let child): return child
         case .entry(let old):

@@ -26,7 +26,7 @@ public final class FileDescriptorSink: LogSink {
         line.withUnsafeBytes { bytes in
             var rest = bytes[...]
             while !rest.isEmpty {
-                guard hasRoom else { return false }
+                guard isWritable else { return false }
                 let written = Glibc.write(descriptor, UnsafeRawBufferPointer(rebasing: rest).baseAddress, rest.count)
                 if written >= 0 {
                     rest = rest.dropFirst(written)
@@ -39,7 +39,7 @@ public final class FileDescriptorSink: LogSink {
     }
 
     /// If `poll` reports that a pipe is writable, it takes at least 4 KiB without blocking.
-    private var hasRoom: Bool {
+    private var isWritable: Bool {
         var wanted = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
         return poll(&wanted, 1, 0) == 1 && wanted.revents & Int16(POLLOUT) != 0
     }

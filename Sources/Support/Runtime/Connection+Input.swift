@@ -119,15 +119,15 @@ extension Connection {
             if transport.hasBufferedInput { continueInTheNextTick() }
             return
         }
-        let room = eventLoop.scratch.free
-        guard let base = room.baseAddress else { return }
+        let destination = eventLoop.scratch.free
+        guard let base = destination.baseAddress else { return }
         let prefixCount = input.prefixCount
         withUnsafeBytes(of: input.prefix) { base.copyMemory(from: $0.baseAddress.unsafelyUnwrapped, byteCount: 3) }
         eventLoop.pieces[0] = iovec(
-            iov_base: base + prefixCount, iov_len: min(room.count - prefixCount, allowance))
+            iov_base: base + prefixCount, iov_len: min(destination.count - prefixCount, allowance))
         guard let count = moved(transport.read(descriptor, eventLoop.pieces, 1)) else { return }
         input.prefixCount = 0
-        eventLoop.scratch.take(prefixCount + count)
+        eventLoop.scratch.reserve(prefixCount + count)
         deliverScratch(base, prefixCount + count)
     }
 
@@ -135,8 +135,8 @@ extension Connection {
     private func readIntoFrame(andScratch allowance: Int) {
         if let full = input.frame, input.frameFilled == full.capacity { growFrame(full) }
         guard let buffer = input.frame else { return }
-        let frameRoom = min(buffer.capacity, input.frameSize) - input.frameFilled
-        eventLoop.pieces[0] = iovec(iov_base: buffer.base + input.frameFilled, iov_len: frameRoom)
+        let frameSpace = min(buffer.capacity, input.frameSize) - input.frameFilled
+        eventLoop.pieces[0] = iovec(iov_base: buffer.base + input.frameFilled, iov_len: frameSpace)
         var pieceCount: Int32 = 1
         let free = eventLoop.scratch.free
         if buffer.capacity >= input.frameSize, allowance > 0, !eventLoop.scratch.isUsedUp {
@@ -144,9 +144,9 @@ extension Connection {
             pieceCount = 2
         }
         guard let count = moved(transport.read(descriptor, eventLoop.pieces, pieceCount)) else { return }
-        input.frameFilled += min(count, frameRoom)
-        let rest = count - min(count, frameRoom)
-        if rest > 0 { eventLoop.scratch.take(rest) }
+        input.frameFilled += min(count, frameSpace)
+        let rest = count - min(count, frameSpace)
+        if rest > 0 { eventLoop.scratch.reserve(rest) }
         if input.frameFilled == input.frameSize {
             completeFrame(buffer, followedBy: free.baseAddress, rest)
         }
@@ -299,20 +299,20 @@ extension Connection {
         guard state == .open else { return }
         markDirty()
         if !stops.isEmpty {
-            let buffer = eventLoop.inputBuffers.take(count)
+            let buffer = eventLoop.inputBuffers.acquire(count)
             buffer.base.copyMemory(from: start, byteCount: count)
             input.backlog = buffer
             input.backlogOffset = 0
             input.backlogEnd = count
         } else if count < 4 {
-            withUnsafeMutableBytes(of: &input.prefix) { room in
-                room.copyMemory(from: UnsafeRawBufferPointer(start: start, count: count))
+            withUnsafeMutableBytes(of: &input.prefix) { destination in
+                destination.copyMemory(from: UnsafeRawBufferPointer(start: start, count: count))
             }
             input.prefixCount = count
             openFrameWindow()
         } else {
             input.frameSize = 4 + Int(Int32(bigEndian: start.loadUnaligned(as: Int32.self)))
-            let buffer = eventLoop.inputBuffers.take(frameCapacity(filled: count))
+            let buffer = eventLoop.inputBuffers.acquire(frameCapacity(filled: count))
             buffer.base.copyMemory(from: start, byteCount: count)
             input.frame = buffer
             input.frameFilled = count
@@ -331,7 +331,7 @@ extension Connection {
             input.backlog = buffer
             return
         }
-        let joined = eventLoop.inputBuffers.take(size + restCount)
+        let joined = eventLoop.inputBuffers.acquire(size + restCount)
         joined.base.copyMemory(from: buffer.base, byteCount: size)
         (joined.base + size).copyMemory(from: rest, byteCount: restCount)
         input.backlog = joined

@@ -55,9 +55,9 @@ extension Connection {
         }
         Socket.endOutput(descriptor)
         if !input.hasEnded {
-            withUnsafeTemporaryAllocation(byteCount: 4_096, alignment: 16) { room in
+            withUnsafeTemporaryAllocation(byteCount: 4_096, alignment: 16) { destination in
                 var reads = 0
-                while reads < 16, transport.discardInput(descriptor, room) { reads += 1 }
+                while reads < 16, transport.discardInput(descriptor, destination) { reads += 1 }
             }
         }
         shut(closeReason)

@@ -43,7 +43,7 @@ extension Connection {
     func outputBuffer() -> OutputBuffer {
         guard isOpen else { return eventLoop.discardedOutput() }
         if let buffer = output.buffer { return buffer }
-        let buffer = eventLoop.takeOutputBuffer()
+        let buffer = eventLoop.acquireOutputBuffer()
         output.buffer = buffer
         return buffer
     }

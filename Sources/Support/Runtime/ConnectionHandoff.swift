@@ -11,10 +11,10 @@ public final class ConnectionHandoff: Sendable {
     }
 
     deinit {
-        if let descriptor = take() { Socket.close(descriptor) }
+        if let descriptor = claim() { Socket.close(descriptor) }
     }
 
-    fileprivate func take() -> Int32? {
+    fileprivate func claim() -> Int32? {
         descriptor.withLock { (descriptor) -> Int32? in
             defer { descriptor = nil }
             return descriptor
@@ -31,7 +31,7 @@ extension EventLoop {
         _ handoff: ConnectionHandoff, options: ConnectionOptions = ConnectionOptions(),
         accept: (Connection) -> (any ConnectionHandler)?
     ) throws(SystemError) {
-        guard let descriptor = handoff.take() else { return }
+        guard let descriptor = handoff.claim() else { return }
         do throws(SystemError) {
             admit(try open(descriptor, peer: handoff.peer, options: options), accept)
         } catch {

@@ -44,7 +44,7 @@ struct DeadlineWheel {
 
     /// Sets a deadline; one that has passed already is due at the next millisecond.
     mutating func schedule(at due: Int64, _ action: @escaping Action) -> DeadlineToken {
-        let index = takeEntry()
+        let index = allocateEntry()
         entries[Int(index)].due = max(due, elapsed + 1)
         entries[Int(index)].action = action
         link(index)
@@ -156,7 +156,7 @@ struct DeadlineWheel {
 
     // MARK: - Entries
 
-    private mutating func takeEntry() -> Int32 {
+    private mutating func allocateEntry() -> Int32 {
         guard freeEntry >= 0 else {
             entries.append(Entry())
             return Int32(entries.count - 1)

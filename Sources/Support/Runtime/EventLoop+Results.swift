@@ -23,14 +23,14 @@ extension EventLoop {
 
     /// Returns a callback that another thread may call once with a result. `then` gets the result on this event loop,
     /// in the input phase of a tick. If the event loop has ended by then, the result is dropped.
-    public func expect<Answer: Sendable>(_ then: @escaping (Answer) -> Void) -> @Sendable (Answer) -> Void {
-        let result = JobResult<Answer>()
+    public func expect<Value: Sendable>(_ then: @escaping (Value) -> Void) -> @Sendable (Value) -> Void {
+        let result = JobResult<Value>()
         let token = nextJob
         let answers = jobCompletions
         nextJob += 1
-        waitingJobs[token] = { if let answer = result.take() { then(answer) } }
-        return { answer in
-            result.put(answer)
+        waitingJobs[token] = { if let value = result.take() { then(value) } }
+        return { value in
+            result.put(value)
             answers.post(token)
         }
     }

@@ -236,7 +236,7 @@ public final class EventLoop {
     }
 
     private func wake() {
-        let bits = waker.take()
+        let bits = waker.drain()
         if bits & EventLoopWaker.stopBit != 0 { isStopping = true }
         // By index, because handling a message may add a mailbox.
         var index = 0
@@ -279,7 +279,7 @@ public final class EventLoop {
         scratch.reset()
         if discarded?.isSmall == false { discarded = nil }
         guard !retired.isEmpty else { return }
-        for buffer in retired { inputBuffers.give(buffer) }
+        for buffer in retired { inputBuffers.recycle(buffer) }
         retired.clear()
         // Kept buffers are not charged to the budget, and every event loop has some.
         if memory.isHalfUsed { inputBuffers.removeAll() }
@@ -332,7 +332,7 @@ public final class EventLoop {
     /// Frees the output buffers that are kept for reuse.
     public func releaseOutputBuffers() { outputBuffers = [] }
 
-    func takeOutputBuffer() -> OutputBuffer { outputBuffers.popLast() ?? OutputBuffer() }
+    func acquireOutputBuffer() -> OutputBuffer { outputBuffers.popLast() ?? OutputBuffer() }
 
     func giveOutputBuffer(_ buffer: OutputBuffer) {
         if buffer.isSmall, outputBuffers.count < 64 { outputBuffers.append(buffer) }

@@ -41,7 +41,7 @@ final class EventLoopWaker: Sendable {
 
     /// Returns and clears the bits. The eventfd is read first, so a bit that is set afterwards is either returned or
     /// writes the eventfd again.
-    func take() -> UInt64 {
+    func drain() -> UInt64 {
         if descriptor >= 0 {
             var count: UInt64 = 0
             _ = read(descriptor, &count, 8)

@@ -27,12 +27,12 @@ struct EventPoll {
     init(_ simulated: SimulatedPoll) { self.init(-1, simulated) }
 
     private init(_ descriptor: Int32, _ simulated: SimulatedPoll?) {
-        guard let room = martlet_epoll_events(EventPoll.capacity) else {
+        guard let buffer = martlet_epoll_events(EventPoll.capacity) else {
             preconditionFailure("no memory for the events of a poll")
         }
         self.descriptor = descriptor
         self.simulated = simulated
-        events = room
+        events = buffer
     }
 
     func close() {
@@ -60,7 +60,7 @@ struct EventPoll {
 
     /// Waits for events, at most `milliseconds` (-1: without limit); their number. In a simulation nothing waits here.
     func wait(milliseconds: Int32) -> Int {
-        if let simulated { return simulated.take(into: events) }
+        if let simulated { return simulated.collect(into: events) }
         let count = epoll_wait(descriptor, events, EventPoll.capacity, milliseconds)
         precondition(count >= 0 || errno == EINTR, "epoll_wait failed")
         return max(0, Int(count))

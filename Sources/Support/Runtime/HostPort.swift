@@ -76,8 +76,8 @@ extension SocketAddress {
         guard let address = entry.ai_addr else { return nil }
         var storage = sockaddr_storage()
         let count = min(Int(entry.ai_addrlen), MemoryLayout<sockaddr_storage>.size)
-        withUnsafeMutableBytes(of: &storage) { room in
-            room.copyMemory(from: UnsafeRawBufferPointer(start: address, count: count))
+        withUnsafeMutableBytes(of: &storage) { buffer in
+            buffer.copyMemory(from: UnsafeRawBufferPointer(start: address, count: count))
         }
         self.init(storage)
     }

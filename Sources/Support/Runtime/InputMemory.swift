@@ -29,16 +29,16 @@ struct InputBufferPool {
     init(keeping limit: Int) { keptLimit = limit }
 
     /// A buffer of at least `capacity` bytes, and not much more than that.
-    mutating func take(_ capacity: Int) -> InputBuffer {
+    mutating func acquire(_ capacity: Int) -> InputBuffer {
         guard capacity >= InputBufferPool.smallestMapped else { return InputBufferPool.allocate(capacity) }
-        return takeKept(capacity) ?? InputBufferPool.map(capacity)
+        return removeKept(capacity) ?? InputBufferPool.map(capacity)
     }
 
     /// A buffer of at least `capacity` bytes that begins with the first `filled` ones of `buffer`, which it replaces.
     mutating func grow(_ buffer: InputBuffer, filled: Int, to capacity: Int) -> InputBuffer {
         let larger: InputBuffer
         if buffer.isMapped {
-            if let kept = takeKept(capacity) {
+            if let kept = removeKept(capacity) {
                 larger = kept
             } else if let resized = InputBufferPool.resize(buffer, to: capacity) {
                 return resized
@@ -46,14 +46,14 @@ struct InputBufferPool {
                 larger = InputBufferPool.map(capacity)
             }
         } else {
-            larger = take(capacity)
+            larger = acquire(capacity)
         }
         larger.base.copyMemory(from: buffer.base, byteCount: filled)
-        give(buffer)
+        recycle(buffer)
         return larger
     }
 
-    mutating func give(_ buffer: InputBuffer) {
+    mutating func recycle(_ buffer: InputBuffer) {
         if buffer.isMapped, buffer.capacity <= InputBufferPool.largestKept, kept.count < InputBufferPool.mostKept,
             keptBytes + buffer.capacity <= keptLimit
         {
@@ -82,7 +82,7 @@ struct InputBufferPool {
         (keptBytes, fewestKeptBytes) = (0, 0)
     }
 
-    private mutating func takeKept(_ capacity: Int) -> InputBuffer? {
+    private mutating func removeKept(_ capacity: Int) -> InputBuffer? {
         // The one that was given back last is the likeliest to be in the processor's cache.
         let index = kept.lastIndex { $0.capacity >= capacity && $0.capacity / 2 <= capacity }
         guard let index else { return nil }
@@ -146,7 +146,7 @@ struct Scratch {
     var isUsedUp: Bool { capacity - used < Scratch.smallestRead }
 
     /// Reserves the first `count` free bytes until the tick ends.
-    mutating func take(_ count: Int) { used += count }
+    mutating func reserve(_ count: Int) { used += count }
 
     /// Ends the tick: all memory is free again.
     mutating func reset() { used = 0 }

@@ -11,7 +11,7 @@ public final class JointOutcome: Sendable {
     private let then: @Sendable (Bool) -> Void
 
     /// - Parameters:
-    ///   - count: how many answers there will be, at least one.
+    ///   - count: how many reports there will be, at least one.
     ///   - then: gets whether all of them are true.
     public init(of count: Int, then: @escaping @Sendable (Bool) -> Void) {
         precondition(count > 0, "without a response nothing goes on")

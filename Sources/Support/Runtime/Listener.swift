@@ -48,7 +48,7 @@ public final class Listener {
         for _ in 0..<Listener.burst where isOpen && pauseTimer == nil {
             let (accepted, peer) = Socket.accept(descriptor)
             if accepted >= 0 {
-                take(accepted, peer)
+                handle(accepted, peer)
                 continue
             }
             switch errno {
@@ -62,7 +62,7 @@ public final class Listener {
         }
     }
 
-    private func take(_ accepted: Int32, _ peer: SocketAddress?) {
+    private func handle(_ accepted: Int32, _ peer: SocketAddress?) {
         if isExhausted {
             isExhausted = false
             eventLoop.onEvent?(.acceptingResumed(localAddress))

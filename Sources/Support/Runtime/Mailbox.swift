@@ -40,7 +40,7 @@ final class MailboxQueue<Message: Sendable>: Sendable {
     func wake() { waker.signal(bit) }
 
     /// Swaps the waiting messages with the empty array `batch`.
-    func take(into batch: inout [Message]) {
+    func drain(into batch: inout [Message]) {
         state.withLock { swap(&$0.messages, &batch) }
     }
 
@@ -108,7 +108,7 @@ extension EventLoop {
         }
         let drain = {
             guard batch.isEmpty || deliver() else { return }
-            queue.take(into: &batch)
+            queue.drain(into: &batch)
             _ = deliver()
         }
         mailboxes.append(MailboxReceiver(bit: queue.bit, drain: drain, close: { queue.close() }))

@@ -73,9 +73,9 @@ public struct Peers<Part> {
 
     /// Runs `question` on a shard, and `then` here with its reply, at once or later. For this shard it is a direct
     /// call.
-    public func ask<Answer: Sendable>(
-        _ shard: ShardIndex, _ question: @escaping @Sendable (Part, @escaping (Answer) -> Void) -> Void,
-        then: @escaping (Answer) -> Void
+    public func ask<Value: Sendable>(
+        _ shard: ShardIndex, _ question: @escaping @Sendable (Part, @escaping (Value) -> Void) -> Void,
+        then: @escaping (Value) -> Void
     ) {
         if shard == index { return question(own(), then) }
         let answered = loop.expect(then)
@@ -84,10 +84,10 @@ public struct Peers<Part> {
 
     /// Runs the question on every shard, this one included, and continues here with the replies in the order of the
     /// shards.
-    public func askAll<Answer: Sendable>(
-        _ question: @escaping @Sendable (Part) -> Answer, then: @escaping ([Answer]) -> Void
+    public func askAll<Value: Sendable>(
+        _ question: @escaping @Sendable (Part) -> Value, then: @escaping ([Value]) -> Void
     ) {
-        let gathered = ResultCollector<Answer>(count: count(), then: then)
+        let gathered = ResultCollector<Value>(count: count(), then: then)
         for shard in 0..<count() {
             ask(ShardIndex(shard), { part, reply in reply(question(part)) }, then: { gathered.put($0, at: shard) })
         }
@@ -95,21 +95,21 @@ public struct Peers<Part> {
 }
 
 /// Collects results that arrive one by one, in the order in which they were requested.
-public final class ResultCollector<Answer> {
-    private var answers: [Answer?]
+public final class ResultCollector<Value> {
+    private var values: [Value?]
     private var outstanding: Int
-    private let then: ([Answer]) -> Void
+    private let then: ([Value]) -> Void
 
-    public init(count: Int, then: @escaping ([Answer]) -> Void) {
-        answers = Array(repeating: nil, count: count)
+    public init(count: Int, then: @escaping ([Value]) -> Void) {
+        values = Array(repeating: nil, count: count)
         outstanding = count
         self.then = then
         if count == 0 { then([]) }
     }
 
-    public func put(_ answer: Answer, at place: Int) {
-        answers[place] = answer
+    public func put(_ value: Value, at place: Int) {
+        values[place] = value
         outstanding -= 1
-        if outstanding == 0 { then(answers.compactMap { $0 }) }
+        if outstanding == 0 { then(values.compactMap { $0 }) }
     }
 }

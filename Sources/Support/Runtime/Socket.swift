@@ -72,7 +72,7 @@ enum Socket {
 
     /// The error that waits on the socket, 0 if none does.
     static func pendingError(_ descriptor: Int32) -> Int32 {
-        if let simulation = Simulation.onThisThread { return simulation.network.takeError(descriptor) }
+        if let simulation = Simulation.onThisThread { return simulation.network.popError(descriptor) }
         var code: Int32 = 0
         var length = socklen_t(MemoryLayout<Int32>.size)
         getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &code, &length)

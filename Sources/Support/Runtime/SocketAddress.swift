@@ -60,15 +60,15 @@ public struct SocketAddress: Hashable, Sendable {
 
     /// The numeric address without the port.
     public var hostText: String {
-        withUnsafeTemporaryAllocation(of: CChar.self, capacity: Int(INET6_ADDRSTRLEN)) { room in
+        withUnsafeTemporaryAllocation(of: CChar.self, capacity: Int(INET6_ADDRSTRLEN)) { buffer in
             var text: UnsafePointer<CChar>?
             switch host {
             case .v4(let address):
                 var raw = in_addr(s_addr: address.bigEndian)
-                text = inet_ntop(AF_INET, &raw, room.baseAddress, socklen_t(room.count))
+                text = inet_ntop(AF_INET, &raw, buffer.baseAddress, socklen_t(buffer.count))
             case .v6(let high, let low, _):
                 var raw = SocketAddress.address(high: high, low: low)
-                text = inet_ntop(AF_INET6, &raw, room.baseAddress, socklen_t(room.count))
+                text = inet_ntop(AF_INET6, &raw, buffer.baseAddress, socklen_t(buffer.count))
             }
             return text.map { String(cString: $0) } ?? "?"
         }

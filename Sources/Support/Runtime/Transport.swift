@@ -106,9 +106,9 @@ enum Transport {
     }
 
     /// Reads and discards input. Returns false if there is none.
-    func discardInput(_ descriptor: Int32, _ room: UnsafeMutableRawBufferPointer) -> Bool {
-        guard case .simulated = self else { return recv(descriptor, room.baseAddress, room.count, 0) > 0 }
-        var piece = iovec(iov_base: room.baseAddress, iov_len: room.count)
+    func discardInput(_ descriptor: Int32, _ destination: UnsafeMutableRawBufferPointer) -> Bool {
+        guard case .simulated = self else { return recv(descriptor, destination.baseAddress, destination.count, 0) > 0 }
+        var piece = iovec(iov_base: destination.baseAddress, iov_len: destination.count)
         if case .bytes = network.read(descriptor, &piece, 1) { return true }
         return false
     }

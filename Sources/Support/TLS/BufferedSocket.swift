@@ -51,7 +51,7 @@ final class BufferedSocket {
         return max(result, 0)
     }
 
-    private func read(into room: UnsafeMutableRawBufferPointer) -> Int {
+    private func read(into destination: UnsafeMutableRawBufferPointer) -> Int {
         if received.isEmpty, receivesLeft > 0 {
             received = Array(unsafeUninitializedCapacity: receiveSize) { buffer, filled in
                 filled = self.count(of: recv(descriptor, buffer.baseAddress, receiveSize, 0))
@@ -60,8 +60,8 @@ final class BufferedSocket {
             // After a short read the socket is empty.
             receivesLeft = received.count < receiveSize ? 0 : receivesLeft - 1
         }
-        let count = min(room.count, received.count - taken)
-        received.withUnsafeBytes { room.copyMemory(from: .init(rebasing: $0[taken..<taken + count])) }
+        let count = min(destination.count, received.count - taken)
+        received.withUnsafeBytes { destination.copyMemory(from: .init(rebasing: $0[taken..<taken + count])) }
         taken += count
         if taken == received.count { (received, taken) = ([], 0) }
         return count
@@ -88,7 +88,7 @@ final class BufferedSocket {
         BIO_meth_set_ctrl(method) { _, command, _, _ in command == BIO_CTRL_FLUSH ? 1 : 0 }
         BIO_meth_set_read(method) { bio, start, size in
             let count = BufferedSocket.of(bio).read(into: UnsafeMutableRawBufferPointer(start: start, count: Int(size)))
-            // The end of the socket is hidden as well: OpenSSL would write no more answers after it.
+            // The end of the socket is hidden as well: OpenSSL would write no more responses after it.
             if count == 0 { BIO_set_flags(bio, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY) }
             return count == 0 ? -1 : Int32(count)
         }

@@ -7,7 +7,7 @@ public struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {
     public init(_ description: String) { self.description = description }
 
     /// The problem, followed by OpenSSL's reason.
-    static func last(_ problem: String) -> TLSError { TLSError("\(problem) (\(OpenSSL.takeReason()))") }
+    static func last(_ problem: String) -> TLSError { TLSError("\(problem) (\(OpenSSL.popReason()))") }
 }
 
 /// Owns an object of OpenSSL. Only who has made it changes it; after that OpenSSL lets any number of threads use it.
@@ -29,7 +29,7 @@ enum OpenSSL {
     static func prepare() { OPENSSL_init_ssl(UInt64(OPENSSL_INIT_NO_ATEXIT | OPENSSL_INIT_NO_LOAD_CONFIG), nil) }
 
     /// The first reason in this thread's queue of errors, which is emptied.
-    static func takeReason() -> String {
+    static func popReason() -> String {
         defer { ERR_clear_error() }
         return ERR_reason_error_string(ERR_peek_error()).map { String(cString: $0) } ?? "no reason is known"
     }

@@ -16,7 +16,7 @@ public struct PrincipalMapping: Sendable {
         while true {
             rest = rest.drop { $0 == "," || $0.isWhitespace }
             if rest.isEmpty { return }
-            do { rules.append(try PrincipalMapping.takeRule(from: &rest)) } catch {
+            do { rules.append(try PrincipalMapping.parseRule(from: &rest)) } catch {
                 throw TLSError("ssl.principal.mapping.rules: rule \(rules.count + 1) \(error)")
             }
         }
@@ -33,15 +33,15 @@ public struct PrincipalMapping: Sendable {
         return nil
     }
 
-    private static func takeRule(from rest: inout Substring) throws(TLSError) -> Rule {
+    private static func parseRule(from rest: inout Substring) throws(TLSError) -> Rule {
         let malformed = TLSError("is neither DEFAULT nor RULE:pattern/replacement/, with L, U or nothing behind it")
         guard rest.hasPrefix("RULE:") else {
-            guard takeWord(from: &rest) == "DEFAULT" else { throw malformed }
+            guard parseWord(from: &rest) == "DEFAULT" else { throw malformed }
             return .unchanged
         }
         rest = rest.dropFirst("RULE:".count)
-        guard let pattern = takePart(from: &rest), let replacement = takePart(from: &rest) else { throw malformed }
-        let letterCase = takeWord(from: &rest)
+        guard let pattern = parsePart(from: &rest), let replacement = parsePart(from: &rest) else { throw malformed }
+        let letterCase = parseWord(from: &rest)
         guard ["", "L", "U"].contains(letterCase) else { throw malformed }
         guard !replacement.contains("${") else { throw TLSError("names a group: write its number, as in $1") }
         do {
@@ -52,14 +52,14 @@ public struct PrincipalMapping: Sendable {
         }
     }
 
-    private static func takeWord(from rest: inout Substring) -> Substring {
+    private static func parseWord(from rest: inout Substring) -> Substring {
         let word = rest.prefix { $0 != "," && !$0.isWhitespace }
         rest = rest[word.endIndex...]
         return word
     }
 
     /// Takes everything up to the next slash that has no backslash.
-    private static func takePart(from rest: inout Substring) -> Substring? {
+    private static func parsePart(from rest: inout Substring) -> Substring? {
         let start = rest
         while let character = rest.first {
             let end = rest.startIndex

@@ -114,9 +114,9 @@ public struct TLSSettings: Equatable, Sendable {
             status = try RealFileSystem().status(path)
             // A pipe, whose opening could wait for ever, has the size 0.
             if let status, (1...largestFile).contains(status.size) {
-                let room = UnsafeMutableRawBufferPointer.allocate(byteCount: Int(status.size), alignment: 1)
-                defer { room.deallocate() }
-                return Array(room.prefix(try RealFileSystem().open(path, .read).read(into: room, at: 0)))
+                let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: Int(status.size), alignment: 1)
+                defer { buffer.deallocate() }
+                return Array(buffer.prefix(try RealFileSystem().open(path, .read).read(into: buffer, at: 0)))
             }
         } catch {
             throw TLSError("\(setting): \(error)")

@@ -109,7 +109,7 @@ public final class TLSTransport: SecureTransport {
                 sealed = min(bytes.count - done, TLSTransport.sendSize)
                 socket.reserve(sealed)
                 guard SSL_write(ssl, bytes.baseAddress?.advanced(by: done), Int32(sealed)) == sealed else {
-                    return fail(.other(OpenSSL.takeReason()))
+                    return fail(.other(OpenSSL.popReason()))
                 }
             }
             let isLast = !more && done + sealed == bytes.count
@@ -166,7 +166,7 @@ public final class TLSTransport: SecureTransport {
     private func begin(_ context: TLSContext) -> Bool {
         (self.context, ssl) = (context, SSL_new(context.pointer))
         guard ssl != nil, let bio = socket.makeBIO() else {
-            failure = .other(OpenSSL.takeReason())
+            failure = .other(OpenSSL.popReason())
             return false
         }
         SSL_set_bio(ssl, bio, bio)
@@ -193,7 +193,7 @@ public final class TLSTransport: SecureTransport {
         let verdict = SSL_get_verify_result(ssl)
         if verdict != X509_V_OK { return fail(.certificate(String(cString: X509_verify_cert_error_string(verdict)))) }
         let isMissing = ERR_GET_REASON(ERR_peek_error()) == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE
-        return fail(isMissing ? .certificate("no certificate was shown") : .other(OpenSSL.takeReason()))
+        return fail(isMissing ? .certificate("no certificate was shown") : .other(OpenSSL.popReason()))
     }
 
     /// Sends the alert, if there is one, and frees OpenSSL's memory at once: many connections may fail in one tick.

@@ -218,7 +218,7 @@ bool martlet_http_add_header(martlet_http_response *response, const char *name, 
     return library.MHD_add_response_header(response, name, value) == MHD_YES;
 }
 
-bool martlet_http_answer(martlet_http_connection *connection, unsigned int status, martlet_http_response *response) {
+bool martlet_http_respond(martlet_http_connection *connection, unsigned int status, martlet_http_response *response) {
     enum MHD_Result result = library.MHD_queue_response(connection, status, response);
     library.MHD_destroy_response(response);
     return result == MHD_YES;

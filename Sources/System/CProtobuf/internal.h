@@ -34,7 +34,7 @@ std::string without_marks(const std::string &text);
 // The files that every schema may import, by name: FileDescriptorProtos in base64.
 std::map<std::string, std::string> built_in_texts();
 
-// The answer to a request of `martlet_protobuf_compile`. Only the child process may call this.
+// The response to a request of `martlet_protobuf_compile`. Only the child process may call this.
 std::string compile(const std::string &request);
 
 inline martlet_protobuf_output output_of(const std::string &text) {

@@ -1,5 +1,5 @@
 // Both ends of the child process. Over a socket pair, the parent sends the limits and the request and ends its
-// stream. The child sends one byte as soon as it runs within its limits, then a Header and the answer.
+// stream. The child sends one byte as soon as it runs within its limits, then a Header and the response.
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -109,16 +109,16 @@ bool serve() {
     martlet_protobuf_limits limits;
     if (recv(STDIN_FILENO, &limits, sizeof limits, MSG_WAITALL) != sizeof limits || !confine(limits)) return false;
     const Channel parent(STDIN_FILENO, limits.wall_milliseconds);
-    std::string request, answer;
+    std::string request, response;
     if (!parent.send_all("+") || !parent.receive_all(request, SIZE_MAX)) return false;
     bool is_compiled = true;
     try {
-        answer = compile(request);
+        response = compile(request);
     } catch (const Refusal &refusal) {
         is_compiled = false;
-        answer = refusal.reason.substr(0, 2000);
+        response = refusal.reason.substr(0, 2000);
     }
-    return parent.send_all(bytes_of(Header{is_compiled, static_cast<uint32_t>(answer.size())}) + answer);
+    return parent.send_all(bytes_of(Header{is_compiled, static_cast<uint32_t>(response.size())}) + response);
 }
 
 // glibc gives constructors the arguments of main. This one runs after libprotobuf has registered its descriptors
@@ -166,7 +166,7 @@ Result too_expensive(uint32_t limit, const char *unit) {
     return {MARTLET_PROTOBUF_REFUSED, "parsing the schema takes more than " + std::to_string(limit) + " " + unit};
 }
 
-// Why a child that had started gave no answer.
+// Why a child that had started gave no response.
 Result failure_of(int status, const martlet_protobuf_limits &limits) {
     if (WIFEXITED(status) && WEXITSTATUS(status) == exit_out_of_memory) {
         return too_expensive(limits.memory_bytes, "bytes of memory");
@@ -196,13 +196,13 @@ Result compile_in_child(const std::string &request, const martlet_protobuf_limit
     std::string received;
     const bool is_sent = channel.send_all(bytes_of(limits) + request);
     shutdown(sockets[0], SHUT_WR);
-    const bool has_ended = is_sent && channel.receive_all(received, limits.answer_bytes);
+    const bool has_ended = is_sent && channel.receive_all(received, limits.response_bytes);
     if (!has_ended) kill(child, SIGKILL);
     // A program that ignores SIGCHLD gets no status, so success must not depend on it.
     int status = 0;
     while (waitpid(child, &status, 0) < 0 && errno == EINTR) continue;
 
-    if (received.size() > limits.answer_bytes) return too_expensive(limits.answer_bytes, "bytes for the result");
+    if (received.size() > limits.response_bytes) return too_expensive(limits.response_bytes, "bytes for the result");
     if (!has_ended) {
         const std::string limit = std::to_string(limits.wall_milliseconds);
         return {MARTLET_PROTOBUF_UNAVAILABLE, "the Protobuf parser did not answer within " + limit + " ms"};

@@ -1,4 +1,4 @@
-/// What Kafka answers when something did not work; `none` when it did.
+/// The error codes of Kafka's protocol; `none` is success.
 public struct ErrorCode: RawRepresentable, Hashable, Sendable {
     public let rawValue: Int16
 

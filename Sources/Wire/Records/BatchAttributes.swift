@@ -31,7 +31,7 @@ public struct BatchAttributes: RawRepresentable, Equatable, Sendable {
     /// nil for the numbers 5–7, which name no codec.
     @inlinable public var compression: Compression? { Compression(rawValue: UInt8(rawValue & 7)) }
 
-    /// Whether the records are packed, by whatever codec.
+    /// Whether the records are compressed, by whatever codec.
     @inlinable public var isCompressed: Bool { rawValue & 7 != 0 }
 
     @inlinable public var timestampType: TimestampType {

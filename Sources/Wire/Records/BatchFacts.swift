@@ -6,7 +6,7 @@ public struct BatchFacts: Equatable, Sendable {
     /// The position in the batch of the first record with that timestamp; the last position where the records were not
     /// looked at or all have the append time.
     public var indexOfMaxTimestamp: Int32
-    /// To be applied before the batch is stored; nil where its header says the truth already.
+    /// To be applied before the batch is stored; nil if its header is correct already.
     public var stamp: TimestampStamp?
     /// The offset deltas are 0, 1, 2, … or were not looked at.
     public var hasConsecutiveOffsets: Bool

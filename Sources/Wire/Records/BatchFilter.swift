@@ -1,11 +1,11 @@
 import Bytes
 
-/// Makes batches anew without some of their records, as compaction does.
+/// Rebuilds batches without some of their records, as compaction does.
 ///
 /// What stands in the header stays, but for length, record count, largest timestamp and checksum: offsets, sequence
-/// numbers and the last offset delta go on telling what was produced.
+/// numbers and the last offset delta still describe what was produced.
 public struct BatchFilter: ~Copyable {
-    /// The bytes that the records of one batch may unpack to.
+    /// The bytes that the records of one batch may decompress to.
     public let maximumDecompressedSize: Int
     private let scratch: CodecScratch
     private var kept = ByteWriter()
@@ -40,26 +40,26 @@ public struct BatchFilter: ~Copyable {
         self.scratch = scratch
     }
 
-    /// Keeps the records for which `isKept` answers true, asked once for each, in order.
+    /// Keeps the records for which `isKept` returns true. It is called once for each, in order.
     ///
     /// - Throws: if the batch cannot be decompressed, or its records are malformed.
     public mutating func filter(
         _ batch: RecordBatchView, horizon: Horizon, isKept: (RecordView) -> Bool
     ) throws(CodecError) -> Outcome {
-        try filter(batch, horizon: horizon) { records, answers in
-            for record in records { answers.append(isKept(record)) }
+        try filter(batch, horizon: horizon) { records, decisions in
+            for record in records { decisions.append(isKept(record)) }
         }
     }
 
-    /// How many records are asked about together, at most.
+    /// The most records that are decided on together.
     public static let groupSize = 64
 
-    /// Like the other `filter`, but asks about a group of records at a time: `choose` appends one response for each
+    /// Like the other `filter`, but asks about a group of records at a time: `choose` appends one decision for each
     /// record to the empty array.
     ///
     /// - Throws: if the batch cannot be decompressed, or its records are malformed.
     public mutating func filter(
-        _ batch: RecordBatchView, horizon: Horizon, choose: (_ group: [RecordView], _ answers: inout [Bool]) -> Void
+        _ batch: RecordBatchView, horizon: Horizon, choose: (_ group: [RecordView], _ decisions: inout [Bool]) -> Void
     ) throws(CodecError) -> Outcome {
         guard let compression = batch.header.attributes.compression else { throw .corrupt }
         defer { scratch.trim() }
@@ -100,12 +100,12 @@ public struct BatchFilter: ~Copyable {
     private struct Group {
         var records: [RecordView] = []
         var ends: [Int] = []
-        var answers: [Bool] = []
+        var decisions: [Bool] = []
 
         mutating func fill(from iterator: inout RecordIterator, of size: Int) throws(DecodeError) {
             records.removeAll(keepingCapacity: true)
             ends.removeAll(keepingCapacity: true)
-            answers.removeAll(keepingCapacity: true)
+            decisions.removeAll(keepingCapacity: true)
             while records.count < BatchFilter.groupSize, let record = try iterator.next() {
                 records.append(record)
                 ends.append(size - iterator.remainingBytes)
@@ -128,9 +128,9 @@ public struct BatchFilter: ~Copyable {
             while true {
                 try group.fill(from: &iterator, of: records.count)
                 if group.records.isEmpty { break }
-                choose(group.records, &group.answers)
+                choose(group.records, &group.decisions)
                 for index in group.records.indices {
-                    if group.answers[index] {
+                    if group.decisions[index] {
                         let record = group.records[index]
                         selection.count += 1
                         selection.hasTombstone = selection.hasTombstone || record.value == nil

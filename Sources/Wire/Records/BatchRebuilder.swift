@@ -1,6 +1,6 @@
 import Bytes
 
-/// Makes a batch anew for a topic that keeps its records packed in another way than the producer did.
+/// Rebuilds a batch for a topic that keeps its records compressed in another way than the producer did.
 ///
 /// Producer, sequence, base timestamp and all that stands in the records stay; the codec, the length and the checksum
 /// change, and offset deltas become 0, 1, 2, … where they were not.
@@ -8,7 +8,7 @@ public struct BatchRebuilder {
     public var compression: Compression
     /// Kafka's level of the codec.
     public var level: Int
-    /// The bytes that the records may unpack to.
+    /// The bytes that the records may decompress to.
     public var maximumDecompressedSize: Int
     let scratch: CodecScratch
 

@@ -1,4 +1,4 @@
-/// The rules that each record has to keep by itself.
+/// The rules for individual records.
 extension BatchVerifier {
     static let badTimestamps = "records have timestamps that the topic does not take"
 

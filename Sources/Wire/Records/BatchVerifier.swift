@@ -1,6 +1,6 @@
 import Bytes
 
-/// The broker's look at what a client produces to one partition, in the order in which Kafka looks.
+/// Validates what a client produces to one partition, with the checks in Kafka's order.
 public struct BatchVerifier {
     /// From this Produce version on, clients may use zstd.
     static let firstVersionWithZstd: Int16 = 7

@@ -12,11 +12,11 @@ extension CodecScratch {
         stream.pointee.avail_in = UInt32(bytes.count)
         while true {
             var status = Z_OK
-            let filled = try extendOutput(limit: limit) { room in
-                stream.pointee.next_out = room.baseAddress?.assumingMemoryBound(to: UInt8.self)
-                stream.pointee.avail_out = UInt32(room.count)
+            let filled = try extendOutput(limit: limit) { buffer in
+                stream.pointee.next_out = buffer.baseAddress?.assumingMemoryBound(to: UInt8.self)
+                stream.pointee.avail_out = UInt32(buffer.count)
                 status = inflate(stream, Z_NO_FLUSH)
-                return room.count - Int(stream.pointee.avail_out)
+                return buffer.count - Int(stream.pointee.avail_out)
             }
             switch status {
             case Z_STREAM_END:
@@ -48,12 +48,12 @@ extension CodecScratch {
         let stream = readyDeflater(level: Int32(level))
         stream.pointee.next_in = bytes.zlibInput
         stream.pointee.avail_in = UInt32(bytes.count)
-        target.append(atMost: Int(deflateBound(stream, UInt(bytes.count)))) { room in
-            stream.pointee.next_out = room.baseAddress?.assumingMemoryBound(to: UInt8.self)
-            stream.pointee.avail_out = UInt32(room.count)
+        target.append(atMost: Int(deflateBound(stream, UInt(bytes.count)))) { buffer in
+            stream.pointee.next_out = buffer.baseAddress?.assumingMemoryBound(to: UInt8.self)
+            stream.pointee.avail_out = UInt32(buffer.count)
             let status = deflate(stream, Z_FINISH)
             precondition(status == Z_STREAM_END, "deflate needs more than it said it would")
-            return room.count - Int(stream.pointee.avail_out)
+            return buffer.count - Int(stream.pointee.avail_out)
         }
     }
 

@@ -16,10 +16,10 @@ extension CodecScratch {
         while true {
             var hint = 0
             var taken = bytes.count - consumed
-            let filled = try extendOutput(limit: limit) { room in
-                var written = room.count
+            let filled = try extendOutput(limit: limit) { buffer in
+                var written = buffer.count
                 hint = LZ4F_decompress(
-                    context, room.baseAddress, &written, bytes.baseAddress.map { $0 + consumed }, &taken, nil)
+                    context, buffer.baseAddress, &written, bytes.baseAddress.map { $0 + consumed }, &taken, nil)
                 return LZ4F_isError(hint) == 0 ? written : 0
             }
             guard LZ4F_isError(hint) == 0 else { throw .corrupt }
@@ -50,20 +50,20 @@ extension CodecScratch {
         preferences.autoFlush = 1
         let context = readyLz4Compressor()
         let bound = Int(LZ4F_HEADER_SIZE_MAX) + LZ4F_compressBound(bytes.count, &preferences)
-        target.append(atMost: bound) { room in
-            guard let start = room.baseAddress else { return 0 }
+        target.append(atMost: bound) { buffer in
+            guard let start = buffer.baseAddress else { return 0 }
             var written = 0
             func advance(_ result: Int) {
                 precondition(LZ4F_isError(result) == 0, "lz4 needs more than it said it would")
                 written += result
             }
-            advance(LZ4F_compressBegin(context, start, room.count, &preferences))
+            advance(LZ4F_compressBegin(context, start, buffer.count, &preferences))
             if !bytes.isEmpty {
                 advance(
                     LZ4F_compressUpdate(
-                        context, start + written, room.count - written, bytes.baseAddress, bytes.count, nil))
+                        context, start + written, buffer.count - written, bytes.baseAddress, bytes.count, nil))
             }
-            advance(LZ4F_compressEnd(context, start + written, room.count - written, nil))
+            advance(LZ4F_compressEnd(context, start + written, buffer.count - written, nil))
             return written
         }
     }

@@ -7,7 +7,7 @@ extension CodecScratch {
     private static let snappyMagic: [UInt8] = [0x82, 0x53, 0x4E, 0x41, 0x50, 0x50, 0x59, 0x00]
     private static let snappyVersion: Int32 = 1
     private static let snappyBlockSize = 32 << 10
-    /// The most bytes that one byte of a block can unpack to: an element of 3 bytes copies up to 64.
+    /// The most bytes that one byte of a block can decompress to: an element of 3 bytes copies up to 64.
     private static let snappyMaximumRatio = 22
 
     func decompressSnappy(_ bytes: UnsafeRawBufferPointer, limit: Int) throws(CodecError) {
@@ -47,7 +47,7 @@ extension CodecScratch {
         }
     }
 
-    /// The unpacked size that the block declares. Throws `corrupt` if no block of this length can unpack to that much.
+    /// The decompressed size that the block declares. Throws `corrupt` if no block of this length can decompress to that much.
     private static func unpackedSize(ofSnappy block: UnsafeRawBufferPointer) throws(CodecError) -> Int {
         var size = 0
         guard
@@ -63,9 +63,9 @@ extension CodecScratch {
         let size = try CodecScratch.unpackedSize(ofSnappy: block)
         guard size <= limit - output.count else { throw .tooLarge }
         var isGood = false
-        output.append(atMost: size) { room in
+        output.append(atMost: size) { buffer in
             var written = size
-            let target = room.baseAddress?.assumingMemoryBound(to: CChar.self)
+            let target = buffer.baseAddress?.assumingMemoryBound(to: CChar.self)
             isGood = snappy_uncompress(start, block.count, target, &written) == SNAPPY_OK
             return isGood ? written : 0
         }
@@ -81,11 +81,11 @@ extension CodecScratch {
             let block = UnsafeRawBufferPointer(rebasing: bytes[start..<end])
             let lengthPosition = target.count
             target.write(Int32(0))
-            target.append(atMost: snappy_max_compressed_length(block.count)) { room in
-                var written = room.count
+            target.append(atMost: snappy_max_compressed_length(block.count)) { buffer in
+                var written = buffer.count
                 let status = snappy_compress(
                     block.baseAddress?.assumingMemoryBound(to: CChar.self), block.count,
-                    room.baseAddress?.assumingMemoryBound(to: CChar.self), &written)
+                    buffer.baseAddress?.assumingMemoryBound(to: CChar.self), &written)
                 precondition(status == SNAPPY_OK, "snappy needs more than it said it would")
                 return written
             }

@@ -3,7 +3,7 @@ import CLz4
 import CZlib
 import CZstd
 
-/// Why packed bytes could not be unpacked.
+/// Why compressed bytes could not be decompressed.
 public enum CodecError: Error, Equatable, Sendable {
     /// They are not a stream of the codec, they end early, or something follows the end.
     case corrupt
@@ -17,10 +17,10 @@ public enum CodecError: Error, Equatable, Sendable {
 /// made at first use; the largest, lz4's for blocks of 4 MiB, takes 8 MiB.
 public final class CodecScratch {
     /// Bytes of the buffer that are kept from one use to the next: enough for what a batch of the usual largest size
-    /// unpacks to.
+    /// decompresses to.
     static let retainedCapacity = 4 << 20
 
-    /// The unpacked bytes. The buffer is allocated once and grows at most once, straight to the caller's limit: growing
+    /// The decompressed bytes. The buffer is allocated once and grows at most once, straight to the caller's limit: growing
     /// step by step would hold two large buffers again and again. The kernel gives memory only to the pages that are
     /// written.
     var output = ByteWriter(capacity: 0)
@@ -42,7 +42,7 @@ public final class CodecScratch {
         LZ4F_freeCompressionContext(lz4Compressor)
     }
 
-    /// Unpacks `bytes`. What it returns is valid until this scratch is used again, and is `bytes` itself for `none`.
+    /// Decompresses `bytes`. What it returns is valid until this scratch is used again, and is `bytes` itself for `none`.
     ///
     /// - Throws: if the bytes are corrupt, and `tooLarge` as soon as the output exceeds `limit`. The limit does not
     ///   apply to `none`.
@@ -68,7 +68,7 @@ public final class CodecScratch {
         return output.withUnsafeBytes { $0 }
     }
 
-    /// Packs `bytes` and appends them to `target`. `level` is Kafka's and must be one that the codec allows.
+    /// Compresses `bytes` and appends them to `target`. `level` is Kafka's and must be one that the codec allows.
     public func compress(
         _ bytes: UnsafeRawBufferPointer, _ compression: Compression, level: Int, into target: inout ByteWriter
     ) {
@@ -83,7 +83,7 @@ public final class CodecScratch {
         }
     }
 
-    /// Forgets what was unpacked last, and gives its memory back where it is more than is kept.
+    /// Forgets what was decompressed last, and gives its memory back where it is more than is kept.
     public func trim() {
         if output.capacity > CodecScratch.retainedCapacity { output = ByteWriter(capacity: 0) }
         output.truncate(to: 0)
@@ -98,10 +98,10 @@ public final class CodecScratch {
             output.withUnsafeBytes { larger.write($0) }
             output = larger
         }
-        let room = min(end, output.capacity) - output.count
+        let space = min(end, output.capacity) - output.count
         let before = output.count
-        output.append(atMost: room, body)
+        output.append(atMost: space, body)
         guard output.count <= limit else { throw .tooLarge }
-        return output.count - before == room
+        return output.count - before == space
     }
 }

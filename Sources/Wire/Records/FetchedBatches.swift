@@ -1,9 +1,9 @@
 public import Bytes
 
-/// The batches of a fetched answer, as a follower appends them: whole ones, each with the checksum that its header says.
+/// The batches of a fetch response, as a follower appends them: whole ones, each with the checksum that its header says.
 ///
 /// The sequence ends in front of an incomplete batch, which a later fetch brings again. It also ends in front of a batch of
-/// a newer epoch than the leader's that was asked: a leader that has lost the lead may still be answering while its log is
+/// a newer epoch than the leader's that was asked: a leader that has lost the lead may still be responding while its log is
 /// being truncated and filled by its successor.
 public struct FetchedBatches {
     private var rest: UnsafeMutableRawBufferPointer
@@ -17,7 +17,7 @@ public struct FetchedBatches {
         self.leaderEpoch = leaderEpoch
     }
 
-    /// The next batch; nil after the last. After an error there is nothing to go on with.
+    /// The next batch; nil after the last. After an error the iteration cannot continue.
     ///
     /// - Throws: if a batch is malformed or has a wrong checksum.
     public mutating func next() throws(FetchedBatchError) -> StorableBatch? {

@@ -13,7 +13,7 @@ public enum LegacyMessages {
     /// One message, or one compressed set of them, always gives one batch, wherever the fetch began. An incomplete entry at the
     /// end is left out.
     ///
-    /// - Parameter limit: how many bytes a compressed set may unpack to.
+    /// - Parameter limit: how many bytes a compressed set may decompress to.
     /// - Throws: if an old message is corrupt.
     public static func upgrade(
         _ bytes: UnsafeRawBufferPointer, scratch: CodecScratch, limit: Int
@@ -68,7 +68,7 @@ public enum LegacyMessages {
         guard let packed = outer.value else { throw DecodeError.unexpectedNull }
         let unpacked =
             outer.magic == 0 && outer.compression == .lz4
-            ? try withMendedHeader(packed).withUnsafeBytes { try scratch.decompress($0, .lz4, limit: limit) }
+            ? try withRepairedHeader(packed).withUnsafeBytes { try scratch.decompress($0, .lz4, limit: limit) }
             : try scratch.decompress(packed, outer.compression, limit: limit)
         var messages = try Entries(rest: unpacked).map(Message.init)
         guard messages.allSatisfy({ $0.compression == .none }), let last = messages.last else {
@@ -81,7 +81,7 @@ public enum LegacyMessages {
     }
 
     /// In format 0 Kafka computed the checksum of an lz4 frame's header over the wrong bytes (KIP-57).
-    private static func withMendedHeader(_ frame: UnsafeRawBufferPointer) -> [UInt8] {
+    private static func withRepairedHeader(_ frame: UnsafeRawBufferPointer) -> [UInt8] {
         var repaired = Array(frame)
         guard repaired.count > 14 else { return repaired }
         let hasContentSize = repaired[4] & 0b1000 != 0

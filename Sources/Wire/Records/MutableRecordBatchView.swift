@@ -18,7 +18,7 @@ public struct MutableRecordBatchView {
         bytes.storeBigEndian(partitionLeaderEpoch, at: RecordBatchHeader.Position.partitionLeaderEpoch)
     }
 
-    /// Gives all records the time of `stamp`, or corrects the maximum of the times they have; the checksum is made anew.
+    /// Gives all records the time of `stamp`, or corrects the maximum of the times they have; the checksum is recomputed.
     @inlinable
     public func apply(_ stamp: TimestampStamp) {
         let raw = UnsafeRawBufferPointer(bytes).loadUnaligned(

@@ -23,9 +23,9 @@ extension RecordBatchHeader {
 extension ByteWriter {
     /// Leaves room for the header of a batch that begins here.
     mutating func skipBatchHeader() {
-        append(atMost: RecordBatchHeader.size) { room in
-            room.initializeMemory(as: UInt8.self, repeating: 0)
-            return room.count
+        append(atMost: RecordBatchHeader.size) { buffer in
+            buffer.initializeMemory(as: UInt8.self, repeating: 0)
+            return buffer.count
         }
     }
 

@@ -21,7 +21,7 @@ public struct RecordBatchView {
         self.header = header
     }
 
-    /// The records as they are stored: packed where the attributes say so.
+    /// The records as they are stored: compressed where the attributes say so.
     @inlinable public var storedRecords: UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(rebasing: bytes[RecordBatchHeader.size...])
     }
@@ -34,7 +34,7 @@ public struct RecordBatchView {
     @inlinable public var isChecksumValid: Bool { header.checksum == computedChecksum }
 }
 
-/// The batches that follow one another in a part of a log or in a fetched answer. An incomplete batch ends the
+/// The batches that follow one another in a part of a log or in a fetch response. An incomplete batch ends the
 /// sequence, as in Kafka.
 public struct RecordBatches {
     @usableFromInline var rest: UnsafeRawBufferPointer

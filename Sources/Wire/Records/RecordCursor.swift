@@ -83,7 +83,7 @@ struct RecordCursor {
     /// The next `count` bytes, where they lie.
     @inlinable
     @inline(__always)
-    mutating func take(_ count: Int32) throws(DecodeError) -> UnsafeRawBufferPointer {
+    mutating func read(_ count: Int32) throws(DecodeError) -> UnsafeRawBufferPointer {
         guard count >= 0 else { throw .invalidLength }
         guard Int(count) <= remaining else { throw .truncated }
         defer { next += Int(count) }
@@ -95,6 +95,6 @@ struct RecordCursor {
     @inline(__always)
     mutating func nullableBytes() throws(DecodeError) -> UnsafeRawBufferPointer? {
         let length = try varint()
-        return length < 0 ? nil : try take(length)
+        return length < 0 ? nil : try read(length)
     }
 }

@@ -31,6 +31,6 @@ public struct RecordIterator {
             return nil
         }
         left -= 1
-        return try RecordView(body: try cursor.take(try cursor.varint()))
+        return try RecordView(body: try cursor.read(try cursor.varint()))
     }
 }

@@ -30,7 +30,7 @@ public struct RecordSummary: Equatable, Sendable {
         var index: Int32 = 0
         while index < count {
             // The next record is found by this one's length alone, so that the processor need not wait for its fields.
-            var body = RecordCursor(try cursor.take(try cursor.varint()))
+            var body = RecordCursor(try cursor.read(try cursor.varint()))
             _ = try body.int8()
             let timestamp = baseTimestamp &+ (try body.varlong())
             if timestamp > latest {

@@ -59,7 +59,7 @@ public struct RecordHeaders {
         let bytes = cursor.rest
         guard count >= 0, Int(count) <= bytes.count / 2 else { throw .invalidLength }
         for _ in 0..<count {
-            _ = try cursor.take(try cursor.varint())
+            _ = try cursor.read(try cursor.varint())
             _ = try cursor.nullableBytes()
         }
         guard cursor.remaining == 0 else { throw .invalidLength }
@@ -83,7 +83,7 @@ extension RecordHeaders: Sequence {
             guard left > 0 else { return nil }
             left -= 1
             do {
-                let key = try cursor.take(try cursor.varint())
+                let key = try cursor.read(try cursor.varint())
                 return Header(key: key, value: try cursor.nullableBytes())
             } catch {
                 preconditionFailure("headers were checked when their record was read")

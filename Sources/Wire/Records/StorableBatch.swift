@@ -27,7 +27,7 @@ public struct StorableBatch {
         if let stamp = facts.stamp { apply(stamp) }
     }
 
-    /// The batch for those who only read it.
+    /// A read-only view of the batch.
     @inlinable public var view: RecordBatchView { RecordBatchView(UnsafeRawBufferPointer(bytes), header: header) }
 
     /// Writes what the partition's leader decides. The checksum does not cover these fields.

@@ -1,4 +1,4 @@
-/// What a topic asks of the batches that clients send for it.
+/// What a topic requires of the batches that clients send for it.
 public struct VerificationRules: Equatable, Sendable {
     /// `max.message.bytes`: the size of a batch as it is sent, header included.
     public var maximumBatchSize = 1_048_588
@@ -12,7 +12,7 @@ public struct VerificationRules: Equatable, Sendable {
     public var requiresKeys = false
     /// Whether compressed batches are opened and their records checked like others.
     public var verifiesCompressed = true
-    /// The bytes that a compressed batch may unpack to.
+    /// The bytes that a compressed batch may decompress to.
     public var maximumDecompressedSize = 64 << 20
 
     public init() {}

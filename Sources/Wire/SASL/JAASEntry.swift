@@ -12,9 +12,9 @@ public struct JAASEntry: Equatable, Sendable {
             ["required", "requisite", "sufficient", "optional"].contains(flag.lowercased())
         else { throw SaslError("it must begin with a login module and the word required") }
         loginModule = module
-        while !reader.take(";") {
+        while !reader.consume(";") {
             guard let name = reader.value() else { throw SaslError("a semicolon must follow the options") }
-            guard reader.take("="), let value = reader.value() else {
+            guard reader.consume("="), let value = reader.value() else {
                 throw SaslError("option \(options.count + 1) is not NAME=\"VALUE\"")
             }
             options[name] = value
@@ -39,7 +39,7 @@ private struct JAASReader {
         }
     }
 
-    mutating func take(_ mark: String) -> Bool {
+    mutating func consume(_ mark: String) -> Bool {
         skipSpace()
         guard let after = rest.after(mark) else { return false }
         rest = after
@@ -47,8 +47,8 @@ private struct JAASReader {
     }
 
     mutating func value() -> String? {
-        if take("\"") { return quoted(until: UInt8(ascii: "\"")) }
-        if take("'") { return quoted(until: UInt8(ascii: "'")) }
+        if consume("\"") { return quoted(until: UInt8(ascii: "\"")) }
+        if consume("'") { return quoted(until: UInt8(ascii: "'")) }
         let word = rest.prefix { $0 > 32 && !"=;\"'/".utf8.contains($0) }
         rest = rest.dropFirst(word.count)
         return word.isEmpty ? nil : word.text

@@ -40,7 +40,7 @@ public struct SaslClient: Sendable {
 
     private let credentials: SaslCredentials
     private let nonce: String
-    /// What a SCRAM server has to answer, once the client has sent its proof.
+    /// What a SCRAM server has to send, once the client has sent its proof.
     private var serverSignature: [UInt8]?
 
     /// - Parameter nonce: 18 or more random bytes, new for each exchange.
@@ -62,14 +62,15 @@ public struct SaslClient: Sendable {
     ///
     /// - Returns: the next message, or nil if the client is logged in.
     /// - Throws: if the server refuses, or does not prove that it knows the user.
-    public mutating func receive(_ answer: [UInt8]) throws(SaslError) -> [UInt8]? {
+    public mutating func receive(_ serverMessage: [UInt8]) throws(SaslError) -> [UInt8]? {
         guard case .scram(let mechanism, _, let password, _) = credentials else {
-            guard answer.isEmpty else { throw SaslError("the server refuses the credentials") }
+            guard serverMessage.isEmpty else { throw SaslError("the server refuses the credentials") }
             return nil
         }
-        guard answer.count <= SaslServer.maximumPasswordMessageBytes else { throw .malformed }
-        guard let serverSignature else { return try prove(password, mechanism, challenge: answer) }
-        guard answer[...].fields().first?.after("v=")?.decodedBase64?.equalsInConstantTime(serverSignature) == true
+        guard serverMessage.count <= SaslServer.maximumPasswordMessageBytes else { throw .malformed }
+        guard let serverSignature else { return try prove(password, mechanism, challenge: serverMessage) }
+        guard
+            serverMessage[...].fields().first?.after("v=")?.decodedBase64?.equalsInConstantTime(serverSignature) == true
         else {
             throw SaslError("the server does not prove that it knows the password")
         }

@@ -75,22 +75,22 @@ struct BinaryReader {
     }
 
     mutating func boolean() throws(ValueError) -> Bool {
-        let byte = try take(1)[0]
+        let byte = try readBytes(1)[0]
         guard byte <= 1 else { throw ValueError("expected 0 or 1 for a boolean, found \(byte)") }
         return byte == 1
     }
 
     mutating func littleEndian<Bits: FixedWidthInteger & BitwiseCopyable>() throws(ValueError) -> Bits {
-        Bits(littleEndian: try take(Bits.bitWidth / 8).loadUnaligned(as: Bits.self))
+        Bits(littleEndian: try readBytes(Bits.bitWidth / 8).loadUnaligned(as: Bits.self))
     }
 
-    mutating func take(_ count: Int) throws(ValueError) -> UnsafeRawBufferPointer {
-        try requireRoom(for: count)
+    mutating func readBytes(_ count: Int) throws(ValueError) -> UnsafeRawBufferPointer {
+        try requireCapacity(for: count)
         position += count
         return UnsafeRawBufferPointer(rebasing: payload[position - count..<position])
     }
 
-    mutating func bytes() throws(ValueError) -> UnsafeRawBufferPointer { try take(long()) }
+    mutating func bytes() throws(ValueError) -> UnsafeRawBufferPointer { try readBytes(long()) }
 
     mutating func string() throws(ValueError) -> UnsafeRawBufferPointer {
         let bytes = try bytes()
@@ -105,7 +105,7 @@ struct BinaryReader {
         let count = try long()
         guard count < 0 else { return count == 0 ? nil : Block(count: count, end: nil) }
         let size = try long()
-        try requireRoom(for: size)
+        try requireCapacity(for: size)
         return Block(count: Int(clamping: count.magnitude), end: position + size)
     }
 
@@ -121,7 +121,7 @@ struct BinaryReader {
         emptyItems += count
     }
 
-    private func requireRoom(for count: Int) throws(ValueError) {
+    private func requireCapacity(for count: Int) throws(ValueError) {
         guard count >= 0 else { throw ValueError("expected a length, found \(count)") }
         guard count <= remaining else { throw ValueError("expected \(count) more bytes, found \(remaining)") }
     }

@@ -11,8 +11,8 @@ struct DecimalNumber {
         var scanner = DigitScanner(text)
         isNegative = scanner.sign() == -1
         let whole = scanner.digits()
-        let fraction = scanner.take(".") ? scanner.digits() : []
-        if scanner.take("eE") {
+        let fraction = scanner.consume(".") ? scanner.digits() : []
+        if scanner.consume("eE") {
             let sign = scanner.sign() ?? 1
             guard let power = scanner.number(digits: 1...9) else { return nil }
             exponent = sign * power

@@ -7,14 +7,14 @@ struct DigitScanner {
     var isAtEnd: Bool { rest.isEmpty }
 
     /// Skips the next character if it is one of these.
-    mutating func take(_ characters: String) -> Bool {
+    mutating func consume(_ characters: String) -> Bool {
         guard let next = rest.first, characters.utf8.contains(next) else { return false }
         rest.removeFirst()
         return true
     }
 
     /// -1 or 1; nil if there is no sign.
-    mutating func sign() -> Int? { take("-") ? -1 : take("+") ? 1 : nil }
+    mutating func sign() -> Int? { consume("-") ? -1 : consume("+") ? 1 : nil }
 
     /// The values of all digits that follow.
     mutating func digits() -> [UInt8] {

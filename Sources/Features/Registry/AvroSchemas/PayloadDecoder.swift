@@ -13,7 +13,7 @@ struct PayloadDecoder {
     }
 
     mutating func decode() throws(ValueError) -> JSON {
-        if graph.isBareBytes { return try graph[graph.root].readable(reader.take(reader.remaining)) }
+        if graph.isBareBytes { return try graph[graph.root].readable(reader.readBytes(reader.remaining)) }
         let value = try value(graph.root, depth: 0)
         try reader.finish()
         return value
@@ -32,7 +32,7 @@ struct PayloadDecoder {
         case .primitive(.bytes): return try type.readable(reader.bytes())
         case .primitive(.string): return .string(String(decoding: try reader.string(), as: UTF8.self))
         case .primitive: return .null
-        case .fixed(let size): return try type.readable(reader.take(size))
+        case .fixed(let size): return try type.readable(reader.readBytes(size))
         case .enumeration(let enumeration):
             let index = try reader.index(below: enumeration.symbols.count, of: "symbols")
             return .string(enumeration.symbols[index].description)

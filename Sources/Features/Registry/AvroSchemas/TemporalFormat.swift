@@ -36,7 +36,7 @@ enum TemporalFormat {
         case .date: number = Self.days(&scanner)
         case .time(let unit): number = Self.time(&scanner, unit)
         case .timestamp(let unit, let isLocal):
-            guard let days = Self.days(&scanner), scanner.take("Tt "), let time = Self.time(&scanner, unit),
+            guard let days = Self.days(&scanner), scanner.consume("Tt "), let time = Self.time(&scanner, unit),
                 let offset = isLocal ? 0 : Self.offsetInSeconds(&scanner)
             else { return nil }
             number = Int(exactly: Int128(days) * Int128(unit.perDay) + Int128(time - offset * unit.perSecond))
@@ -58,19 +58,19 @@ enum TemporalFormat {
     }
 
     private static func days(_ scanner: inout DigitScanner) -> Int? {
-        guard let year = scanner.number(digits: 4...4), scanner.take("-"),
-            let month = scanner.number(below: 13), scanner.take("-"), let day = scanner.number(below: 32)
+        guard let year = scanner.number(digits: 4...4), scanner.consume("-"),
+            let month = scanner.number(below: 13), scanner.consume("-"), let day = scanner.number(below: 32)
         else { return nil }
         return CivilDate(year: year, month: month, day: day)?.daysSince1970
     }
 
     private static func time(_ scanner: inout DigitScanner, _ unit: Unit) -> Int? {
-        guard let minutes = minutes(&scanner), scanner.take(":"), let seconds = scanner.number(below: 60) else {
+        guard let minutes = minutes(&scanner), scanner.consume(":"), let seconds = scanner.number(below: 60) else {
             return nil
         }
         var time = (minutes * 60 + seconds) * unit.perSecond
         var weight = unit.perSecond
-        for digit in scanner.take(".") ? scanner.digits() : [] {
+        for digit in scanner.consume(".") ? scanner.digits() : [] {
             weight /= 10
             guard weight > 0 || digit == 0 else { return nil }
             time += Int(digit) * weight
@@ -79,14 +79,14 @@ enum TemporalFormat {
     }
 
     private static func offsetInSeconds(_ scanner: inout DigitScanner) -> Int? {
-        if scanner.take("Zz") { return 0 }
+        if scanner.consume("Zz") { return 0 }
         guard let sign = scanner.sign(), let minutes = minutes(&scanner) else { return nil }
         return sign * minutes * 60
     }
 
     /// Reads `HH:MM`.
     private static func minutes(_ scanner: inout DigitScanner) -> Int? {
-        guard let hours = scanner.number(below: 24), scanner.take(":") else { return nil }
+        guard let hours = scanner.number(below: 24), scanner.consume(":") else { return nil }
         return scanner.number(below: 60).map { hours * 60 + $0 }
     }
 }

@@ -53,7 +53,7 @@ struct Validator {
     private func skip(_ id: TypeID, _ reader: inout BinaryReader, depth: Int) throws(ValueError) {
         guard depth < Limits.payloadDepth else { throw .deeper(than: Limits.payloadDepth) }
         switch steps[id] {
-        case .skip(let count): _ = try reader.take(count)
+        case .skip(let count): _ = try reader.readBytes(count)
         case .boolean: _ = try reader.boolean()
         case .int: _ = try reader.int()
         case .long: _ = try reader.long()

@@ -6,7 +6,7 @@ struct Compiler {
     var cpuMilliseconds: UInt32 = 5000
     var wallMilliseconds: UInt32 = 30_000
     var memoryBytes: UInt32 = 512 << 20
-    var answerBytes: UInt32 = 32 << 20
+    var responseBytes: UInt32 = 32 << 20
 
     /// Gives `read` the response that martlet_protobuf.h describes. Its memory is freed afterwards.
     func compile<Value>(
@@ -19,7 +19,7 @@ struct Compiler {
         }
         let limits = martlet_protobuf_limits(
             cpu_milliseconds: cpuMilliseconds, wall_milliseconds: wallMilliseconds, memory_bytes: memoryBytes,
-            answer_bytes: answerBytes)
+            response_bytes: responseBytes)
         var output = martlet_protobuf_output()
         let outcome = martlet_protobuf_compile(request, request.count, limits, &output)
         defer { martlet_protobuf_output_free(output) }

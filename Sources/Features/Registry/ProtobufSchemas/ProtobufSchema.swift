@@ -19,11 +19,11 @@ public struct ProtobufSchema: ParsedSchema {
     ///
     /// - Throws: a temporary error if the process does not start, is stopped from outside, or does not get to run.
     public init(_ text: String, dependencies: [SchemaDependency]) throws(SchemaError) {
-        self = try Compiler().compile(text, dependencies: dependencies, read: Self.init(answer:))
+        self = try Compiler().compile(text, dependencies: dependencies, read: Self.init(response:))
     }
 
-    private init(answer: UnsafeRawBufferPointer) throws(WireError) {
-        var reader = WireReader(answer)
+    private init(response: UnsafeRawBufferPointer) throws(WireError) {
+        var reader = WireReader(response)
         canonicalText = String(decoding: try reader.lengthDelimited(), as: UTF8.self)
         normalizedText = String(decoding: try reader.lengthDelimited(), as: UTF8.self)
         let fileSet = try reader.lengthDelimited()

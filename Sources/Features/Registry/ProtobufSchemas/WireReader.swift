@@ -53,14 +53,14 @@ struct WireReader {
         return (tag >> 3, type)
     }
 
-    mutating func lengthDelimited() throws(WireError) -> UnsafeRawBufferPointer { try take(shortVarint()) }
+    mutating func lengthDelimited() throws(WireError) -> UnsafeRawBufferPointer { try readBytes(shortVarint()) }
 
     /// Skips the value behind a tag. The tags of a group have none.
     mutating func skip(_ type: WireType) throws(WireError) {
         switch type {
         case .varint: _ = try varint()
-        case .fixed64: _ = try take(8)
-        case .fixed32: _ = try take(4)
+        case .fixed64: _ = try readBytes(8)
+        case .fixed32: _ = try readBytes(4)
         case .lengthDelimited: _ = try lengthDelimited()
         case .startGroup, .endGroup: break
         }
@@ -73,7 +73,7 @@ struct WireReader {
         return Int(value)
     }
 
-    private mutating func take(_ count: Int) throws(WireError) -> UnsafeRawBufferPointer {
+    private mutating func readBytes(_ count: Int) throws(WireError) -> UnsafeRawBufferPointer {
         let left = bytes.count - position
         guard count <= left else { throw WireError("expected \(count) bytes, found \(left)") }
         position += count

@@ -8,7 +8,7 @@ class PolledSocket {
     /// Notes that its events may have changed.
     final func change() {
         mayHaveEvents = true
-        poll?.hasNews = true
+        poll?.hasChanged = true
     }
 
     func didClose() { isOpen = false }

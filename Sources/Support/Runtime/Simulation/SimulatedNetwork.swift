@@ -66,7 +66,7 @@ final class SimulatedNetwork {
     private var arrivals = Arrivals()
     private var faults = NetworkFaults()
     /// Connections that are not made, because their packets are lost.
-    private var unanswered: [End] = []
+    private var stalledConnects: [End] = []
     /// Far from the numbers of real descriptors.
     private var nextDescriptor: Int32 = 1 << 24
     private var nextPort: UInt16 = 32_768
@@ -94,7 +94,7 @@ final class SimulatedNetwork {
             case .end(let end): updateCut(end)
             }
         }
-        unanswered.removeAll { end in
+        stalledConnects.removeAll { end in
             guard !isLost(from: end.local, to: end.peer) else { return false }
             refuse(end, ETIMEDOUT)
             return true
@@ -188,7 +188,7 @@ final class SimulatedNetwork {
         arrivals.add(end.settled, end)
         if isLost(from: local, to: address) {
             end.settled = .distantFuture
-            unanswered.append(end)
+            stalledConnects.append(end)
             return add(.end(end))
         }
         guard !faults.refuses(from: local, to: address), let listener = listener(at: address) else {
@@ -221,7 +221,7 @@ final class SimulatedNetwork {
         }
     }
 
-    func takeError(_ descriptor: Int32) -> Int32 { end(descriptor)?.incoming.takeError() ?? EBADF }
+    func popError(_ descriptor: Int32) -> Int32 { end(descriptor)?.incoming.popError() ?? EBADF }
 
     func endOutput(_ descriptor: Int32) {
         guard let end = end(descriptor), !end.hasEndedOutput else { return }
@@ -237,7 +237,7 @@ final class SimulatedNetwork {
             for end in listener.waiting { close(end) }
         case .end(let end):
             end.didClose()
-            unanswered.removeAll { $0 === end }
+            stalledConnects.removeAll { $0 === end }
             close(end)
         case nil: break
         }
@@ -284,28 +284,28 @@ final class SimulatedNetwork {
             if end.incoming.error != 0 { return EventPoll.input | EventPoll.output | EventPoll.trouble }
             var events: UInt32 = 0
             if end.incoming.hasBytes || end.incoming.hasEnded { events |= EventPoll.input }
-            if room(of: end) > 0 { events |= EventPoll.output }
+            if capacity(of: end) > 0 { events |= EventPoll.output }
             if end.incoming.hasEnded, end.hasEndedOutput { events |= EventPoll.hangUp }
             return events
         }
     }
 
     /// Bytes that the socket would take.
-    private func room(of end: End) -> Int { end.other.map { window - $0.incoming.pendingBytes } ?? window }
+    private func capacity(of end: End) -> Int { end.other.map { window - $0.incoming.pendingBytes } ?? window }
 
     // MARK: Bytes
 
     func read(_ descriptor: Int32, _ pieces: UnsafeMutablePointer<iovec>, _ count: Int) -> TransportResult {
         guard let end = end(descriptor) else { return .failed(EBADF) }
         arrive(end)
-        let error = end.incoming.takeError()
+        let error = end.incoming.popError()
         if error != 0 { return .failed(error) }
         var total = 0
         for index in 0..<count {
-            let room = UnsafeMutableRawBufferPointer(start: pieces[index].iov_base, count: pieces[index].iov_len)
-            let read = end.incoming.read(into: room)
+            let destination = UnsafeMutableRawBufferPointer(start: pieces[index].iov_base, count: pieces[index].iov_len)
+            let read = end.incoming.read(into: destination)
             total += read
-            if read < room.count { break }
+            if read < destination.count { break }
         }
         // There is room for more.
         end.other?.change()
@@ -338,10 +338,10 @@ final class SimulatedNetwork {
     ) -> TransportResult {
         guard let end = end(descriptor) else { return .failed(EBADF) }
         arrive(end)
-        let error = end.incoming.takeError()
+        let error = end.incoming.popError()
         if error != 0 { return .failed(error) }
         guard !end.hasEndedOutput else { return .failed(EPIPE) }
-        var count = min(wanted, room(of: end))
+        var count = min(wanted, capacity(of: end))
         guard count > 0 else { return .wantsOutput }
         if generator.chance(0.1) { count = Int.random(in: 1...count, using: &generator) }
         guard let bytes = read(count) else { return .failed(EIO) }

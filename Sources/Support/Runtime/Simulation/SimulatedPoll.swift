@@ -17,8 +17,8 @@ final class SimulatedPoll {
     private let waker: EventLoopWaker
     private var watches: [Watch] = []
     /// Whether the events of a socket may have changed since the last poll.
-    var hasNews = true {
-        didSet { if hasNews { waker.activity?.raise() } }
+    var hasChanged = true {
+        didSet { if hasChanged { waker.activity?.raise() } }
     }
 
     init(_ network: SimulatedNetwork, _ waker: EventLoopWaker) {
@@ -56,7 +56,7 @@ final class SimulatedPoll {
     }
 
     /// Writes all events to `buffer`, starting with one that the seed chooses.
-    func take(into room: UnsafeMutablePointer<epoll_event>) -> Int {
+    func collect(into buffer: UnsafeMutablePointer<epoll_event>) -> Int {
         // As in the kernel, a descriptor that is closed is forgotten.
         watches.removeAll { !$0.isOpen }
         let first = network.choice(among: watches.count)
@@ -65,7 +65,7 @@ final class SimulatedPoll {
             let watch = watches[(first + index) % watches.count]
             let events = events(of: watch)
             guard events != 0 else { continue }
-            martlet_set_epoll_event(room, count, events, watch.key.bits)
+            martlet_set_epoll_event(buffer, count, events, watch.key.bits)
             count += 1
         }
         return Int(count)

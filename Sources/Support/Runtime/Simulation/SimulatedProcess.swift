@@ -120,8 +120,8 @@ final class SimulatedLoop: Stepper {
         // Its thread is blocked.
         if isInStep || isHanging { return .distantFuture }
         if waker.isSignalled { return .atOnce }
-        if poll.hasNews {
-            poll.hasNews = false
+        if poll.hasChanged {
+            poll.hasChanged = false
             due = look()
         }
         return due
@@ -139,7 +139,7 @@ final class SimulatedLoop: Stepper {
         isInStep = true
         defer {
             isInStep = false
-            poll.hasNews = true
+            poll.hasChanged = true
         }
         switch state {
         case .new(let start): state = .running(start(poll))

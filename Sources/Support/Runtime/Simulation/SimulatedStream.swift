@@ -26,7 +26,7 @@ struct SimulatedStream {
     /// When more arrives.
     var nextArrival: MonotonicTime { underWay.isEmpty ? .distantFuture : underWay[0].due }
 
-    mutating func takeError() -> Int32 {
+    mutating func popError() -> Int32 {
         defer { error = 0 }
         return error
     }
@@ -85,11 +85,11 @@ struct SimulatedStream {
         pendingBytes = 0
     }
 
-    mutating func read(into room: UnsafeMutableRawBufferPointer) -> Int {
-        let count = min(room.count, arrived.count - position)
+    mutating func read(into buffer: UnsafeMutableRawBufferPointer) -> Int {
+        let count = min(buffer.count, arrived.count - position)
         guard count > 0 else { return 0 }
         arrived.withUnsafeBytes {
-            room.copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[position..<position + count]))
+            buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[position..<position + count]))
         }
         position += count
         pendingBytes -= count

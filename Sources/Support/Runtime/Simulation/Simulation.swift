@@ -5,7 +5,7 @@ import CMartletSystem
 /// what the network does and what random numbers they draw: the same seed makes the same run.
 ///
 /// The code of the processes is the one that threads run. Where it would ask the kernel for a thread, a socket, the time or
-/// random numbers, `onThisThread` answers, and where it would block the thread the others go on.
+/// random numbers, it uses `onThisThread`, and where it would block the thread the others go on.
 public final class Simulation {
     static let descriptorLimit = 4_096
     static let processorCount = 3

@@ -23,7 +23,7 @@ typedef struct martlet_curl_callbacks {
     void (*watch)(void *owner, int fd, int events);
     /* `martlet_curl_timeout` is due after this time. -1: no more. */
     void (*timer)(void *owner, long milliseconds);
-    /* A part of the answer's body. False ends the request. */
+    /* A part of the response's body. False ends the request. */
     bool (*received)(void *owner, uint64_t request, const void *bytes, size_t count);
 } martlet_curl_callbacks;
 
@@ -63,9 +63,9 @@ void martlet_curl_timeout(martlet_curl *curl);
 
 typedef struct martlet_curl_result {
     uint64_t number;
-    /* The HTTP status, 0 if there is no answer. */
+    /* The HTTP status, 0 if there is no response. */
     long status;
-    /* NULL, or why the answer is missing or incomplete. Valid until the request is closed. */
+    /* NULL, or why the response is missing or incomplete. Valid until the request is closed. */
     const char *error;
     /* NULL, or the absolute URL that a redirect names. Valid until the request is closed. */
     const char *redirect;

@@ -26,7 +26,7 @@ typedef struct martlet_http_callbacks {
        (`*size` is 0 again); after a resumption the end is told once more. False breaks the connection. */
     bool (*received)(void *owner, martlet_http_connection *connection, void *request, const char *method,
                      const char *bytes, size_t *size);
-    /* The request and its answer are done, or the connection is. */
+    /* The request and its response are done, or the connection is. */
     void (*ended)(void *owner, void *request, bool completed);
     /* Something that the library has to say. */
     void (*says)(void *owner, const char *text);
@@ -82,4 +82,4 @@ extern const ssize_t martlet_http_end_of_stream;
 extern const ssize_t martlet_http_end_with_error;
 bool martlet_http_add_header(martlet_http_response *response, const char *name, const char *value);
 /* Queues the response and lets go of it. */
-bool martlet_http_answer(martlet_http_connection *connection, unsigned int status, martlet_http_response *response);
+bool martlet_http_respond(martlet_http_connection *connection, unsigned int status, martlet_http_response *response);

@@ -22,7 +22,7 @@ typedef struct martlet_protobuf_limits {
     uint32_t wall_milliseconds;
     /* Address space in addition to what the program needs to start. */
     uint32_t memory_bytes;
-    uint32_t answer_bytes;
+    uint32_t response_bytes;
 } martlet_protobuf_limits;
 
 typedef enum martlet_protobuf_outcome {
@@ -35,9 +35,9 @@ typedef enum martlet_protobuf_outcome {
 
 /* Parses and links a schema in a new process, and waits for that. Any number of threads may call this at a time.
 
-   The request and the answer are sequences of strings, each with its length as a varint in front.
+   The request and the response are sequences of strings, each with its length as a varint in front.
    Request: the schema's text, then the name and the text of each dependency.
-   Answer: the canonical text, the normalized text, and a FileDescriptorSet in which each file follows its imports.
+   Response: the canonical text, the normalized text, and a FileDescriptorSet in which each file follows its imports.
    If the schema was not compiled, the output is the reason instead. */
 martlet_protobuf_outcome martlet_protobuf_compile(
     const void *request, size_t count, martlet_protobuf_limits limits, martlet_protobuf_output *output);
@@ -45,7 +45,7 @@ martlet_protobuf_outcome martlet_protobuf_compile(
 /* Converts messages to and from JSON in the caller's process. Any number of threads may use it at a time. */
 typedef struct martlet_protobuf_converter martlet_protobuf_converter;
 
-/* Copies the FileDescriptorSet of an answer. The library does not see it before the first conversion. */
+/* Copies the FileDescriptorSet of a response. The library does not see it before the first conversion. */
 martlet_protobuf_converter *martlet_protobuf_converter_new(const void *files, size_t count);
 
 void martlet_protobuf_converter_free(martlet_protobuf_converter *converter);

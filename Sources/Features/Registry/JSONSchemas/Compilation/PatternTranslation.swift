@@ -58,12 +58,12 @@ struct PatternTranslation {
     private mutating func openGroup() {
         text += "("
         groupStarts.append(positionCount)
-        if take("?:") {
+        if consume("?:") {
             text += "?:"
-        } else if take("?=") || take("?!") || take("?<=") || take("?<!") {
+        } else if consume("?=") || consume("?!") || consume("?<=") || consume("?<!") {
             needsBacktracking = true
-        } else if take("?<") {
-            _ = take(through: ">")
+        } else if consume("?<") {
+            _ = consume(through: ">")
         } else if rest.first == "?", rest.dropFirst().prefix(while: { ("a"..."z").contains($0) }).contains("s") {
             hasDotAllFlag = true
         }
@@ -72,15 +72,15 @@ struct PatternTranslation {
     private mutating func countedRepetition() {
         let limits = rest.prefix { $0 == "," || ("0"..."9").contains($0) }
         guard rest.dropFirst(limits.count).first == "}" else { return appendAtom("{") }
-        let written = take(through: "}")
+        let written = consume(through: "}")
         text += "{\(written)}"
         let count = written.split(separator: ",").compactMap { UInt16($0) }.max() ?? 1
         positionCount += min(operandPositions, Self.maximumPositions) * max(Int(count) - 1, 0)
     }
 
     private mutating func characterClass() -> String {
-        if take("]") { return #"[^\s\S]"# }
-        if take("^]") { return #"[\s\S]"# }
+        if consume("]") { return #"[^\s\S]"# }
+        if consume("^]") { return #"[\s\S]"# }
         var result = "["
         while let scalar = rest.popFirst() {
             switch scalar {
@@ -103,8 +103,8 @@ struct PatternTranslation {
         case "u": return unicodeEscape()
         case "p", "P":
             propertyCount += 1
-            guard take("{") else { return "\\\(letter)" }
-            let name = String(take(through: "}").split(separator: "=").last ?? "")
+            guard consume("{") else { return "\\\(letter)" }
+            let name = String(consume(through: "}").split(separator: "=").last ?? "")
             return "\\\(letter){\(Self.categories[name] ?? name)}"
         case "1"..."9" where !isInClass, "k" where !isInClass:
             needsBacktracking = true
@@ -114,11 +114,11 @@ struct PatternTranslation {
     }
 
     private mutating func unicodeEscape() -> String {
-        if take("{") { return "\\x{\(take(through: "}"))}" }
+        if consume("{") { return "\\x{\(consume(through: "}"))}" }
         guard let first = codeUnit() else { return "u" }
         if let scalar = Unicode.Scalar(first) { return literal(scalar.value) }
         let afterFirst = rest
-        if take("\\u"), let second = codeUnit(), let scalar = Unicode.Scalar(lead: first, trail: second) {
+        if consume("\\u"), let second = codeUnit(), let scalar = Unicode.Scalar(lead: first, trail: second) {
             return literal(scalar.value)
         }
         rest = afterFirst
@@ -135,14 +135,14 @@ struct PatternTranslation {
 
     private func literal(_ codePoint: UInt32) -> String { "\\x{\(String(codePoint, radix: 16))}" }
 
-    private mutating func take(_ prefix: String) -> Bool {
+    private mutating func consume(_ prefix: String) -> Bool {
         guard rest.starts(with: prefix.unicodeScalars) else { return false }
         rest = rest.dropFirst(prefix.unicodeScalars.count)
         return true
     }
 
     /// Returns what comes before `end`.
-    private mutating func take(through end: Unicode.Scalar) -> String {
+    private mutating func consume(through end: Unicode.Scalar) -> String {
         let taken = rest.prefix { $0 != end }
         rest = rest.dropFirst(taken.count + 1)
         return String(String.UnicodeScalarView(taken))

@@ -109,7 +109,7 @@ extension Validator {
     private mutating func checkUniqueness(_ array: ValueIndex) throws(PayloadError) -> Bool {
         var seen: Set<[UInt8]> = []
         for item in instance.children(of: array) {
-            try takeFingerprint(of: item)
+            try computeFingerprint(of: item)
             guard seen.insert(fingerprint.withUnsafeBufferPointer(Array.init)).inserted else {
                 return fail(item, .repeatedItem)
             }

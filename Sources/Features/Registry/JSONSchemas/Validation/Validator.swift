@@ -36,7 +36,7 @@ struct Validator {
     private var failure = Failure(value: Instance.root, mismatch: .negated)
     /// Whether a pattern that RE2 cannot run was taken in the value's favour.
     var isInDoubt = false
-    /// The result of `takeFingerprint`, kept here to reuse its memory.
+    /// The result of `computeFingerprint`, kept here to reuse its memory.
     private(set) var fingerprint: [UInt8] = []
     private var fingerprintedValue: ValueIndex?
 
@@ -123,7 +123,7 @@ struct Validator {
         return false
     }
 
-    mutating func takeFingerprint(of value: ValueIndex) throws(PayloadError) {
+    mutating func computeFingerprint(of value: ValueIndex) throws(PayloadError) {
         if fingerprintedValue != value {
             fingerprint.removeAll(keepingCapacity: true)
             instance.appendFingerprint(of: value, to: &fingerprint)
@@ -152,7 +152,7 @@ struct Validator {
             var ignored: Evaluated = nil
             return try verdict(value, against: negated, &ignored) == .yes ? fail(value, .negated) : true
         case .enumeration(let table):
-            try takeFingerprint(of: value)
+            try computeFingerprint(of: value)
             return fingerprint.withUnsafeBufferPointer(table.index) != nil || fail(value, .enumeration(table.values))
         case .combination(.allOf, _, let distinct):
             for branch in distinct where try !check(value, against: branch, &evaluated) { return false }

@@ -33,7 +33,7 @@ struct LimitTests {
 
     @Test func answerIsLimited() {
         #expect(throws: SchemaError("parsing the schema takes more than 20 bytes for the result")) {
-            try Compiler(answerBytes: 20).compile("message M {}", dependencies: []) { $0.count }
+            try Compiler(responseBytes: 20).compile("message M {}", dependencies: []) { $0.count }
         }
     }
 

@@ -13,17 +13,17 @@ extension LibraryConnection {
         guard let made else { return false }
         for line in response.headers.lines { _ = martlet_http_add_header(made, line.name, line.value) }
         if closing { _ = martlet_http_add_header(made, "Connection", "close") }
-        return martlet_http_answer(pointer, UInt32(response.status.rawValue), made)
+        return martlet_http_respond(pointer, UInt32(response.status.rawValue), made)
     }
 
     private static func response(_ stream: HTTPBodyStream) -> OpaquePointer? {
         let held = Unmanaged.passRetained(stream)
         let made = martlet_http_stream(
             16 << 10, held.toOpaque(),
-            { argument, _, room, count in
-                guard let argument, let room else { return martlet_http_end_with_error }
+            { argument, _, buffer, count in
+                guard let argument, let buffer else { return martlet_http_end_with_error }
                 return Unmanaged<HTTPBodyStream>.fromOpaque(argument).takeUnretainedValue().read(
-                    into: UnsafeMutableRawBufferPointer(start: room, count: count))
+                    into: UnsafeMutableRawBufferPointer(start: buffer, count: count))
             },
             { argument in
                 guard let argument else { return }
