@@ -1,6 +1,6 @@
 import Testing
 
-/// Declarations in `Sources` are used.
+/// Declarations in `Sources` are used and documented.
 struct DeclarationTests {
     /// A name that occurs only once in the repository is declared and never used. Names are compared as words, so this misses
     /// dead code that shares its name with something else.
@@ -18,5 +18,34 @@ struct DeclarationTests {
                 Issue.record("\(file):\(name.line) \(name.text) is never used")
             }
         }
+    }
+
+    @Test func publicFunctionsSayWhenTheyThrow() {
+        let folders = [
+            "Support/", "Wire/", "Testing/", "Features/Registry/SchemaCore/", "Features/Registry/AvroSchemas/",
+            "Features/Registry/JSONSchemas/", "Features/Registry/ProtobufSchemas/",
+        ]
+        for file in Repository.sources where folders.contains(where: { file.path.hasPrefix("Sources/\($0)") }) {
+            if file.isGenerated || Exceptions.reason(for: file, in: Exceptions.undocumentedErrors) != nil { continue }
+            let lines = Repository.text(of: file.path).split(separator: "\n", omittingEmptySubsequences: false)
+            for line in file.publicThrowingFunctions {
+                let above = lines[..<(line - 1)].reversed().lazy.map { $0.drop { $0 == " " } }
+                let isDocumented = above.prefix { $0.hasPrefix("///") || $0.hasPrefix("@") && !$0.contains("func ") }
+                    .contains { $0.hasPrefix("/// - Throws:") }
+                if !isDocumented { Issue.record("\(file):\(line) needs a `- Throws:` line") }
+            }
+        }
+    }
+
+    @Test func throwingFunctionsAreFound() {
+        let text = """
+            public static func a(_ b: Int) throws(E) {}
+            public func c(_ body: () throws -> Void) {}
+            func d() throws {}
+            public init?(
+                e: Int
+            ) throws {}
+            """
+        #expect(SwiftFile(path: "A.swift", text: text).publicThrowingFunctions == [1, 4])
     }
 }

@@ -53,6 +53,10 @@ enum Exceptions {
         ("Sources/Wire/KafkaProtocol/ErrorCode.swift", "the complete list of Kafka's error codes")
     ]
 
+    static let undocumentedErrors: [Place] = [
+        ("Sources/Support/Files/RealFileSystem.swift", "each function throws the error of its system call")
+    ]
+
     /// Names that the compiler or the standard library uses.
     static let calledByTheLanguage: Set = ["projectedValue", "underestimatedCount"]
 

@@ -56,6 +56,24 @@ struct SwiftFile: CustomStringConvertible {
         }
     }
 
+    /// The lines on which public functions and initializers begin that are declared with `throws`.
+    var publicThrowingFunctions: [Int] {
+        tokens.indices.compactMap { index in
+            guard ["func", "init"].contains(tokens[index].text),
+                tokens[..<index].reversed().prefix(while: { $0.line == tokens[index].line })
+                    .contains(where: { $0.text == "public" }),
+                let body = bodyOfDeclaration(at: index)
+            else { return nil }
+            var depth = 0
+            for token in tokens[index..<body] {
+                if token.text == "(" { depth += 1 }
+                if token.text == ")" { depth -= 1 }
+                if token.text == "throws", depth == 0 { return tokens[index].line }
+            }
+            return nil
+        }
+    }
+
     /// The lines on which one of the words stands by itself, not as somebody's member nor as what is being declared.
     func uses(of words: Set<String>) -> [(word: String, line: Int)] {
         tokens.indices.compactMap { index in
