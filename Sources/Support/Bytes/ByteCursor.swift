@@ -52,12 +52,19 @@ public struct ByteCursor {
 
     /// - Throws: `truncated` if too few bytes remain.
     @inlinable public mutating func int8() throws(DecodeError) -> Int8 { try load(Int8.self) }
+    /// - Throws: `truncated` if too few bytes remain.
     @inlinable public mutating func uint8() throws(DecodeError) -> UInt8 { try load(UInt8.self) }
+    /// - Throws: `truncated` if too few bytes remain.
     @inlinable public mutating func int16() throws(DecodeError) -> Int16 { try load(Int16.self) }
+    /// - Throws: `truncated` if too few bytes remain.
     @inlinable public mutating func uint16() throws(DecodeError) -> UInt16 { try load(UInt16.self) }
+    /// - Throws: `truncated` if too few bytes remain.
     @inlinable public mutating func int32() throws(DecodeError) -> Int32 { try load(Int32.self) }
+    /// - Throws: `truncated` if too few bytes remain.
     @inlinable public mutating func uint32() throws(DecodeError) -> UInt32 { try load(UInt32.self) }
+    /// - Throws: `truncated` if too few bytes remain.
     @inlinable public mutating func int64() throws(DecodeError) -> Int64 { try load(Int64.self) }
+    /// - Throws: `truncated` if too few bytes remain.
     @inlinable public mutating func uint64() throws(DecodeError) -> UInt64 { try load(UInt64.self) }
 
     /// - Throws: `truncated` if too few bytes remain.
