@@ -1,6 +1,7 @@
 import Bytes
 import Files
 import Records
+import SimulatedDisk
 
 @testable import LogStorage
 

@@ -3,6 +3,7 @@ import DiskScheduler
 import Files
 import LogStorage
 import Replication
+import SimulatedDisk
 
 extension PartitionModelRun {
     mutating func step(_ open: inout Life) throws {

@@ -5,6 +5,7 @@ import KafkaMessages
 import KafkaProtocol
 import Metadata
 import Runtime
+import SimulatedDisk
 import Simulator
 import Testing
 
