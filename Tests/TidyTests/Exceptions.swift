@@ -37,7 +37,7 @@ enum Exceptions {
             "any thread takes the newest certificate, once for a connection"
         ),
         ("Sources/Support/MartletLogging/", "levels that can be changed while the program runs"),
-        ("Sources/Support/Files/", "the simulated disk, which tests share between threads"),
+        ("Sources/Support/BugInjection/", "which bug is on, only in a build with PLANTED_BUGS"),
         ("Sources/Support/Bytes/Buffer.swift", "one bit by which memory for another thread is handed over once"),
         (
             "Sources/Storage/Partitions/Environment/",
@@ -48,6 +48,17 @@ enum Exceptions {
             "how a compaction on its own thread is told to end"
         ),
     ]
+
+    static let unusedDeclarations: [Place] = [
+        ("Sources/Wire/KafkaProtocol/ErrorCode.swift", "the complete list of Kafka's error codes")
+    ]
+
+    static let undocumentedErrors: [Place] = [
+        ("Sources/Support/Files/RealFileSystem.swift", "each function throws the error of its system call")
+    ]
+
+    /// Names that the compiler or the standard library uses.
+    static let calledByTheLanguage: Set = ["projectedValue", "underestimatedCount"]
 
     /// What a core would have to name in order to read a clock, throw dice, touch a file or a socket, or end the process.
     /// Glibc's short names (`read`, `open`) are out of reach without an import that the table does not allow, and are good

@@ -1,5 +1,5 @@
-/// What the storage engine needs of a disk. `RealFileSystem` is Linux; `SimulatedFileSystem` is a model of it that forgets
-/// what was not synced when it crashes. Calls block: they run on an event loop only where they are known to be short.
+/// What the storage engine needs of a disk. `RealFileSystem` is Linux; the tests have a model of it that loses
+/// unsynced data in a crash. Calls block: they run on an event loop only where they are known to be short.
 public protocol FileSystem: Sendable {
     func open(_ path: String, _ mode: OpenMode) throws(FileError) -> any File
     /// Creates the directory and those above it that are missing.
@@ -105,7 +105,9 @@ public struct FileError: Error, Sendable, Equatable {
 }
 
 extension File {
-    /// Writes all pieces, or throws; a short write is continued.
+    /// Writes all pieces; a short write is continued.
+    ///
+    /// - Throws: if a write fails or makes no progress. Some bytes may have been written.
     public func writeAll(_ pieces: [UnsafeRawBufferPointer], at position: Int64) throws(FileError) {
         let total = pieces.reduce(0) { $0 + $1.count }
         var done = total == 0 ? 0 : try write(pieces, at: position)
@@ -117,6 +119,7 @@ extension File {
         }
     }
 
+    /// - Throws: if a write fails or makes no progress. Some bytes may have been written.
     public func writeAll(_ bytes: [UInt8], at position: Int64) throws(FileError) {
         try bytes.withUnsafeBufferPointer { (buffer) throws(FileError) in
             try writeAll([UnsafeRawBufferPointer(buffer)], at: position)

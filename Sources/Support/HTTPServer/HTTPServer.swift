@@ -6,7 +6,7 @@ import Synchronization
 /// An HTTP server, with a thread for each address on which it listens.
 ///
 /// Handlers run on these threads and must not block. A handler that needs something from another thread sends a
-/// message, keeps the responder, and answers when the reply arrives.
+/// message, keeps the responder, and responds when the reply arrives.
 public final class HTTPServer: Sendable {
     /// The addresses on which the server listens, one for each given host, with the actual ports.
     public let endpoints: [HostPort]
@@ -35,6 +35,7 @@ public final class HTTPServer: Sendable {
     ///   - hosts: the addresses on which to listen. A host name stands for all its addresses, and port 0 for any free
     ///     port.
     ///   - tls: the indices of the hosts that speak TLS, and their certificate.
+    /// - Throws: if the library cannot be loaded, a host cannot be listened on, or a thread cannot be started.
     public static func start(
         on hosts: [HostPort], tls: (hosts: [Int], certificate: HTTPCertificate.Source)? = nil, routes: HTTPRoutes,
         limits: HTTPLimits = HTTPLimits()

@@ -11,10 +11,10 @@ public final class ConnectionHandoff: Sendable {
     }
 
     deinit {
-        if let descriptor = take() { Socket.close(descriptor) }
+        if let descriptor = claim() { Socket.close(descriptor) }
     }
 
-    fileprivate func take() -> Int32? {
+    fileprivate func claim() -> Int32? {
         descriptor.withLock { (descriptor) -> Int32? in
             defer { descriptor = nil }
             return descriptor
@@ -23,13 +23,15 @@ public final class ConnectionHandoff: Sendable {
 }
 
 extension EventLoop {
-    /// Takes over a connection that another event loop accepted; `accept` answers with its handler, or with nil to close it.
-    /// One that was adopted before is left alone.
+    /// Takes over a connection that another event loop accepted. `accept` returns its handler, or nil to close it. Does
+    /// nothing if the connection was adopted before.
+    ///
+    /// - Throws: if epoll rejects the socket.
     public func adopt(
         _ handoff: ConnectionHandoff, options: ConnectionOptions = ConnectionOptions(),
         accept: (Connection) -> (any ConnectionHandler)?
     ) throws(SystemError) {
-        guard let descriptor = handoff.take() else { return }
+        guard let descriptor = handoff.claim() else { return }
         do throws(SystemError) {
             admit(try open(descriptor, peer: handoff.peer, options: options), accept)
         } catch {

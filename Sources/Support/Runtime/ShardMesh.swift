@@ -18,7 +18,7 @@ public final class ShardMesh<Root: AnyObject> {
         self.loop = loop
     }
 
-    /// Tells how each shard is reached, this one included; before the first message.
+    /// Sets how each shard is reached, this one included. Call it before the first message.
     public func connect(_ root: Root, _ shards: [Post]) {
         self.root = root
         self.shards = shards
@@ -42,7 +42,7 @@ public final class ShardMesh<Root: AnyObject> {
     }
 }
 
-/// One part of every shard of a broker: the same kind of object, which each shard has for itself.
+/// The instances of one object that every shard of a broker has.
 public struct Peers<Part> {
     /// The shard that these are the peers of.
     public let index: ShardIndex
@@ -63,7 +63,7 @@ public struct Peers<Part> {
             })
     }
 
-    /// Runs `message` on a shard; on this one later as well.
+    /// Runs `message` on a shard. It is asynchronous for this shard too.
     public func tell(_ shard: ShardIndex, _ message: @escaping @Sendable (Part) -> Void) { sender(shard)(message) }
 
     /// Runs `message` on every shard but this one.
@@ -71,44 +71,45 @@ public struct Peers<Part> {
         for other in 0..<count() where other != index.rawValue { tell(ShardIndex(other), message) }
     }
 
-    /// Has `question` run on a shard, and `then` here with what it replies, at once or later. Nothing is sent where that is this
-    /// shard.
-    public func ask<Answer: Sendable>(
-        _ shard: ShardIndex, _ question: @escaping @Sendable (Part, @escaping (Answer) -> Void) -> Void,
-        then: @escaping (Answer) -> Void
+    /// Runs `question` on a shard, and `then` here with its reply, at once or later. For this shard it is a direct
+    /// call.
+    public func ask<Value: Sendable>(
+        _ shard: ShardIndex, _ question: @escaping @Sendable (Part, @escaping (Value) -> Void) -> Void,
+        then: @escaping (Value) -> Void
     ) {
         if shard == index { return question(own(), then) }
         let answered = loop.expect(then)
         tell(shard) { question($0, answered) }
     }
 
-    /// Asks every shard, this one included, and goes on here with the responses, by shard.
-    public func askAll<Answer: Sendable>(
-        _ question: @escaping @Sendable (Part) -> Answer, then: @escaping ([Answer]) -> Void
+    /// Runs the question on every shard, this one included, and continues here with the replies in the order of the
+    /// shards.
+    public func askAll<Value: Sendable>(
+        _ question: @escaping @Sendable (Part) -> Value, then: @escaping ([Value]) -> Void
     ) {
-        let gathered = ResultCollector<Answer>(count: count(), then: then)
+        let gathered = ResultCollector<Value>(count: count(), then: then)
         for shard in 0..<count() {
             ask(ShardIndex(shard), { part, reply in reply(question(part)) }, then: { gathered.put($0, at: shard) })
         }
     }
 }
 
-/// Answers that come one by one, in the order in which they were asked for.
-public final class ResultCollector<Answer> {
-    private var answers: [Answer?]
+/// Collects results that arrive one by one, in the order in which they were requested.
+public final class ResultCollector<Value> {
+    private var values: [Value?]
     private var outstanding: Int
-    private let then: ([Answer]) -> Void
+    private let then: ([Value]) -> Void
 
-    public init(count: Int, then: @escaping ([Answer]) -> Void) {
-        answers = Array(repeating: nil, count: count)
+    public init(count: Int, then: @escaping ([Value]) -> Void) {
+        values = Array(repeating: nil, count: count)
         outstanding = count
         self.then = then
         if count == 0 { then([]) }
     }
 
-    public func put(_ answer: Answer, at place: Int) {
-        answers[place] = answer
+    public func put(_ value: Value, at place: Int) {
+        values[place] = value
         outstanding -= 1
-        if outstanding == 0 { then(answers.compactMap { $0 }) }
+        if outstanding == 0 { then(values.compactMap { $0 }) }
     }
 }

@@ -1,6 +1,6 @@
 import Bytes
 
-/// The broker's look at what a client produces to one partition, in the order in which Kafka looks.
+/// Validates what a client produces to one partition, with the checks in Kafka's order.
 public struct BatchVerifier {
     /// From this Produce version on, clients may use zstd.
     static let firstVersionWithZstd: Int16 = 7
@@ -25,6 +25,8 @@ public struct BatchVerifier {
     /// another batch may follow it and are not to be stored.
     ///
     /// The field is not changed: the caller applies the stamp of the facts.
+    ///
+    /// - Throws: the reason why the batch is rejected.
     public func verify(_ field: UnsafeRawBufferPointer) throws(BatchRejection) -> BatchFacts {
         let bytes: UnsafeRawBufferPointer
         do {

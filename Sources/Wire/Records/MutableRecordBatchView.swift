@@ -2,7 +2,9 @@
 public struct MutableRecordBatchView {
     public let bytes: UnsafeMutableRawBufferPointer
 
-    /// The batch at the start of `bytes`; throws as `RecordBatchView` does.
+    /// The batch at the start of `bytes`.
+    ///
+    /// - Throws: as `RecordBatchView` does.
     @inlinable
     public init(_ bytes: UnsafeMutableRawBufferPointer) throws(RecordBatchError) {
         let size = try RecordBatchView(UnsafeRawBufferPointer(bytes)).bytes.count
@@ -16,7 +18,7 @@ public struct MutableRecordBatchView {
         bytes.storeBigEndian(partitionLeaderEpoch, at: RecordBatchHeader.Position.partitionLeaderEpoch)
     }
 
-    /// Gives all records the time of `stamp`, or corrects the maximum of the times they have; the checksum is made anew.
+    /// Gives all records the time of `stamp`, or corrects the maximum of the times they have; the checksum is recomputed.
     @inlinable
     public func apply(_ stamp: TimestampStamp) {
         let raw = UnsafeRawBufferPointer(bytes).loadUnaligned(

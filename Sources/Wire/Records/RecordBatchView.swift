@@ -6,7 +6,7 @@ public struct RecordBatchView {
 
     /// The batch at the start of `bytes`; what follows it is left out.
     ///
-    /// Throws as the header does, and `truncated` where the batch is longer than `bytes`.
+    /// - Throws: if the header is invalid, and `truncated` if the batch is longer than `bytes`.
     @inlinable
     public init(_ bytes: UnsafeRawBufferPointer) throws(RecordBatchError) {
         header = try RecordBatchHeader(bytes)
@@ -21,7 +21,7 @@ public struct RecordBatchView {
         self.header = header
     }
 
-    /// The records as they are stored: packed where the attributes say so.
+    /// The records as they are stored: compressed where the attributes say so.
     @inlinable public var storedRecords: UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(rebasing: bytes[RecordBatchHeader.size...])
     }
@@ -34,7 +34,7 @@ public struct RecordBatchView {
     @inlinable public var isChecksumValid: Bool { header.checksum == computedChecksum }
 }
 
-/// The batches that follow one another in a part of a log or in a fetched answer. An incomplete batch ends the
+/// The batches that follow one another in a part of a log or in a fetch response. An incomplete batch ends the
 /// sequence, as in Kafka.
 public struct RecordBatches {
     @usableFromInline var rest: UnsafeRawBufferPointer
@@ -47,7 +47,7 @@ public struct RecordBatches {
 
     /// The next whole batch, nil after the last.
     ///
-    /// Throws `unsupportedMagic` or `invalidLength`, after which there is nothing to go on with.
+    /// - Throws: `unsupportedMagic` or `invalidLength`. The iteration cannot continue then.
     @inlinable
     public mutating func next() throws(RecordBatchError) -> RecordBatchView? {
         do {

@@ -23,7 +23,7 @@ public struct RecordIterator {
 
     /// The next record, nil after the last.
     ///
-    /// Throws where a record is not what the format says, where records are missing, and where bytes follow the last.
+    /// - Throws: if a record is malformed or missing, or bytes follow the last.
     @inlinable
     public mutating func next() throws(DecodeError) -> RecordView? {
         guard left > 0 else {
@@ -31,6 +31,6 @@ public struct RecordIterator {
             return nil
         }
         left -= 1
-        return try RecordView(body: try cursor.take(try cursor.varint()))
+        return try RecordView(body: try cursor.read(try cursor.varint()))
     }
 }

@@ -13,7 +13,9 @@ public struct RecordSummary: Equatable, Sendable {
     public let hasConsecutiveOffsets: Bool
 
     /// Walks over `records`, which are as they are before compression, and checks the structure of each to its end.
-    /// Timestamps are `baseTimestamp` and a record's delta. Throws as `RecordIterator` does.
+    /// Timestamps are `baseTimestamp` and a record's delta.
+    ///
+    /// - Throws: if a record is malformed or missing, or bytes follow the last.
     @inlinable
     public init(
         of records: UnsafeRawBufferPointer, count: Int32, baseTimestamp: Int64
@@ -28,7 +30,7 @@ public struct RecordSummary: Equatable, Sendable {
         var index: Int32 = 0
         while index < count {
             // The next record is found by this one's length alone, so that the processor need not wait for its fields.
-            var body = RecordCursor(try cursor.take(try cursor.varint()))
+            var body = RecordCursor(try cursor.read(try cursor.varint()))
             _ = try body.int8()
             let timestamp = baseTimestamp &+ (try body.varlong())
             if timestamp > latest {

@@ -1,3 +1,4 @@
+import BugInjection
 public import Bytes
 public import Coordination
 public import KafkaMessages

@@ -19,11 +19,11 @@ public struct ProtobufSchema: ParsedSchema {
     ///
     /// - Throws: a temporary error if the process does not start, is stopped from outside, or does not get to run.
     public init(_ text: String, dependencies: [SchemaDependency]) throws(SchemaError) {
-        self = try Compiler().compile(text, dependencies: dependencies, read: Self.init(answer:))
+        self = try Compiler().compile(text, dependencies: dependencies, read: Self.init(response:))
     }
 
-    private init(answer: UnsafeRawBufferPointer) throws(WireError) {
-        var reader = WireReader(answer)
+    private init(response: UnsafeRawBufferPointer) throws(WireError) {
+        var reader = WireReader(response)
         canonicalText = String(decoding: try reader.lengthDelimited(), as: UTF8.self)
         normalizedText = String(decoding: try reader.lengthDelimited(), as: UTF8.self)
         let fileSet = try reader.lengthDelimited()
@@ -73,12 +73,15 @@ public struct ProtobufSchema: ParsedSchema {
         return found
     }
 
+    /// - Throws: if the payload is not a value of this schema.
     public func validate(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) {
         try model.validate(payload, as: position(at: messageIndexes))
     }
 
     /// The payload in the JSON mapping of proto3, with the field names of the schema. This runs libprotobuf in the
     /// caller's process, so it is not for brokers.
+    ///
+    /// - Throws: if the indexes name no message, or the payload cannot be converted.
     public func decode(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) -> JSON {
         let position = try convertiblePosition(at: messageIndexes)
         try model.validate(payload, as: position)
@@ -87,6 +90,8 @@ public struct ProtobufSchema: ParsedSchema {
     }
 
     /// The payload for a value in the JSON mapping of proto3. Like `decode`, this is not for brokers.
+    ///
+    /// - Throws: if the indexes name no message, or the value does not fit it.
     public func encode(_ value: JSON, messageIndexes: [Int]) throws(PayloadError) -> [UInt8] {
         try converter.payload(of: value.serialized, as: model.messages[convertiblePosition(at: messageIndexes)])
     }

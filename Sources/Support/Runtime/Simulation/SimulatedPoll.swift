@@ -16,9 +16,9 @@ final class SimulatedPoll {
     private let network: SimulatedNetwork
     private let waker: EventLoopWaker
     private var watches: [Watch] = []
-    /// Whether a socket may have other events than when they were last asked for.
-    var hasNews = true {
-        didSet { if hasNews { waker.activity?.raise() } }
+    /// Whether the events of a socket may have changed since the last poll.
+    var hasChanged = true {
+        didSet { if hasChanged { waker.activity?.raise() } }
     }
 
     init(_ network: SimulatedNetwork, _ waker: EventLoopWaker) {
@@ -55,8 +55,8 @@ final class SimulatedPoll {
         return events
     }
 
-    /// Puts all events into the room, from a place on that the seed gives.
-    func take(into room: UnsafeMutablePointer<epoll_event>) -> Int {
+    /// Writes all events to `buffer`, starting with one that the seed chooses.
+    func collect(into buffer: UnsafeMutablePointer<epoll_event>) -> Int {
         // As in the kernel, a descriptor that is closed is forgotten.
         watches.removeAll { !$0.isOpen }
         let first = network.choice(among: watches.count)
@@ -65,7 +65,7 @@ final class SimulatedPoll {
             let watch = watches[(first + index) % watches.count]
             let events = events(of: watch)
             guard events != 0 else { continue }
-            martlet_set_epoll_event(room, count, events, watch.key.bits)
+            martlet_set_epoll_event(buffer, count, events, watch.key.bits)
             count += 1
         }
         return Int(count)

@@ -5,12 +5,12 @@ import CMartletSystem
 /// what the network does and what random numbers they draw: the same seed makes the same run.
 ///
 /// The code of the processes is the one that threads run. Where it would ask the kernel for a thread, a socket, the time or
-/// random numbers, `onThisThread` answers, and where it would block the thread the others go on.
+/// random numbers, it uses `onThisThread`, and where it would block the thread the others go on.
 public final class Simulation {
     static let descriptorLimit = 4_096
     static let processorCount = 3
 
-    /// The clock that never goes back. It stands still within a step.
+    /// The monotonic clock. It does not advance within a step.
     public private(set) var now = Simulation.beginning
     private static let beginning = MonotonicTime(nanoseconds: 1_000_000_000_000)
     public var duration: Interval { now - Simulation.beginning }
@@ -23,9 +23,9 @@ public final class Simulation {
     private var generator: SeededGenerator
     private var processes: [SimulatedProcess] = []
     private var current: SimulatedProcess?
-    /// Whose step it is.
+    /// The loop or pool whose step is running.
     private var stepping: (any Stepper)?
-    /// Those that have something to do now.
+    /// The loops and pools that have work now.
     private var ready: [(process: SimulatedProcess, stepper: any Stepper)] = []
 
     public init(seed: UInt64) { generator = SeededGenerator(seed: seed) }

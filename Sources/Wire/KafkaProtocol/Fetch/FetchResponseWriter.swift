@@ -8,7 +8,6 @@ import Bytes
 /// out.
 public struct FetchResponseWriter {
     @usableFromInline let version: Int16
-    @usableFromInline let throttlePosition: Int
     @usableFromInline var topicsLeft: Int
     @usableFromInline var partitionsLeft = 0
 
@@ -22,19 +21,12 @@ public struct FetchResponseWriter {
         precondition(version >= 4 && version <= 18, "a response has the version of a request that was read")
         self.version = version
         topicsLeft = topicCount
-        throttlePosition = writer.count
         writer.write(throttleTimeMs)
         if version >= 7 {
             writer.write(errorCode.rawValue)
             writer.write(sessionId)
         }
         writer.writeLength(topicCount, compact: version >= 12)
-    }
-
-    /// Changes the throttle time, which may only be known when the size of the response is.
-    @inlinable
-    public func setThrottleTime(_ throttleTimeMs: Int32, in writer: inout ByteWriter) {
-        writer.overwrite(throttleTimeMs, at: throttlePosition)
     }
 
     /// - Parameters:
@@ -102,6 +94,7 @@ public struct FetchResponseWriter {
     }
 
     /// - Parameter nodeEndpoints: where the leaders named in partitions can be reached, from version 16 on.
+    /// - Throws: if a string of an endpoint is too long.
     @inlinable
     public func end(nodeEndpoints: [NodeEndpoint] = [], into writer: inout ByteWriter) throws(EncodeError) {
         precondition(topicsLeft == 0, "fewer topics than announced")

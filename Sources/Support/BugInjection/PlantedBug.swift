@@ -1,0 +1,94 @@
+#if PLANTED_BUGS
+import Synchronization
+#endif
+
+/// A bug that can be turned on in a build with the flag `PLANTED_BUGS`, to show that a simulation finds it: see `make planted`.
+/// In every other build all are off, and the compiler removes the checks.
+public enum PlantedBug: CaseIterable, Sendable {
+    // The log
+    case acknowledgedBeforeSync
+    case rollOvertakesSync
+    case namesNotSynced
+    case recoveryPointAheadOfSync
+    case failedSyncForgotten
+    case closedBeforeLastSync
+    case cleanMarkerComesBack
+    case leaderEpochsNotStored
+    case producerSnapshotNotSynced
+    case sequenceNotChecked
+    case duplicateNotRecognised
+    case failedWriteKeepsProducers
+    case retentionOvertakesStart
+    // Its recovery
+    case tailTrustedUnchecked
+    case indexTrustedUnchecked
+    case producersNotRestored
+    case recoveredTailNotSynced
+    // Its truncation
+    case truncationNotSynced
+    case truncationKeepsRecoveryPoint
+    // Compaction
+    case cleanedSegmentNotSynced
+    case compactionForgetsProducers
+    case compactionOvertakesRoll
+    // The leader, and the sync rounds
+    case highWatermarkAheadOfSync
+    case failedRoundForgotten
+    case manyFilesNotSynced
+    // The metadata
+    case journalNotSynced
+    case journalTailTrustedUnchecked
+    case metadataSnapshotNotSynced
+    case metadataNamesNotSynced
+    case controllerEpochNotStored
+    case foundProposalWrittenAgain
+    // The metadata in etcd
+    case unknownProposalTakenForStored
+    case predecessorNotChecked
+    // The broker
+    case newDirectoryNotSynced
+    case startTakenForClean
+    case produceAnsweredBeforeSync
+    case decisionAnsweredBeforeSync
+    case answerOvertakesAnother
+    case waiterForgottenAtStop
+    // The replicas of a partition
+    case acknowledgedBeforeReplication
+    case followerAheadOfSync
+    case truncatedToHighWatermark
+    case joinedAtHighWatermark
+    case joiningReplicasCounted
+    case recordsTakenBackInEpoch
+    case epochAdoptedFromFetch
+    case offsetCountedBeforeComparison
+    case emptiedDirectoryKept
+    case uncleanElection
+    case returningReplicaKeepsLog
+    // Mirrors
+    case mirrorKeepsEligibleReplicas
+    case slowMirrorDoesNotProbe
+    // Transactions
+    case markerWrittenTwice
+    case lastStableOffsetPastOpenTransaction
+    case offsetsAppliedBeforeMarker
+    case epochNotRaised
+    case staleEndTxnAccepted
+    case abortForgottenAfterRestart
+    case markersBeforeDecisionIsStored
+}
+
+#if PLANTED_BUGS
+extension PlantedBug {
+    private static let planted = Mutex<PlantedBug?>(nil)
+
+    /// Turns on this bug in place of any other; nil turns all of them off.
+    public static func plant(_ bug: PlantedBug?) { planted.withLock { $0 = bug } }
+
+    public var isOn: Bool { PlantedBug.planted.withLock { $0 == self } }
+}
+#else
+extension PlantedBug {
+    @inlinable @inline(__always)
+    public var isOn: Bool { false }
+}
+#endif
