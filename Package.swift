@@ -150,6 +150,14 @@ let clusterTargets: [Target] = [
     tests("Cluster/EtcdStore", ["Bytes", "Metadata", "Simulator"]),
     library("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"]),
     tests("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "MartletTesting", "Metadata", "Runtime", "TextFormats"]),
+    library(
+        "Cluster/ControlPlane",
+        [
+            "Authorization", "BrokerCore", "Bytes", "Controller", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files",
+            "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
+            "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Quotas",
+            "Replication", "Runtime", "SASL", "TLS",
+        ]),
 ]
 
 /// The broker.
@@ -160,20 +168,27 @@ let serverTargets: [Target] = [
     library("Server/Coordination", ["Bytes", "KafkaProtocol", "MartletCollections"]),
     tests("Server/Coordination", ["Bytes", "KafkaProtocol"]),
     library(
+        "Server/BrokerCore",
+        [
+            "Authorization", "Bytes", "Controller", "Coordination", "Cryptography", "DiskScheduler", "EtcdGateway",
+            "EtcdStore", "Files", "HTTPClient", "HTTPServer", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
+            "Mirroring", "Partitions", "Quotas", "Records", "Replication", "Runtime", "SASL", "TLS", "TextFormats",
+        ]),
+    library(
         "Server/Broker",
         [
-            "Authorization", "Bytes", "Controller", "Coordination", "Cryptography", "DiskScheduler", "EmbeddedStore",
-            "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer", "KafkaClientCore",
-            "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
-            "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Quotas",
-            "Re2Patterns", "Records", "RegularExpressions", "Replication", "Runtime", "SASL", "SchemaCore",
-            "SchemaRegistry", "TLS", "TransactionCoordinator",
+            "BrokerCore", "Bytes", "ControlPlane", "DiskScheduler", "EtcdGateway", "EtcdStore", "Files", "GroupService",
+            "HTTPServer", "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
+            "MirrorService", "Partitions", "RegistryService", "Replication", "Runtime", "SchemaRegistry", "TLS",
+            "TransactionService",
         ]),
     tests(
         "Server/Broker",
         [
-            "Bytes", "Files", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration",
-            "MartletTesting", "Metadata", "Mirroring", "Partitions", "Records", "Replication", "Runtime",
+            "BrokerCore", "Bytes", "ControlPlane", "Files", "GroupService", "KafkaConnections", "KafkaMessages",
+            "KafkaProtocol", "MartletConfiguration", "MartletTesting", "Metadata", "Mirroring", "Partitions", "Records",
+            "Replication", "Runtime",
             "SchemaRegistry", "ScriptedLinks", "Simulator",
         ]),
 ]
@@ -189,10 +204,16 @@ let featuresTargets: [Target] = [
     tests(
         "Features/Groups/GroupCoordinator",
         [
-            "Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
-            "Metadata", "Re2Patterns", "Transcripts",
+            "Bytes", "Coordination", "GroupService", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "MartletConfiguration", "Metadata", "Transcripts",
         ], exclude: ["README.md", "Stories"]),
-    library("Features/Groups/Re2Patterns", ["GroupCoordinator", "RegularExpressions"]),
+    library(
+        "Features/Groups/GroupService",
+        [
+            "Authorization", "BrokerCore", "Bytes", "Controller", "Coordination", "GroupCoordinator", "KafkaMessages",
+            "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
+            "Partitions", "RegularExpressions", "Replication", "Runtime",
+        ]),
     library(
         "Features/Transactions/TransactionCoordinator",
         [
@@ -203,9 +224,26 @@ let featuresTargets: [Target] = [
         "Features/Transactions/TransactionCoordinator", ["Bytes", "Coordination", "KafkaProtocol", "Transcripts"],
         exclude: ["Stories"]),
     library(
+        "Features/Transactions/TransactionService",
+        [
+            "Authorization", "BrokerCore", "Bytes", "Controller", "Coordination", "Files", "GroupCoordinator",
+            "GroupService", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
+            "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Partitions", "Records",
+            "RegularExpressions", "Replication", "Runtime", "TransactionCoordinator",
+        ]),
+    library(
         "Features/Mirrors/Mirroring",
         ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"]),
     tests("Features/Mirrors/Mirroring", ["Bytes", "KafkaProtocol", "Metadata", "Records"]),
+    library(
+        "Features/Mirrors/MirrorService",
+        [
+            "Authorization", "BrokerCore", "Bytes", "Controller", "Coordination", "Files", "GroupCoordinator",
+            "GroupService", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
+            "Mirroring", "Partitions", "Records", "RegistryService", "Replication", "Runtime", "SASL", "SchemaRegistry",
+            "TextFormats",
+        ]),
     library("Features/Registry/SchemaCore", ["TextFormats"]),
     library("Features/Registry/AvroSchemas", ["SchemaCore", "TextFormats"]),
     tests("Features/Registry/AvroSchemas", ["Bytes", "SchemaCore", "TextFormats"], exclude: ["Tables"]),
@@ -219,6 +257,14 @@ let featuresTargets: [Target] = [
             "AvroSchemas", "Bytes", "CMd", "JSONSchemas", "MartletCollections", "MartletConfiguration",
             "ProtobufSchemas", "Records", "SchemaCore", "TextFormats",
         ], links: [":libmd.a"]),
+    library(
+        "Features/Registry/RegistryService",
+        [
+            "Authorization", "BrokerCore", "Bytes", "Cryptography", "Files", "HTTPServer", "KafkaConnections",
+            "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration",
+            "MartletLogging", "MartletMetrics", "Metadata", "Partitions", "Records", "Replication", "Runtime", "SASL",
+            "SchemaCore", "SchemaRegistry", "TextFormats",
+        ]),
 ]
 
 /// The client of the commands and of mirrors.
@@ -251,7 +297,8 @@ let cliTargets: [Target] = [
     executable(
         "Sources/CLI/martlet",
         [
-            "ArgumentParsing", "Authorization", "Broker", "Bytes", "CMartletSystem", "CProgram", "Cryptography",
+            "ArgumentParsing", "Authorization", "Broker", "BrokerCore", "Bytes", "CMartletSystem", "CProgram",
+            "Cryptography",
             "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Mirroring", "ProtobufSchemas",
             "Records", "RegularExpressions", "Runtime", "SASL", "SchemaCore", "SchemaRegistry", "TLS", "TextFormats",
@@ -290,7 +337,7 @@ let testTargets: [Target] = [
     testSupport(
         "Simulator",
         [
-            "Broker", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore", "EtcdStore", "Files",
+            "Broker", "BrokerCore", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore", "EtcdStore", "Files",
             "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "Records", "Replication", "Runtime",
             "SchemaRegistry", "TransactionCoordinator",

@@ -5,6 +5,8 @@ public enum TopicName {
 
     /// Kafka's own metadata topic, which cannot be created.
     public static let clusterMetadata = "__cluster_metadata"
+    /// The topic of the schema registry.
+    public static let schemas = "_schemas"
 
     public static let transactionState = "__transaction_state"
     private static let internalNames: Set = ["__consumer_offsets", transactionState, "__share_group_state"]

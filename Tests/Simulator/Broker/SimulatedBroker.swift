@@ -1,4 +1,5 @@
 import Broker
+import BrokerCore
 import Files
 import MartletConfiguration
 import Replication

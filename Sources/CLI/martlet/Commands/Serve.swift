@@ -1,5 +1,6 @@
 import ArgumentParsing
 import Broker
+import BrokerCore
 import Glibc
 import MartletConfiguration
 import MartletLogging

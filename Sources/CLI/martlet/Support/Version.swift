@@ -1,4 +1,4 @@
-import Broker
+import BrokerCore
 import CProgram
 
 /// The version of the program.

@@ -10,6 +10,7 @@ import Synchronization
 import Testing
 
 @testable import Broker
+@testable import ControlPlane
 
 /// Collects log lines without their time.
 final class Lines: LogSink {

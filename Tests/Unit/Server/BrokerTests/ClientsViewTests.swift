@@ -4,6 +4,7 @@ import Metadata
 import Testing
 
 @testable import Broker
+@testable import BrokerCore
 
 /// What clients are told about brokers and leaders of a cluster.
 @Suite struct ClientsViewTests {

@@ -10,6 +10,7 @@ import Simulator
 import Testing
 
 @testable import Broker
+@testable import ControlPlane
 
 /// The copy of the metadata on each broker's disk, and the recovery from those copies when no broker runs.
 @Suite struct ClusterRecoveryTests {

@@ -5,6 +5,7 @@ import Runtime
 import Testing
 
 @testable import Broker
+@testable import BrokerCore
 
 @Suite struct ConnectionLimitsTests {
     @Test(arguments: [200, 1_024, 20_000, 1 << 20]) func connectionsAndLogsFitTogether(limit: Int) throws {

@@ -5,6 +5,7 @@ import Records
 import Testing
 
 @testable import Broker
+@testable import BrokerCore
 
 /// Batches whose check is too costly for a shard.
 @Suite struct CostlyBatchTests {

@@ -9,6 +9,8 @@ import Simulator
 import TestSupport
 import Testing
 
+@testable import BrokerCore
+
 /// Flips bits anywhere in the data of a broker. The broker must start, or name the file that prevents it. Fetches must
 /// return what was written, or CORRUPT_MESSAGE.
 ///

@@ -1,9 +1,11 @@
 import KafkaMessages
 import KafkaProtocol
+import Runtime
 import SchemaRegistry
 import Testing
 
 @testable import Broker
+@testable import BrokerCore
 
 /// Compares `kafka_network_requestmetrics_errors_total` with the error codes in the responses.
 @Suite struct ErrorCountTests {
@@ -31,7 +33,13 @@ import Testing
         try broker.samples().filter { $0.key.hasPrefix("kafka_network_requestmetrics_errors_total") }
     }
 
-    @Test func everyAnswerIsCounted() throws {
+    private static func servedKeys(_ server: BrokerServer) throws -> [ApiKey] {
+let keys = try Rendezvous<[ApiKey]>()
+server.broker.shards[0].post(.call { keys.put($0.context.dispatch.apis.map(\.key)) })
+return keys.wait()
+}
+
+@Test func everyAnswerIsCounted() throws {
         let broker = try BrokerMetricsTests.Served()
         let client = broker.client
         try client.createTopic("t")
@@ -53,11 +61,11 @@ import Testing
         try ErrorCountTests.askOfTheCluster(&asker)
 
         let after = try ErrorCountTests.counted(broker)
-        for api in ServedApis.all() {
-            let answered = asker.answered[api.key] ?? [:]
-            #expect(!answered.isEmpty, "the test asks \(api.key)")
+        for key in try ErrorCountTests.servedKeys(broker.server) {
+            let answered = asker.answered[key] ?? [:]
+            #expect(!answered.isEmpty, "the test asks \(key)")
             for (error, count) in answered {
-                for name in api.key.metricNames {
+                for name in key.metricNames {
                     let series = "kafka_network_requestmetrics_errors_total{request=\"\(name)\",error=\"\(error)\"}"
                     let difference = (after[series] ?? 0) - (before[series] ?? 0)
                     #expect(difference == count, "\(series)")

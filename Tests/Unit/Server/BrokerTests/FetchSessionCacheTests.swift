@@ -4,6 +4,7 @@ import Partitions
 import Testing
 
 @testable import Broker
+@testable import BrokerCore
 
 @Suite struct FetchSessionCacheTests {
     private func open(_ cache: inout FetchSessionCache, now: Int64, isPrivileged: Bool = false) -> FetchContext? {

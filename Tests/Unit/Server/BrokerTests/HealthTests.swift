@@ -5,6 +5,8 @@ import MartletConfiguration
 import Runtime
 import Testing
 
+@testable import BrokerCore
+
 /// The broker's health checks before, during and after its time of service.
 @Suite struct HealthTests {
     private func configuration(_ directory: String, http: UInt16) throws -> BrokerConfiguration {

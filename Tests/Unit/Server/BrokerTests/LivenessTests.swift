@@ -2,6 +2,7 @@ import Bytes
 import Testing
 
 @testable import Broker
+@testable import ControlPlane
 
 /// What connections, leases and undone work tell a broker about the others.
 @Suite struct LivenessTests {

@@ -3,6 +3,7 @@ import Metadata
 import Testing
 
 @testable import Broker
+@testable import ControlPlane
 
 @Suite struct ProposalQueueTests {
     private let log = ScriptedLog()

@@ -2,6 +2,7 @@ import Bytes
 import Testing
 
 @testable import Broker
+@testable import GroupService
 
 struct RecordTimesTests {
     private let topic = UUID(high: 1, low: 1)

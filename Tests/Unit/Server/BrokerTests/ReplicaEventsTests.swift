@@ -3,6 +3,7 @@ import Metadata
 import Testing
 
 @testable import Broker
+@testable import ControlPlane
 
 /// Tests of the metrics that count what happens to replicas.
 @Suite struct ReplicaEventsTests {

@@ -5,6 +5,8 @@ import KafkaProtocol
 import MartletConfiguration
 import Testing
 
+@testable import BrokerCore
+
 /// Starts of a broker whose log directories are incomplete or damaged.
 @Suite struct StartTests {
     let temporary: TemporaryDirectory

@@ -6,6 +6,7 @@ import Runtime
 import Testing
 
 @testable import Broker
+@testable import BrokerCore
 
 @Suite struct UnservedClientsTests {
     private let lines = Lines()

@@ -1,4 +1,4 @@
-import Broker
+import BrokerCore
 import MartletConfiguration
 import Runtime
 

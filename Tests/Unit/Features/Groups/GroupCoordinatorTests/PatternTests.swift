@@ -1,9 +1,9 @@
 import Bytes
 import Coordination
+import GroupService
 import KafkaMessages
 import KafkaProtocol
 import MartletCollections
-import Re2Patterns
 import Testing
 
 @testable import GroupCoordinator

@@ -4,6 +4,7 @@ import Runtime
 import ScriptedLinks
 
 @testable import Broker
+@testable import BrokerCore
 @testable import Partitions
 
 /// One record of a fake log, which is also its form on the wire: there are no batches.

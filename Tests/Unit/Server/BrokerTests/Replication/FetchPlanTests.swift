@@ -4,6 +4,7 @@ import Runtime
 import Testing
 
 @testable import Broker
+@testable import BrokerCore
 @testable import Partitions
 
 @Suite struct FetchPlanTests {

@@ -6,13 +6,14 @@ import ScriptedLinks
 import Testing
 
 @testable import Broker
+@testable import BrokerCore
 
 /// Leaders change, cut their logs, forget sessions and vanish, disks get stuck, records are damaged. In the end the logs are equal.
 @Suite struct FollowerModelTests {
     private final class Run {
         let loop = ScriptedLoop()
         var generator: SeededGenerator
-        let desk: ReplicaFetcherManager
+        let manager: ReplicaFetcherManager
         let leaders: [FakeLeader]
         let replicas: [FakeReplica]
         var current = 0
@@ -23,12 +24,12 @@ import Testing
             generator = SeededGenerator(seed: seed)
             let environment = ReplicaFetcher.Environment(
                 loop: loop, node: 1, plan: FetchPlan.Settings(), requestTimeout: .seconds(30))
-            desk = ReplicaFetcherManager(environment, InterBrokerListeners(chosen: nil, own: ["BROKERS"]))
+            manager = ReplicaFetcherManager(environment, InterBrokerListeners(chosen: nil, own: ["BROKERS"]))
             leaders = [9092, 9093].map { [loop] in FakeLeader(loop, port: $0, logs: [:]) }
             replicas = (0..<3).map { [loop] in FakeReplica($0, loop) }
             for replica in replicas { leaders[0].logs[replica.id.partition] = FakeLog() }
-            desk.update(try FollowerDeskTests.image(leaders))
-            for replica in replicas { desk.becameFollower(replica, of: 2) }
+            manager.update(try ReplicaFetcherManagerTests.image(leaders))
+            for replica in replicas { manager.becameFollower(replica, of: 2) }
         }
 
         var leader: FakeLeader { leaders[current] }
@@ -46,7 +47,7 @@ import Testing
             leader.epoch = epoch
             for replica in replicas {
                 replica.leaderEpoch = LeaderEpoch(epoch)
-                desk.becameFollower(replica, of: NodeID(Int32(current + 2)))
+                manager.becameFollower(replica, of: NodeID(Int32(current + 2)))
             }
         }
 

@@ -9,6 +9,8 @@ import Runtime
 import Testing
 
 @testable import Broker
+@testable import BrokerCore
+@testable import ControlPlane
 @testable import Partitions
 
 /// A follower that copies from a real broker.
@@ -84,26 +86,26 @@ import Testing
             #expect(try client.produce([1], to: "t", partition: partition).error == .none)
         }
 
-        let image = try FollowerDeskTests.image(at: [BrokerAddress(host: "127.0.0.1", port: port)])
+        let image = try ReplicaFetcherManagerTests.image(at: [BrokerAddress(host: "127.0.0.1", port: port)])
         let pool = try BlockingPool(name: "resolver", threads: 1)
         let (before, after, other) = (try Rendezvous<[Int64]>(), try Rendezvous<[Int64]>(), try Rendezvous<[Int64]>())
         let (follower, partitions) = try EventLoop.start(name: "follower", receiving: Int32.self) { loop, inbox in
             var plan = FetchPlan.Settings()
             // The leader answers a fetch without records only if something else comes.
             plan.maximumWait = .seconds(3_600)
-            let desk = ReplicaFetcherManager(
+            let manager = ReplicaFetcherManager(
                 ReplicaFetcher.Environment(
                     loop: SocketClientLoop(eventLoop: loop, resolvers: pool, security: .plaintext), node: 9, plan: plan,
                     requestTimeout: .seconds(20)),
                 InterBrokerListeners(chosen: nil, own: ["BROKERS"]))
-            desk.update(image)
+            manager.update(image)
             inbox.open { partition in
                 let copy = Copy(TopicPartition(topic: "t", partition: partition), topicID, loop) { partition, offsets in
                     if partition == 1 { return other.put(offsets) }
                     if offsets.count == 2 { before.put(offsets) }
                     if offsets.count == 3 { after.put(offsets) }
                 }
-                desk.becameFollower(copy, of: 2)
+                manager.becameFollower(copy, of: 2)
             }
         }
         defer {

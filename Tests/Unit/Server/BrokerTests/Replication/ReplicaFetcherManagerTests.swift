@@ -7,14 +7,15 @@ import ScriptedLinks
 import Testing
 
 @testable import Broker
+@testable import BrokerCore
 
 /// Whole followers against leaders in memory, over a loop without sockets.
-@Suite struct FollowerDeskTests {
+@Suite struct ReplicaFetcherManagerTests {
     private let loop = ScriptedLoop()
-    private let desk: ReplicaFetcherManager
+    private let manager: ReplicaFetcherManager
 
     init() {
-        desk = ReplicaFetcherManager(
+        manager = ReplicaFetcherManager(
             ReplicaFetcher.Environment(
                 loop: loop, node: 1, plan: FetchPlan.Settings(), requestTimeout: .seconds(30)),
             InterBrokerListeners(chosen: nil, own: ["CLIENTS", "BROKERS"]))
@@ -28,7 +29,7 @@ import Testing
 
     private func image(_ leaders: FakeLeader..., epoch: BrokerEpoch = 70, isFenced: Bool = false) throws -> ClusterImage
     {
-        try FollowerDeskTests.image(leaders, epoch: epoch, isFenced: isFenced)
+        try ReplicaFetcherManagerTests.image(leaders, epoch: epoch, isFenced: isFenced)
     }
 
     static func image(_ leaders: [FakeLeader], epoch: BrokerEpoch = 70, isFenced: Bool = false) throws -> ClusterImage {
@@ -55,9 +56,9 @@ import Testing
 
     @Test func recordsAreCopiedAndAcknowledged() throws {
         let leader = FakeLeader(loop, logs: [0: log(1...5), 1: FakeLog()])
-        desk.update(try image(leader))
+        manager.update(try image(leader))
         let replicas = [FakeReplica(0, loop), FakeReplica(1, loop)]
-        for replica in replicas { desk.becameFollower(replica, of: 2) }
+        for replica in replicas { manager.becameFollower(replica, of: 2) }
         #expect(loop.run { replicas[0].log == leader.logs[0] && leader.progress[0] == 5 })
         leader.append(6...9, to: 1)
         let appended = loop.now
@@ -67,7 +68,7 @@ import Testing
         // Each request names what changed, and the follower.
         #expect(leader.fetches.map(\.named) == [[0, 1], [0], [1]])
         #expect(leader.fetches.allSatisfy { $0.replica == 1 && $0.replicaEpoch == 70 })
-        #expect(desk.fetchers.count == 1 && leader.links.count == 1)
+        #expect(manager.fetchers.count == 1 && leader.links.count == 1)
     }
 
     @Test func whatTheLeaderDoesNotHaveIsCut() {
@@ -78,8 +79,8 @@ import Testing
         let leader = FakeLeader(loop, logs: [0: leaders])
         leader.epoch = 3
         let replica = FakeReplica(0, loop, log: own, epoch: 3)
-        #expect(throws: Never.self) { desk.update(try image(leader)) }
-        desk.becameFollower(replica, of: 2)
+        #expect(throws: Never.self) { manager.update(try image(leader)) }
+        manager.becameFollower(replica, of: 2)
         #expect(loop.run { replica.log == leader.logs[0] })
         #expect(replica.cuts == [5])
     }
@@ -90,11 +91,11 @@ import Testing
         leaders.append(6...9, epoch: 2)
         let leader = FakeLeader(loop, logs: [0: leaders])
         leader.epoch = 2
-        desk.update(try image(leader))
+        manager.update(try image(leader))
         let replica = FakeReplica(0, loop, log: log(1...5), epoch: 2)
         replica.isDiskStuck = true
         replica.log.append(60...61, epoch: 1)
-        desk.becameFollower(replica, of: 2)
+        manager.becameFollower(replica, of: 2)
         loop.run(limit: .seconds(1))
         #expect(leader.fetches.isEmpty)
         replica.isDiskStuck = false
@@ -104,18 +105,18 @@ import Testing
 
     @Test func aLogThatTheLeaderNoLongerHasBeginsAnew() throws {
         let leader = FakeLeader(loop, logs: [0: log(1...5, start: 100)])
-        desk.update(try image(leader))
+        manager.update(try image(leader))
         let replica = FakeReplica(0, loop, log: log(1...3))
-        desk.becameFollower(replica, of: 2)
+        manager.becameFollower(replica, of: 2)
         #expect(loop.run { replica.log == leader.logs[0] })
         #expect(replica.cuts == [100])
     }
 
     @Test func aSlowDiskHoldsUpNobodyElse() throws {
         let leader = FakeLeader(loop, logs: [0: FakeLog(), 1: FakeLog()])
-        desk.update(try image(leader))
+        manager.update(try image(leader))
         let (slow, fast) = (FakeReplica(0, loop), FakeReplica(1, loop))
-        for replica in [slow, fast] { desk.becameFollower(replica, of: 2) }
+        for replica in [slow, fast] { manager.becameFollower(replica, of: 2) }
         slow.isDiskStuck = true
         leader.append(1...3, to: 0)
         #expect(loop.run { slow.log.end == 3 })
@@ -134,18 +135,18 @@ import Testing
 
     @Test func damagedRecordsAreFetchedAgain() throws {
         let leader = FakeLeader(loop, logs: [0: log(1...5)])
-        desk.update(try image(leader))
+        manager.update(try image(leader))
         let replica = FakeReplica(0, loop)
         replica.damagedAnswers = 3
-        desk.becameFollower(replica, of: 2)
+        manager.becameFollower(replica, of: 2)
         #expect(loop.run { replica.log == leader.logs[0] })
     }
 
     @Test func metadataThatIsAheadOfTheLeaderIsWaitedFor() throws {
         let leader = FakeLeader(loop, logs: [0: log(1...5), 1: log(1...5)])
-        desk.update(try image(leader))
+        manager.update(try image(leader))
         let replicas = [FakeReplica(0, loop, epoch: 2), FakeReplica(1, loop, epoch: 1)]
-        for replica in replicas { desk.becameFollower(replica, of: 2) }
+        for replica in replicas { manager.becameFollower(replica, of: 2) }
         #expect(loop.run { replicas[1].log == leader.logs[1] })
         loop.run(limit: .milliseconds(50))
         #expect(replicas[0].log.records.isEmpty)
@@ -156,7 +157,7 @@ import Testing
         loop.run(limit: .milliseconds(50))
         #expect(replicas[1].log.end == 5)
         replicas[1].leaderEpoch = 2
-        desk.becameFollower(replicas[1], of: 2)
+        manager.becameFollower(replicas[1], of: 2)
         let news = loop.now
         #expect(loop.run { replicas[1].log == leader.logs[1] })
         #expect(loop.now == news)
@@ -164,9 +165,9 @@ import Testing
 
     @Test func aLostSessionIsReplaced() throws {
         let leader = FakeLeader(loop, logs: [0: log(1...5), 1: FakeLog()])
-        desk.update(try image(leader))
+        manager.update(try image(leader))
         let replicas = [FakeReplica(0, loop), FakeReplica(1, loop)]
-        for replica in replicas { desk.becameFollower(replica, of: 2) }
+        for replica in replicas { manager.becameFollower(replica, of: 2) }
         #expect(loop.run { leader.progress[0] == 5 })
         leader.forgetSessions()
         #expect(loop.run(limit: .seconds(1)) { leader.fetches.last?.sessionEpoch == 0 })
@@ -176,9 +177,9 @@ import Testing
 
     @Test func aLeaderThatStartsAgainIsFoundAgain() throws {
         let leader = FakeLeader(loop, logs: [0: log(1...5)])
-        desk.update(try image(leader))
+        manager.update(try image(leader))
         let replica = FakeReplica(0, loop)
-        desk.becameFollower(replica, of: 2)
+        manager.becameFollower(replica, of: 2)
         #expect(loop.run { leader.progress[0] == 5 })
         leader.stop()
         loop.run(limit: .seconds(60))
@@ -186,13 +187,13 @@ import Testing
         #expect((10...100).contains(attempts))
         // The broker comes back on another port.
         let successor = FakeLeader(loop, port: 9093, logs: [0: log(1...7)])
-        desk.update(try image(successor, epoch: 71))
+        manager.update(try image(successor, epoch: 71))
         let back = loop.now
         #expect(loop.run { replica.log == successor.logs[0] })
         #expect(loop.now == back, "the wait after the last failure is over")
         #expect(successor.fetches.first?.replicaEpoch == 71)
         // A fenced broker is left alone.
-        desk.update(try image(successor, epoch: 71, isFenced: true))
+        manager.update(try image(successor, epoch: 71, isFenced: true))
         let connects = loop.connects.count
         successor.stop()
         loop.run(limit: .seconds(10))
@@ -202,19 +203,19 @@ import Testing
     @Test func aReplicaGoesToItsNewLeaderWhenItsLogIsQuiet() throws {
         let first = FakeLeader(loop, logs: [0: log(1...5)])
         let second = FakeLeader(loop, port: 9093, logs: [0: log(1...9)])
-        desk.update(try image(first, second))
+        manager.update(try image(first, second))
         let replica = FakeReplica(0, loop)
         replica.isDiskStuck = true
-        desk.becameFollower(replica, of: 2)
+        manager.becameFollower(replica, of: 2)
         #expect(loop.run { replica.log.end == 5 })
-        desk.becameFollower(replica, of: 3)
-        #expect(Array(desk.fetchers.keys) == [3])
+        manager.becameFollower(replica, of: 3)
+        #expect(Array(manager.fetchers.keys) == [3])
         loop.run(limit: .seconds(1))
         #expect(second.fetches.isEmpty && first.links.isEmpty)
         replica.isDiskStuck = false
         #expect(loop.run { replica.log == second.logs[0] })
-        desk.becameLeader(replica)
-        #expect(desk.fetchers.isEmpty)
+        manager.becameLeader(replica)
+        #expect(manager.fetchers.isEmpty)
         loop.run(limit: .seconds(1))
         #expect(second.links.isEmpty)
     }

@@ -1,0 +1,38 @@
+import BrokerCore
+import KafkaProtocol
+import Runtime
+
+/// The APIs that describe and change the metadata. Their handlers have no state: they read the shard's image, and send decisions
+/// to the `ControlThread`.
+package final class ControlApis: ShardService {
+    package init(_: ShardContext, _: Void, _: Peers<ControlApis>) {}
+
+    package var apis: [ServedApi] {
+        [
+            ServedApi(.createTopics, CreateTopicsHandler.handle),
+            ServedApi(.deleteTopics, DeleteTopicsHandler.handle),
+            ServedApi(.describeAcls, DescribeAclsHandler.handle),
+            ServedApi(.createAcls, CreateAclsHandler.handle),
+            ServedApi(.deleteAcls, DeleteAclsHandler.handle),
+            ServedApi(.describeConfigs, DescribeConfigsHandler.handle),
+            ServedApi(.alterConfigs, AlterConfigsHandler.handle),
+            ServedApi(.createPartitions, CreatePartitionsHandler.handle),
+            ServedApi(.createDelegationToken, CreateDelegationTokenHandler.handle),
+            ServedApi(.renewDelegationToken, RenewDelegationTokenHandler.handle),
+            ServedApi(.expireDelegationToken, ExpireDelegationTokenHandler.handle),
+            ServedApi(.describeDelegationToken, DescribeDelegationTokenHandler.handle),
+            ServedApi(.electLeaders, ElectLeadersHandler.handle),
+            ServedApi(.incrementalAlterConfigs, IncrementalAlterConfigsHandler.handle),
+            ServedApi(.alterPartitionReassignments, AlterPartitionReassignmentsHandler.handle),
+            ServedApi(.listPartitionReassignments, ListPartitionReassignmentsHandler.handle),
+            ServedApi(.describeClientQuotas, DescribeClientQuotasHandler.handle),
+            ServedApi(.alterClientQuotas, AlterClientQuotasHandler.handle),
+            ServedApi(.describeUserScramCredentials, DescribeUserScramCredentialsHandler.handle),
+            ServedApi(.alterUserScramCredentials, AlterUserScramCredentialsHandler.handle),
+            ServedApi(.describeQuorum, DescribeQuorumHandler.handle),
+            ServedApi(.updateFeatures, UpdateFeaturesHandler.handle),
+            ServedApi(.unregisterBroker, UnregisterBrokerHandler.handle),
+            ServedApi(.listConfigResources, ListConfigResourcesHandler.handle),
+        ]
+    }
+}

@@ -1,0 +1,206 @@
+import BrokerCore
+import Controller
+import EmbeddedStore
+import KafkaProtocol
+import MartletConfiguration
+import MartletLogging
+import Metadata
+import Runtime
+
+/// Runs on a thread of its own, and passes each message to the part that handles it: decisions, publications or
+/// metrics.
+package final class ControlThread {
+    /// The metadata as it is now.
+    package var image: ClusterImage { proposals.follower.image }
+    private let loop: EventLoop
+    private let context: BrokerContext
+    private let proposals: ProposalQueue
+    private let home: MetadataOpening.Home
+    /// nil for a broker that is alone.
+    private var cluster: ClusterMember?
+    /// Moves the metadata to etcd, and back.
+    private var (growth, shrinkage): (MigrationToEtcd?, MigrationFromEtcd?)
+    private var contacts: [ShardContacts] = []
+    private var isolation: IsolationWatch?
+    private let publications = MetadataPublisher()
+    private let decider: ControllerEventManager
+    private let metrics: MetricsGatherer
+    private var news = MetadataChangeLogger(Logger(label: "controller"))
+    private var replicaEvents = ReplicaEvents()
+
+    /// Opens the metadata, and stores the first records of a new cluster.
+    package static func start(
+        on loop: EventLoop, _ context: BrokerContext, then: @escaping (Result<ControlThread, StartupError>) -> Void
+    ) {
+        MetadataOpening.run(context, on: loop) { opened in
+            switch opened {
+            case .success(let metadata): ControlThread(loop, context, metadata).bootstrap(then)
+            case .failure(let error): then(.failure(error))
+            }
+        }
+    }
+
+    private init(_ loop: EventLoop, _ context: BrokerContext, _ metadata: MetadataOpening.Opened) {
+        self.loop = loop
+        self.context = context
+        proposals = metadata.proposals
+        let decider = ControllerEventManager(context, proposals, publications, loop: loop)
+        self.decider = decider
+        home = metadata.home
+        metrics = MetricsGatherer(loop: loop, context: context)
+        switch metadata.place {
+        case .journal(let journal): prepareToGrow(from: journal)
+        case .etcd(let store):
+            makeMember(store, kept: metadata.kept)
+        }
+    }
+
+    @discardableResult
+    private func makeMember(_ store: ClusterStore, kept: KeptReplicas) -> ClusterMember {
+        let member = ClusterMember(context, loop, store, decider, kept: kept) { [unowned self] brokers in
+            for shard in contacts { shard.doubt(brokers) }
+        }
+        cluster = member
+        prepareToShrink(from: store)
+        return member
+    }
+
+    private func prepareToGrow(from journal: EmbeddedLog) {
+        growth = MigrationToEtcd(context, loop, home, journal, proposals.follower) { [unowned self] in join($0) }
+    }
+
+    private func prepareToShrink(from store: ClusterStore) {
+        shrinkage = MigrationFromEtcd(context, loop, home, store, proposals) { [unowned self] journal in
+            cluster?.dissolve()
+            cluster = nil
+            shrinkage = nil
+            prepareToGrow(from: journal)
+        }
+    }
+
+    /// Stores the first records of a new cluster. A broker of a cluster goes on trying until etcd answers.
+    private func bootstrap(_ then: @escaping (Result<ControlThread, StartupError>) -> Void) {
+        decider.bootstrap(isShared: cluster != nil) { [self] isStored in
+            if isStored {
+                followChanges()
+                then(.success(self))
+            } else if cluster != nil {
+                loop.schedule(after: .seconds(1)) { [self] in bootstrap(then) }
+            } else {
+                then(.failure(StartupError(.environment, "the metadata cannot be written")))
+            }
+        }
+    }
+
+    /// From now on logs each change and sends it to the shards. Called after the first records of a new cluster, which
+    /// are not logged.
+    private func followChanges() {
+        proposals.follower.subscribe { [unowned self] delta in
+            news.tell(delta, at: loop.nowMs)
+            replicaEvents.take(delta, nodeID: context.nodeID)
+            publications.publish(delta)
+            isolation?.openIfCaughtUp()
+            cluster?.followChange()
+        }
+        scheduleUpkeep()
+        decider.keepRemovingExpiredTokens()
+    }
+
+    /// Makes a broker that was alone a member of its cluster. It goes on serving, with the registration that it has.
+    private func join(_ store: ClusterStore) {
+        let member = makeMember(store, kept: KeptReplicas())
+        shareSettings()
+        member.goOn()
+    }
+
+    /// Stores this broker's values of the settings that all brokers of a cluster need to have in common.
+    private func shareSettings() {
+        decider.bootstrap(isShared: true) { [self] isStored in
+            if !isStored { loop.schedule(after: .seconds(1)) { [self] in shareSettings() } }
+        }
+    }
+
+    private func move(to store: String?, isTrial: Bool, _ reply: @escaping @Sendable (ControllerError?) -> Void) {
+        // Where the metadata is now says nothing about where it will be.
+        if (store == nil ? growth?.isUnderWay : shrinkage?.isUnderWay) == true {
+            return reply(
+                ControllerError(.invalidRequest, "the metadata is moving the other way: try again when that has ended"))
+        }
+        if let store {
+            if let growth { return growth.begin(store, isTrial: isTrial, reply: reply) }
+            reply(ControllerError(.invalidRequest, "this broker is a member of a cluster already"))
+        } else {
+            if let shrinkage { return shrinkage.begin(isTrial: isTrial, reply: reply) }
+            reply(nil)
+        }
+    }
+
+    package func receive(_ message: ControlMessage) {
+        switch message {
+        case .meet(let shards): publications.shards = shards
+        case .measure(let shards): metrics.start(shards)
+        case .watch(let shards):
+            contacts = shards
+            isolation = IsolationWatch(
+                loop, shards, answeredAt: { [unowned self] in cluster?.etcdAnsweredAt },
+                isLeftBehind: { [unowned self] in cluster?.isLeftBehind ?? false })
+        case .publishStart(let done): publishStart(done)
+        case .register(let endpoints, let done): register(endpoints, done)
+        case .beginLeaving(let done):
+            growth?.stop()
+            shrinkage?.stop()
+            if let cluster { cluster.beginLeaving(then: done) } else { done() }
+        case .leave(let done): if let cluster { cluster.leave(then: done) } else { done() }
+        case .close(let done): proposals.close(then: done)
+        case .decide(let body): body(decider)
+        case .autoCreate(let names, let reply): decider.autoCreate(names, reply)
+        case .changeInSyncReplicas(let changes, let reply): decider.changeInSyncReplicas(changes, reply)
+        case .leaveInSyncReplicas(let partitions): decider.leaveInSyncReplicas(partitions)
+        case .producerIDs(let reply): decider.allocateProducerIDs(reply)
+        case .move(let store, let isTrial, let reply): move(to: store, isTrial: isTrial, reply)
+        case .recover(let isTrial, let reply):
+            if let cluster { return cluster.recover(isTrial: isTrial, reply: reply) }
+            reply(
+                ControllerError(.invalidRequest, "there is nothing to recover: this broker is alone, and uses no etcd"))
+        case .applied(let update): publications.applied(update)
+        case .metrics(let reply): answerMetrics(reply)
+        }
+    }
+
+    private func register(_ endpoints: [BrokerEndpoint], _ done: @escaping @Sendable (StartupError?) -> Void) {
+        if let cluster { return cluster.join(endpoints, then: done) }
+        decider.registerAlone(endpoints, context) { isStored in
+            done(isStored ? nil : StartupError(.environment, "the broker could not be registered"))
+        }
+    }
+
+    private func answerMetrics(_ reply: @escaping MetricsGatherer.Reply) {
+        metrics.answer(
+            { [unowned self] in
+                let report = ClusterReport(
+                    nodeID: context.nodeID, image: image, hasStoreFailed: proposals.hasFailed,
+                    minimumInSyncReplicas: minimumInSyncReplicas, events: replicaEvents)
+                return MetricsSection(report.write)
+            }, reply)
+    }
+
+    /// `min.insync.replicas` for topics without a value of their own.
+    private var minimumInSyncReplicas: Int {
+        let settings = image.topicSettings(context.configuration.settings, brokerId: context.nodeID)
+        return Int(settings.effective(.minInSyncReplicas).text) ?? 1
+    }
+
+    private func publishStart(_ done: @escaping @Sendable () -> Void) {
+        publications.begin(proposals.follower.changeFromNothing)
+        publications.whenNewestIsApplied(done)
+    }
+
+    /// Writes a snapshot when one is due, even if no messages arrive.
+    private func scheduleUpkeep() {
+        loop.schedule(after: .seconds(1)) { [self] in
+            proposals.writeSnapshotIfDue()
+            news.settle(at: loop.nowMs)
+            scheduleUpkeep()
+        }
+    }
+}

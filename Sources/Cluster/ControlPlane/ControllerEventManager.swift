@@ -1,0 +1,146 @@
+import BrokerCore
+import Bytes
+import Controller
+import KafkaProtocol
+import MartletConfiguration
+import Metadata
+import Partitions
+import Quotas
+import Runtime
+
+/// Decides on the changes of metadata that shards and clients request. A reply is sent when every shard has applied the
+/// change.
+final class ControllerEventManager {
+    private let loop: EventLoop
+    let nodeID: NodeID
+    let configuration: BrokerConfiguration
+    private let proposals: ProposalQueue
+    private let publications: MetadataPublisher
+    private var controller: Controller
+    private var random = ProcessRandomNumberGenerator()
+    private var mutations: MutationQuotas
+
+    init(_ context: BrokerContext, _ proposals: ProposalQueue, _ publications: MetadataPublisher, loop: EventLoop) {
+        self.loop = loop
+        self.proposals = proposals
+        self.publications = publications
+        nodeID = context.nodeID
+        configuration = context.configuration
+        controller = Controller(configuration: context.configuration)
+        mutations = MutationQuotas(window: QuotaWindow(context.configuration.quotas.mutations))
+    }
+
+    /// Stores the first records of a new cluster.
+    ///
+    /// - Parameters:
+    ///   - isShared: whether other brokers decide over the same metadata.
+    ///   - then: is told whether that succeeded.
+    func bootstrap(isShared: Bool, then: @escaping (Bool) -> Void) {
+        decide { controller, random in
+            let records = controller.bootstrap(isShared: isShared).records + controller.initialUsers(using: &random)
+            return Decision(records: records, conclude: then)
+        }
+    }
+
+    /// Removes expired delegation tokens from now on. They are refused whether they are removed or not.
+    func keepRemovingExpiredTokens() {
+        let settings = configuration.sasl.delegationTokens
+        guard settings.secretKey != nil else { return }
+        loop.schedule(after: .milliseconds(settings.expiryCheckIntervalMs)) { [self] in
+            decide { [self] controller, _ in
+                Decision(records: controller.removeExpiredTokens(nowMs: loop.expiryClockMs)) { [self] _ in
+                    keepRemovingExpiredTokens()
+                }
+            }
+        }
+    }
+
+    /// Registers a broker that is alone. `then` is called with true when all shards know the registration, or with false
+    /// if it could not be stored.
+    func registerAlone(_ endpoints: [BrokerEndpoint], _ context: BrokerContext, then: @escaping (Bool) -> Void) {
+        decide { [self] controller, _ in
+            let registration = BrokerRegistration(
+                brokerId: context.nodeID, incarnationId: context.incarnationID, endpoints: endpoints,
+                rack: context.configuration.rack, logDirectories: context.directories.map(\.id))
+            return decision(controller.registerBroker(registration)) { epoch in then(epoch != nil) }
+        }
+    }
+
+    func autoCreate(_ names: [String], _ reply: @escaping ([String: ErrorCode]) -> Void) {
+        decide { [self] controller, random in
+            let result = controller.autoCreateTopics(names, using: &random)
+            return decision(result) { outcome in
+                reply(outcome ?? Dictionary(uniqueKeysWithValues: names.map { ($0, .kafkaStorageError) }))
+            }
+        }
+    }
+
+    /// - Parameter reply: gets a block of producer IDs that is allocated only once; nil if the allocation could not be
+    ///   stored.
+    func allocateProducerIDs(_ reply: @escaping (Range<Int64>?) -> Void) {
+        decide { [self] controller, _ in
+            let epoch = controller.image.brokers[nodeID]?.epoch ?? .unknown
+            return decision(controller.allocateProducerIds(brokerId: nodeID, brokerEpoch: epoch)) { outcome in
+                if case .success(let block) = outcome { reply(block) } else { reply(nil) }
+            }
+        }
+    }
+
+    func decide(_ body: @escaping (Controller, inout ProcessRandomNumberGenerator) -> Decision) {
+        proposals.add { [self] image in
+            controller.image = image
+            return body(controller, &random)
+        }
+    }
+
+    /// - Parameter reply: gets the result's reply; nil if its records were not stored.
+    func decision<Reply>(
+        _ result: ControllerResult<Reply>, _ reply: @escaping (Reply?) -> Void
+    ) -> Decision {
+        Decision(records: result.records) { [publications] isStored in
+            if isStored, !result.records.isEmpty {
+                publications.whenNewestIsApplied { reply(result.reply) }
+            } else {
+                reply(isStored ? result.reply : nil)
+            }
+        }
+    }
+}
+
+extension ControllerEventManager: DecisionMaker {
+    func decide<Reply>(
+        _ body: @escaping (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
+        reply: @escaping @Sendable (Reply?, ProposedChange) -> Void
+    ) {
+        decide { [self] controller, random in
+            let result = body(controller, &random)
+            return decision(result) {
+                reply($0, ProposedChange(base: controller.image, records: result.records, isConfirmed: $0 != nil))
+            }
+        }
+    }
+
+    func decide<Response: ChangeResponse>(
+        within limit: MutationLimit?,
+        _ body: @escaping (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) -> ControllerResult<Response>,
+        reply: @escaping @Sendable (Response, ProposedChange) -> Void
+    ) {
+        decide { [self] controller, random in
+            let now = loop.nowMs
+            var budget = limit.map { mutations.budget($0.quota, isStrict: $0.isStrict, now: now) }
+            var result = body(controller, &random) { budget?.permits($0) ?? true }
+            if let budget { result.reply.throttleTimeMs = Int32(clamping: budget.throttleMs) }
+            let (answer, settled) = (result.reply, budget)
+            let decision = decision(result) { [proposals, base = controller.image, records = result.records] stored in
+                var refusal = answer
+                refusal.notStored(because: proposals.problem)
+                reply(stored ?? refusal, ProposedChange(base: base, records: records, isConfirmed: stored != nil))
+            }
+            return Decision(records: decision.records) { [self] isStored in
+                // The decision may have been made several times, but counts once against the quota.
+                if let settled { mutations.settle(settled, now: now) }
+                decision.conclude(isStored)
+            }
+        }
+    }
+}

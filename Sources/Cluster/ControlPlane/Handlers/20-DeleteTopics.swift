@@ -1,0 +1,56 @@
+import Authorization
+import BrokerCore
+import Bytes
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import Partitions
+
+/// DeleteTopics, versions 1 to 6. Version 4 added flexible encoding; 5 error messages; 6 topic IDs.
+enum DeleteTopicsHandler {
+    private typealias Row = DeleteTopicsResponse.DeletableTopicResult
+
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(DeleteTopicsRequest.self, maximumElements: context.limits.topics)
+        let limit = context.mutationLimit(strictFrom: 5)
+        context.removeRefusedInSlices(body.topicNames) {
+            refusal(of: $0, context)
+        } then: { names, refusedNames in
+            context.removeRefusedInSlices(body.topics) { row -> Row? in
+                if let name = row.name { refusal(of: name, context) } else { refusal(of: row.topicId, context) }
+            } then: { topics, refusedTopics in
+                var allowed = body
+                (allowed.topicNames, allowed.topics) = (names, topics)
+                context.decide(within: limit) { [allowed, version = context.version] controller, _, permits in
+                    controller.deleteTopics(allowed, version: version, permits: permits)
+                } amend: {
+                    $0.responses += refusedNames + refusedTopics
+                }
+            }
+        }
+    }
+
+    private static func refusal(of name: String, _ context: RequestContext) -> Row? {
+        let topic = Resource.topic(name)
+        guard context.may(.describe, topic, orOnCluster: .delete) else {
+            return Row(.denied(.describe, topic)) { $0.name = name }
+        }
+        if context.may(.delete, topic, orOnCluster: .delete) { return nil }
+        let error =
+            context.topics[name] == nil ? ControllerError(.unknownTopicOrPartition, nil) : .denied(.delete, topic)
+        return Row(error) { $0.name = name }
+    }
+
+    private static func refusal(of id: UUID, _ context: RequestContext) -> Row? {
+        guard context.session.identity.isRestricted, !id.isZero else { return nil }
+        // The controller may know the topic already, and would delete it unchecked.
+        guard let name = context.topics[id]?.name else {
+            return Row(ControllerError(.unknownTopicId, nil)) { ($0.name, $0.topicId) = (nil, id) }
+        }
+        if context.may(.delete, .topic(name), orOnCluster: .delete) { return nil }
+        return Row(.denied(.delete, .topic(name))) {
+            ($0.name, $0.topicId) = (context.sees(.describe, .topic(name)) ? name : nil, id)
+        }
+    }
+}

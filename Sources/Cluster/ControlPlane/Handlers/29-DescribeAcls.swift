@@ -1,0 +1,31 @@
+import Authorization
+import BrokerCore
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import Runtime
+
+/// DescribeAcls, versions 1 to 3. Version 2 added flexible encoding; 3 users as resources. With a tagged field that Kafka
+/// does not have, a client can ask instead for the rules that would allow what this broker has observed. With
+/// another one a mirror asks where copied rules have come from.
+enum DescribeAclsHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(DescribeAclsRequest.self)
+        if let denial = context.denialOfAcls(.describe) { return context.answer(DescribeAclsResponse(denial)) }
+        let (environment, pool) = (context.shard.environment, context.view.context.searches)
+        if body.suggested, !environment.access.isObserving {
+            let message = "Broker \(context.view.nodeID) observes nothing without martlet.authorizer.mode=observe."
+            return context.answer(DescribeAclsResponse(ControllerError(.invalidRequest, message)))
+        }
+        let answer: (DescribeAclsResponse) -> Void = context.answerLater()
+        let mirrors = body.asksForOrigins ? context.image.mirrors : nil
+        func describe(_ acls: @escaping @Sendable () -> AclsImage) {
+            environment.loop.run(
+                patientlyOn: pool, job: { DescribeAclsResponse(body.select(from: acls()), origins: mirrors) },
+                then: answer)
+        }
+        guard body.suggested else { return describe { [acls = context.image.acls] in acls } }
+        environment.access.suggest { rules in describe { AclsImage(rules) } }
+    }
+}

@@ -1,0 +1,18 @@
+import BrokerCore
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+
+/// CreateAcls, versions 1 to 3. Version 2 added flexible encoding; 3 users as resources.
+enum CreateAclsHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(CreateAclsRequest.self, maximumElements: RequestLimits.settings)
+        if let denial = context.denialOfAcls(.alter) {
+            var response = CreateAclsResponse()
+            response.results = body.creations.map { _ in .init(denial) }
+            return context.answer(response)
+        }
+        context.decide { controller, _ in controller.createAcls(body) }
+    }
+}

@@ -1,0 +1,121 @@
+import Authorization
+import BrokerCore
+import Bytes
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
+import MartletLogging
+import Metadata
+
+/// DescribeConfigs, versions 1 to 4. Version 1 added sources and synonyms; 3 types and documentation; 4 flexible
+/// encoding.
+enum DescribeConfigsHandler {
+    typealias Resource = DescribeConfigsRequest.DescribeConfigsResource
+    typealias Row = DescribeConfigsResponse.DescribeConfigsResourceResult
+
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(DescribeConfigsRequest.self, maximumElements: RequestLimits.settings)
+        let live = context.view.liveSettings
+        var rowsLeft = RequestLimits.describedSettings
+        context.answerInSlices(body.resources) { resource in
+            var result = DescribeConfigsResponse.DescribeConfigsResult()
+            result.resourceType = resource.resourceType
+            result.resourceName = resource.resourceName
+            do throws(ControllerError) {
+                guard rowsLeft > 0 else { throw tooMany }
+                let wanted = (resource.configurationKeys ?? []).isEmpty ? nil : resource.configurationKeys.map(Set.init)
+                let found = try settings(of: resource, context, live).filter { wanted?.contains($0.name) ?? true }
+                rowsLeft -= found.count
+                guard rowsLeft >= 0 else { throw tooMany }
+                result.configs = found.map {
+                    Row($0, synonyms: body.includeSynonyms, documentation: body.includeDocumentation)
+                }
+            } catch {
+                result.errorCode = error.code.rawValue
+                result.errorMessage = error.message ?? ""
+            }
+            return result
+        } response: { results in
+            var response = DescribeConfigsResponse()
+            response.results = results
+            return response
+        }
+    }
+
+    /// Limits the size of a response. A client can name many resources, and each of them many times.
+    private static var tooMany: ControllerError {
+        ControllerError(
+            .invalidRequest,
+            "a response describes at most \(RequestLimits.describedSettings) settings: ask for fewer resources at a time"
+        )
+    }
+
+    private static func settings(
+        of resource: Resource, _ context: RequestContext, _ live: LiveSettings
+    ) throws(ControllerError) -> [SettingDescription] {
+        let (image, name, node) = (context.image, resource.resourceName, context.view.nodeID)
+        if let denial = context.denial(.describeConfigs, .init(configured: resource.resourceType, name)) {
+            throw denial
+        }
+        if resource.resourceType == 8 {
+            try checkNode(name, node, mayBeEmpty: false)
+            return BrokerLoggers(.shared).describe()
+        }
+        guard let kind = ConfigurationResource.Kind(rawValue: resource.resourceType) else {
+            throw ControllerError(.invalidRequest, "there is no resource type \(resource.resourceType)")
+        }
+        let own = image.configuration(of: ConfigurationResource(kind: kind, name: Name(name)))
+        switch kind {
+        case .topic:
+            if let problem = TopicName.problem(with: name) { throw ControllerError(.invalidTopicException, problem) }
+            if image.topics.id(of: name) == nil { throw ControllerError(.unknownTopicOrPartition, nil) }
+            let places = image.topicSettings(context.view.context.configuration.settings, brokerId: node)
+            return TopicKey.described(for: own).map { places.describe($0, topic: own) }
+        case .broker:
+            if name.isEmpty { return live.describeClusterDefaults() }
+            try checkNode(name, node, mayBeEmpty: true)
+            return live.describe()
+        case .clientMetrics:
+            if name.isEmpty {
+                throw ControllerError(.invalidRequest, "Client metrics subscription name must not be empty")
+            }
+            return ClientMetricsSettings.describe(own)
+        case .group:
+            if name.isEmpty { throw ControllerError(.invalidRequest, "Group name must not be empty") }
+            return GroupSettings(live).describe(own)
+        }
+    }
+
+    private static func checkNode(_ name: String, _ node: NodeID, mayBeEmpty: Bool) throws(ControllerError) {
+        if name.isEmpty { throw ControllerError(.invalidRequest, "Broker id must not be empty") }
+        guard let id = Int32(name) else {
+            throw ControllerError(.invalidRequest, "Broker id must be an integer, but it is: \(name)")
+        }
+        guard NodeID(id) == node else {
+            let expected = mayBeEmpty ? "\(node) or empty string," : "\(node)"
+            throw ControllerError(.invalidRequest, "Unexpected broker id, expected \(expected) but received \(name)")
+        }
+    }
+}
+
+extension DescribeConfigsResponse.DescribeConfigsResourceResult {
+    fileprivate init(_ setting: SettingDescription, synonyms withSynonyms: Bool, documentation withTexts: Bool) {
+        self.init()
+        name = setting.name
+        value = setting.value
+        readOnly = setting.isReadOnly
+        configSource = setting.source.rawValue
+        isSensitive = setting.isSensitive
+        configType = setting.type?.rawValue ?? 0
+        documentation = withTexts ? setting.documentation : nil
+        guard withSynonyms else { return }
+        synonyms = setting.synonyms.map { synonym in
+            var row = DescribeConfigsResponse.DescribeConfigsSynonym()
+            row.name = synonym.name
+            row.value = synonym.value
+            row.source = synonym.source.rawValue
+            return row
+        }
+    }
+}

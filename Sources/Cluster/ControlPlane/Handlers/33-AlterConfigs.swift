@@ -1,0 +1,26 @@
+import BrokerCore
+import Bytes
+import Controller
+import KafkaMessages
+import KafkaProtocol
+
+/// AlterConfigs, versions 0 to 2. Version 2 added flexible encoding. Settings that the request does not name go back to
+/// their defaults.
+enum AlterConfigsHandler {
+    static func handle(_ context: RequestContext) throws {
+        var body = try context.decode(AlterConfigsRequest.self, maximumElements: RequestLimits.settings)
+        guard body.resources.count <= context.limits.alteredResources else { throw DecodeError.tooManyElements }
+        let refused: [AlterConfigsResponse.AlterConfigsResourceResponse]? = context.screen(&body.resources) {
+            controller, rows in
+            var stored = AlterConfigsRequest()
+            stored.resources = rows
+            return controller.alterConfigs(stored).records
+        }
+        guard let refused else { return }
+        context.decide { [body] controller, _ in
+            controller.alterConfigs(body)
+        } amend: {
+            $0.responses += refused
+        }
+    }
+}

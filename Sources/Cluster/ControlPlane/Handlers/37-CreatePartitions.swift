@@ -1,0 +1,29 @@
+import Authorization
+import BrokerCore
+import Bytes
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+
+/// CreatePartitions, versions 0 to 3. Version 2 added flexible encoding; 3 quota errors.
+enum CreatePartitionsHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(CreatePartitionsRequest.self, maximumElements: RequestLimits.newTopics)
+        guard body.topics.count <= context.limits.topics else { throw DecodeError.tooManyElements }
+        let limit = context.mutationLimit(strictFrom: 3)
+        context.removeRefusedInSlices(body.topics) { topic in
+            context.denial(.alter, .topic(topic.name)).map { denial in
+                CreatePartitionsResponse.CreatePartitionsTopicResult(denial) { $0.name = topic.name }
+            }
+        } then: { kept, refused in
+            var allowed = body
+            allowed.topics = kept
+            context.decide(within: limit) { [allowed] controller, random, permits in
+                controller.createPartitions(allowed, using: &random, permits: permits)
+            } amend: {
+                $0.results += refused
+            }
+        }
+    }
+}

@@ -1,0 +1,51 @@
+import Authorization
+import BrokerCore
+import Bytes
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import Runtime
+
+/// CreateDelegationToken, versions 1 to 3. Version 2 added flexible encoding; 3 tokens for other users (KIP-373).
+enum CreateDelegationTokenHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(CreateDelegationTokenRequest.self, maximumElements: RequestLimits.settings)
+        let (requester, name) = (context.principal, Name(body.ownerPrincipalName ?? ""))
+        let owner = name.isEmpty ? requester : Principal(type: Name(body.ownerPrincipalType ?? ""), name: name)
+        let renewers = body.renewers.map { Principal(type: Name($0.principalType), name: Name($0.principalName)) }
+        let fitToVersion = { [version = context.version] (response: inout CreateDelegationTokenResponse) in
+            if version < 3 { (response.tokenRequesterPrincipalType, response.tokenRequesterPrincipalName) = ("", "") }
+        }
+        func refuse(_ error: ErrorCode) {
+            var response = CreateDelegationTokenResponse(error, owner: owner, requester: requester)
+            (response.issueTimestampMs, response.expiryTimestampMs, response.maxTimestampMs) = (-1, -1, -1)
+            fitToVersion(&response)
+            context.answer(response)
+        }
+        // A token has no groups, so it would escape what is denied to them.
+        guard context.access.login.mayManageTokens, context.access.login.groups.isEmpty else {
+            return refuse(.delegationTokenRequestNotAllowed)
+        }
+        // The right is needed while the rules are only observed too, since the token would outlast that.
+        let user = Resource.user(owner.description)
+        guard owner == requester || context.may(.createTokens, user) && context.access.has(.createTokens, user) else {
+            return refuse(.delegationTokenAuthorizationFailed)
+        }
+        // A token logs in as a user, so an owner of another type would become the user of that name.
+        guard ([owner] + renewers).allSatisfy({ $0.type == "User" }) else { return refuse(.invalidPrincipalType) }
+        let nowMs = context.shard.loop.wallClockMs
+        context.decide { controller, random in
+            controller.createDelegationToken(
+                owner: owner, requester: requester, renewers: renewers, lifetimeMs: body.maxLifetimeMs, nowMs: nowMs,
+                using: &random)
+        } amend: {
+            fitToVersion(&$0)
+        }
+    }
+}
+
+extension Login {
+    /// Requests about delegation tokens need a login, and one that is not by such a token.
+    var mayManageTokens: Bool { mechanism != nil && !isByDelegationToken }
+}

@@ -1,0 +1,17 @@
+import BrokerCore
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Runtime
+
+/// RenewDelegationToken, versions 1 and 2. Version 2 added flexible encoding.
+enum RenewDelegationTokenHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(RenewDelegationTokenRequest.self)
+        guard context.session.identity.login.mayManageTokens else {
+            return context.answer(RenewDelegationTokenResponse(.delegationTokenRequestNotAllowed, expiryMs: -1))
+        }
+        let (principal, nowMs) = (context.principal, context.shard.loop.wallClockMs)
+        context.decide { controller, _ in controller.renewDelegationToken(body, by: principal, nowMs: nowMs) }
+    }
+}

@@ -1,0 +1,17 @@
+import BrokerCore
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Runtime
+
+/// ExpireDelegationToken, versions 1 and 2. Version 2 added flexible encoding.
+enum ExpireDelegationTokenHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(ExpireDelegationTokenRequest.self)
+        guard context.session.identity.login.mayManageTokens else {
+            return context.answer(ExpireDelegationTokenResponse(.delegationTokenRequestNotAllowed, expiryMs: -1))
+        }
+        let (principal, nowMs) = (context.principal, context.shard.loop.wallClockMs)
+        context.decide { controller, _ in controller.expireDelegationToken(body, by: principal, nowMs: nowMs) }
+    }
+}

@@ -1,0 +1,59 @@
+import Authorization
+import BrokerCore
+import Bytes
+import KafkaMessages
+import KafkaProtocol
+import MartletCollections
+import MartletConfiguration
+import Metadata
+
+/// DescribeDelegationToken, versions 1 to 3. Version 2 added flexible encoding; 3 the requester. The response has the HMACs, so
+/// who may describe a token can log in with it.
+enum DescribeDelegationTokenHandler {
+    private typealias Response = DescribeDelegationTokenResponse
+
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(DescribeDelegationTokenRequest.self, maximumElements: RequestLimits.settings)
+        var response = Response()
+        if !context.session.identity.login.mayManageTokens {
+            response.errorCode = ErrorCode.delegationTokenRequestNotAllowed.rawValue
+        } else if let key = context.view.context.configuration.sasl.delegationTokens.secretKey {
+            let named = body.owners.map {
+                Set($0.map { Principal(type: Name($0.principalType), name: Name($0.principalName)) })
+            }
+            response.tokens = context.image.accounts.tokens.values
+                .filter { named?.isDisjoint(with: $0.principals) != true && isVisible($0, context) }
+                .sorted { $0.id < $1.id }.compactMap { row($0, secretKey: key, version: context.version) }
+        } else {
+            response.errorCode = ErrorCode.delegationTokenAuthDisabled.rawValue
+        }
+        context.answer(response)
+    }
+
+    /// Also while the rules are only observed, since the token would outlast that.
+    private static func isVisible(_ token: DelegationToken, _ context: RequestContext) -> Bool {
+        token.principals.contains(context.principal) || context.access.has(.describe, .delegationToken(token.id.text))
+            || context.access.has(.describeTokens, .user(token.owner.description))
+    }
+
+    private static func row(_ token: DelegationToken, secretKey: [UInt8], version: Int16) -> Response
+        .DescribedDelegationToken?
+    {
+        guard let hmac = token.hmac(secretKey: secretKey) else { return nil }
+        var row = Response.DescribedDelegationToken()
+        (row.tokenId, row.hmac) = (token.id.text, hmac)
+        (row.principalType, row.principalName) = (token.owner.type.text, token.owner.name.text)
+        if version >= 3 {
+            row.tokenRequesterPrincipalType = token.requester.type.text
+            row.tokenRequesterPrincipalName = token.requester.name.text
+        }
+        row.issueTimestamp = token.issuedMs
+        (row.expiryTimestamp, row.maxTimestamp) = (token.expiryMs, token.latestExpiryMs)
+        row.renewers = token.renewers.map { principal in
+            var renewer = Response.DescribedDelegationTokenRenewer()
+            (renewer.principalType, renewer.principalName) = (principal.type.text, principal.name.text)
+            return renewer
+        }
+        return row
+    }
+}

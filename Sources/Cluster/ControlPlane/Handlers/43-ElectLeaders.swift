@@ -1,0 +1,26 @@
+import Authorization
+import BrokerCore
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+
+/// ElectLeaders, versions 0 to 2. Version 1 added the type of election, and an error for the whole response; 2 flexible
+/// encoding.
+enum ElectLeadersHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(ElectLeadersRequest.self, maximumElements: context.limits.partitions)
+        if let denial = context.denial(.alter, .cluster) {
+            var response = ElectLeadersResponse()
+            if context.version >= 1 { response.errorCode = denial.code.rawValue }
+            response.replicaElectionResults = (body.topicPartitions ?? []).map { topic in
+                var row = ElectLeadersResponse.ReplicaElectionResult()
+                row.topic = topic.topic
+                row.partitionResult = topic.partitions.map { index in .init(denial) { $0.partitionId = index } }
+                return row
+            }
+            return context.answer(response)
+        }
+        context.decide { controller, _ in controller.electLeaders(body) }
+    }
+}

@@ -1,0 +1,87 @@
+import BrokerCore
+import Bytes
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import MartletLogging
+import Metadata
+
+/// IncrementalAlterConfigs, versions 0 and 1. Version 1 added flexible encoding. Changed levels of loggers last until
+/// the process ends.
+///
+/// A broker that is alone accepts `martlet.metadata.store`, by itself: it moves its metadata there, and becomes the first broker
+/// of a cluster. If the last broker of a cluster is to delete this setting, it moves its metadata back, and is alone.
+/// `martlet.metadata.recover=true` is no setting, but has the broker store its metadata in an etcd that has lost it.
+enum IncrementalAlterConfigsHandler {
+    static func handle(_ context: RequestContext) throws {
+        var body = try context.decode(IncrementalAlterConfigsRequest.self, maximumElements: RequestLimits.settings)
+        guard body.resources.count <= context.limits.alteredResources else { throw DecodeError.tooManyElements }
+        let refused: [IncrementalAlterConfigsResponse.AlterConfigsResourceResponse]? = context.screen(&body.resources) {
+            controller, rows in
+            var stored = IncrementalAlterConfigsRequest()
+            stored.resources = rows
+            return controller.incrementalAlterConfigs(stored, loggers: { _ in }).records
+        }
+        guard let refused else { return }
+        let proposals = context.shard.proposals
+        if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.store", body, context) {
+            let store = change.configOperation == 0 ? change.value : nil
+            return proposals.moveMetadata(
+                to: store, isTrial: body.validateOnly, then: answerLater(change.name, body, context))
+        }
+        if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.recover", body, context),
+            change.value == "true"
+        {
+            return proposals.recoverMetadata(isTrial: body.validateOnly, then: answerLater(change.name, body, context))
+        }
+        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
+        context.decide { [body] controller, _ in
+            controller.incrementalAlterConfigs(body) { changes throws(ControllerError) in
+                try BrokerLoggers(.shared).alter(changes, validateOnly: body.validateOnly)
+            }
+        } amend: { [body] response in
+            audit({ changedLoggers(body, response) }, true)
+            response.responses += refused
+        }
+    }
+
+    /// The levels of loggers are not in the metadata, whose changes are audited by their records.
+    private static func changedLoggers(
+        _ body: IncrementalAlterConfigsRequest, _ response: IncrementalAlterConfigsResponse
+    ) -> [String] {
+        let loggers: Int8 = 8
+        guard !body.validateOnly,
+            response.responses.contains(where: { $0.resourceType == loggers && $0.errorCode == 0 })
+        else { return [] }
+        return body.resources.filter { $0.resourceType == loggers }.flatMap(\.configs).map {
+            "set logger \($0.name) to \($0.value ?? "its default")"
+        }
+    }
+
+    /// The change of a setting of this broker, if the request has no other one.
+    private static func onlyChange(
+        of name: String, _ body: IncrementalAlterConfigsRequest, _ context: RequestContext
+    ) -> IncrementalAlterConfigsRequest.AlterableConfig? {
+        guard body.resources.count == 1, let resource = body.resources.first, resource.configs.count == 1,
+            let change = resource.configs.first, change.name == name,
+            change.configOperation == 0 && change.value != nil || change.configOperation == 1,
+            resource.resourceType == ConfigurationResource.Kind.broker.rawValue,
+            Int32(resource.resourceName).map({ NodeID($0) }) == context.view.nodeID
+        else { return nil }
+        return change
+    }
+
+    /// Lets the session wait until the returned function is given the outcome.
+    private static func answerLater(
+        _ key: String, _ body: IncrementalAlterConfigsRequest, _ context: RequestContext
+    ) -> (ControllerError?) -> Void {
+        let answer: (IncrementalAlterConfigsResponse) -> Void = context.answerLater()
+        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
+        return { error in
+            if !body.validateOnly { audit({ ["change \(key)"] }, error == nil) }
+            var response = IncrementalAlterConfigsResponse()
+            response.responses = body.resources.map { .init(error, for: $0) }
+            answer(response)
+        }
+    }
+}

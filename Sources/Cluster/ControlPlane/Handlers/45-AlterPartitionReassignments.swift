@@ -1,0 +1,27 @@
+import Authorization
+import BrokerCore
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+
+/// AlterPartitionReassignments, versions 0 and 1. Version 1 added whether the number of replicas may change.
+enum AlterPartitionReassignmentsHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(
+            AlterPartitionReassignmentsRequest.self, maximumElements: context.limits.partitions)
+        if let denial = context.denial(.alter, .cluster) {
+            var response = AlterPartitionReassignmentsResponse(denial)
+            response.responses = body.topics.map { topic in
+                var row = AlterPartitionReassignmentsResponse.ReassignableTopicResponse()
+                row.name = topic.name
+                row.partitions = topic.partitions.map { asked in
+                    .init(denial) { $0.partitionIndex = asked.partitionIndex }
+                }
+                return row
+            }
+            return context.answer(response)
+        }
+        context.decide { controller, _ in controller.alterPartitionReassignments(body) }
+    }
+}

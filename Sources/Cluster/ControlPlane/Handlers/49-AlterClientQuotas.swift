@@ -1,0 +1,27 @@
+import Authorization
+import BrokerCore
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+
+/// AlterClientQuotas, versions 0 and 1. Version 1 added flexible encoding.
+enum AlterClientQuotasHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(AlterClientQuotasRequest.self, maximumElements: RequestLimits.settings)
+        if let denial = context.denial(.alterConfigs, .cluster) {
+            var response = AlterClientQuotasResponse()
+            response.entries = body.entries.map { entry in
+                var row = AlterClientQuotasResponse.EntryData(denial)
+                row.entity = entry.entity.map { part in
+                    var shown = AlterClientQuotasResponse.EntityData()
+                    (shown.entityType, shown.entityName) = (part.entityType, part.entityName)
+                    return shown
+                }
+                return row
+            }
+            return context.answer(response)
+        }
+        context.decide { controller, _ in controller.alterClientQuotas(body) }
+    }
+}

@@ -1,0 +1,50 @@
+import Authorization
+import BrokerCore
+import Bytes
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import MartletCollections
+import Metadata
+import SASL
+
+/// DescribeUserScramCredentials, version 0. A request without users asks for all.
+enum DescribeUserScramCredentialsHandler {
+    private typealias Response = DescribeUserScramCredentialsResponse
+
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(DescribeUserScramCredentialsRequest.self, maximumElements: RequestLimits.settings)
+        let named = (body.users ?? []).map { Name($0.name) }
+        if let denial = context.denial(.describe, .cluster) {
+            return context.answer(Response(denial) { $0.results = named.map { _ in .init(denial) } })
+        }
+        var response = Response()
+        let users = context.image.accounts.users
+        let counts = Dictionary((named.isEmpty ? users.keys : named).map { ($0, 1) }, uniquingKeysWith: +)
+        response.results = counts.sorted { $0.key < $1.key }.map { user, count in
+            guard count == 1 else {
+                return row(
+                    user, .duplicateResource,
+                    "Cannot describe SCRAM credentials for the same user twice in a single request: \(user)")
+            }
+            guard let credentials = users[user] else {
+                return row(
+                    user, .resourceNotFound, "Attempt to describe a user credential that does not exist: \(user)")
+            }
+            var row = row(user, .none, "")
+            row.credentialInfos = ScramMechanism.allCases.compactMap { credentials[$0] }.map { credential in
+                var info = Response.CredentialInfo()
+                (info.mechanism, info.iterations) = (credential.mechanism.rawValue, credential.salting.iterations)
+                return info
+            }
+            return row
+        }
+        context.answer(response)
+    }
+
+    private static func row(_ user: Name, _ error: ErrorCode, _ message: String?)
+        -> Response.DescribeUserScramCredentialsResult
+    {
+        .init(ControllerError(error, message)) { $0.user = user.text }
+    }
+}

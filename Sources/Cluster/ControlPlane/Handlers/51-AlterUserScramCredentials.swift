@@ -1,0 +1,21 @@
+import Authorization
+import BrokerCore
+import Bytes
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+
+/// AlterUserScramCredentials, version 0.
+enum AlterUserScramCredentialsHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(AlterUserScramCredentialsRequest.self, maximumElements: RequestLimits.settings)
+        if let denial = context.denial(.alter, .cluster) {
+            let users = Set(body.deletions.map { Name($0.name) } + body.upsertions.map { Name($0.name) })
+            var response = AlterUserScramCredentialsResponse()
+            response.results = users.sorted().map { user in .init(denial) { $0.user = user.text } }
+            return context.answer(response)
+        }
+        context.decide { controller, random in controller.alterUserScramCredentials(body, using: &random) }
+    }
+}

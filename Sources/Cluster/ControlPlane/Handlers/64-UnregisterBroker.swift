@@ -1,0 +1,15 @@
+import Authorization
+import BrokerCore
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+
+/// UnregisterBroker, version 0.
+enum UnregisterBrokerHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(UnregisterBrokerRequest.self)
+        if let denial = context.denial(.alter, .cluster) { return context.answer(UnregisterBrokerResponse(denial)) }
+        context.decide { controller, _ in controller.unregisterBroker(body) }
+    }
+}

@@ -1,0 +1,56 @@
+import BrokerCore
+import Bytes
+import Controller
+import KafkaProtocol
+import Metadata
+import Quotas
+import Runtime
+
+extension RequestContext {
+    /// Has the controller decide on a change, and sends its reply when every shard has applied the change.
+    ///
+    /// - Parameter amend: adds the rows that were refused before the decision.
+    func decide<Response: ChangeResponse>(
+        _ decision: @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Response>,
+        amend: @escaping (inout Response) -> Void = { _ in }
+    ) {
+        decide(within: nil, { controller, random, _ in decision(controller, &random) }, amend: amend)
+    }
+
+    /// The same for a change that creates or removes partitions.
+    ///
+    /// - Parameters:
+    ///   - limit: the quota on such changes; nil if there is none.
+    ///   - decision: before it creates or removes partitions, it asks its last argument whether the quota permits that
+    ///     number.
+    func decide<Response: ChangeResponse>(
+        within limit: MutationLimit?,
+        _ decision:
+            @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) ->
+            ControllerResult<Response>,
+        amend: @escaping (inout Response) -> Void = { _ in }
+    ) {
+        let (session, reply) = (session, reply)
+        session.beginBusy()
+        let audit = access.changeAuditor(request.key, request: request.number)
+        shard.proposals.decide(within: limit, decision) { response, change in
+            audit({ change.auditTexts }, change.isConfirmed)
+            var response = response
+            amend(&response)
+            var throttle = Throttle()
+            if let limit { throttle.consider(limit.quota.key, ms: Int64(response.throttleTimeMs)) }
+            session.answer(reply, response, throttle: throttle)
+            session.finishBusy()
+        }
+    }
+
+    /// The quota on creating and removing partitions that applies to the client; nil if there is none.
+    ///
+    /// - Parameter version: the first version of the API whose clients know THROTTLING_QUOTA_EXCEEDED.
+    func mutationLimit(strictFrom version: Int16) -> MutationLimit? {
+        let quotas = shard.environment.quotas
+        guard quotas.isEnabled else { return nil }
+        return quotas.table.quota(.controllerMutation, user: principal.name, clientID: Name(request.clientID))
+            .map { MutationLimit(quota: $0, isStrict: self.version >= version) }
+    }
+}

@@ -1,0 +1,83 @@
+import BrokerCore
+import Bytes
+import Controller
+import KafkaProtocol
+import MartletConfiguration
+import Metadata
+import Runtime
+import TLS
+
+/// Whether this broker's listeners could use changed `ssl.*` settings. Stored ones that they cannot use would keep it
+/// from starting again.
+struct TLSTrial: Sendable {
+    private let node: NodeID
+    private var problem: TLSError?
+
+    /// Tries the settings of a request. Since that reads files, the request is postponed and nil is returned; when it
+    /// is served again, the outcome is there.
+    ///
+    /// - Parameters:
+    ///   - types: those of the resources that the request changes.
+    ///   - records: what the request would store.
+    static func outcome(
+        for context: RequestContext, types: [Int8], records: @escaping @Sendable (Controller) -> [MetadataRecord]
+    ) -> TLSTrial? {
+        let (view, session) = (context.view, context.session)
+        if let problem = session.environment.tlsTrials.removeValue(forKey: session.identity.number) {
+            return TLSTrial(node: view.nodeID, problem: problem)
+        }
+        let passed = TLSTrial(node: view.nodeID)
+        let listeners = view.context.configuration.tlsListeners
+        guard !listeners.isEmpty, types.contains(ConfigurationResource.Kind.broker.rawValue) else { return passed }
+        let controller = Controller(configuration: view.context.configuration, image: view.image)
+        let (settings, resume) = (view.liveSettings, session.postpone())
+        session.environment.loop.run(
+            patientlyOn: view.context.pool, job: { passed.trying(records(controller), over: settings, on: listeners) }
+        ) { outcome in
+            if !session.isClosed { session.environment.tlsTrials[session.identity.number] = .some(outcome.problem) }
+            resume()
+        }
+        return nil
+    }
+
+    /// The error for a resource of the request; nil if it may be changed.
+    func refusal(of type: Int8, _ name: String) -> ControllerError? {
+        guard let problem, type == ConfigurationResource.Kind.broker.rawValue, Int32(name) == node.rawValue else {
+            return nil
+        }
+        return ControllerError(.invalidRequest, problem.description)
+    }
+
+    private func trying(
+        _ records: [MetadataRecord], over before: LiveSettings, on listeners: [MartletConfiguration.Listener]
+    ) -> TLSTrial {
+        var after = before
+        for case .configuration(let record) in records
+        where record.resource == .broker(node) && record.key.contains("ssl.") {
+            after.broker[record.key] = record.value
+        }
+        guard after.broker != before.broker else { return self }
+        do {
+            for listener in listeners { try TLSTrial.check(listener, from: before.inForce, to: after.inForce) }
+            return self
+        } catch {
+            return TLSTrial(node: node, problem: error)
+        }
+    }
+
+    private static func check(
+        _ listener: MartletConfiguration.Listener, from before: BrokerSettings, to after: BrokerSettings
+    ) throws(TLSError) {
+        let new = try ListenerTLS(listener, after).context.identities.map(\.certificate)
+        // The old files may be gone already.
+        guard let old = try? ListenerTLS(listener, before).context.identities.map(\.certificate) else { return }
+        let keepsNames = [
+            "ssl.allow.dn.changes": Set(old.map(\.subject)).isSubset(of: new.map(\.subject)),
+            "ssl.allow.san.changes": Set(old.flatMap(\.alternativeNames)).isSubset(of: new.flatMap(\.alternativeNames)),
+        ]
+        let own = ListenerSettings(after, listener: listener.name)
+        if let key = keepsNames.filter({ !$0.value && own.value(of: $0.key) != .boolean(true) }).keys.min() {
+            throw TLSError("listener \(listener.name): the new certificate has other names, and \(key) is not true")
+        }
+    }
+}

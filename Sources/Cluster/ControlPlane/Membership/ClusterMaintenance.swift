@@ -1,0 +1,151 @@
+import BrokerCore
+import Bytes
+import EtcdStore
+import MartletConfiguration
+import MartletLogging
+import Metadata
+import Runtime
+
+/// What a broker does for its cluster: fences brokers that have died, and does the work that nobody has asked for.
+final class ClusterMaintenance {
+    /// The time between two looks at the leases.
+    private static let lookInterval = Interval.milliseconds(500)
+    private static let upkeepInterval = Interval.seconds(1)
+
+    private let context: BrokerContext
+    private let loop: EventLoop
+    private let etcd: any EtcdClient
+    private let keys: LivenessKeys
+    private let decider: ControllerEventManager
+    private let image: () -> ClusterImage
+    private let log = Logger(label: "cluster")
+    private var judge: LeaseExpiryMonitor
+    private var scheduler: MaintenanceScheduler
+    /// Brokers that have to be fenced. While there are any, a decision is under way.
+    private var dead: [NodeID: BrokerEpoch] = [:]
+    /// Brokers whose death has been logged, and that are not fenced yet.
+    private var announced: [NodeID: BrokerEpoch] = [:]
+    private var lastBalance: Int64
+    private var isEnded = false
+    private(set) var etcdAnsweredAt: Int64?
+    /// Whether this broker has a connection to every active one.
+    var reachesAll: () -> Bool = { true }
+
+    /// - Parameter image: the metadata as it is now.
+    init(
+        _ context: BrokerContext, _ loop: EventLoop, _ etcd: any EtcdClient, _ keys: LivenessKeys,
+        _ decider: ControllerEventManager,
+        image: @escaping () -> ClusterImage
+    ) {
+        self.context = context
+        self.loop = loop
+        self.etcd = etcd
+        self.keys = keys
+        self.decider = decider
+        self.image = image
+        judge = LeaseExpiryMonitor(nodeID: context.nodeID, lease: Int64(OwnLease.seconds) * 1_000)
+        scheduler = MaintenanceScheduler(nodeID: context.nodeID)
+        lastBalance = loop.nowMs
+    }
+
+    func start() {
+        look()
+        repeatUpkeep()
+    }
+
+    func end() {
+        isEnded = true
+        etcdAnsweredAt = nil
+    }
+
+    // MARK: Dead brokers
+
+    private func look() {
+        guard !isEnded else { return }
+        readAlive { [weak self] alive in
+            guard let self, !isEnded else { return }
+            if let alive {
+                etcdAnsweredAt = loop.nowMs
+                take(alive)
+            }
+            loop.schedule(after: ClusterMaintenance.lookInterval) { [weak self] in self?.look() }
+        }
+    }
+
+    /// - Parameter then: gets the brokers that have a lease; nil if etcd does not answer.
+    private func readAlive(then: @escaping (Set<NodeID>?) -> Void) {
+        etcd.run(EtcdTransaction([.read(keys.alive, namesOnly: true)])) { [keys] result in
+            guard case .success(let response) = result else { return then(nil) }
+            then(Set((response.reads.first ?? []).compactMap { keys.broker($0.key) }))
+        }
+    }
+
+    private func take(_ alive: Set<NodeID>) {
+        announced = announced.filter { isUnfenced($0.key, $0.value) }
+        let unfenced = image().brokers.values.filter { !$0.isFenced }
+        let late = judge.take(
+            alive: alive, unfenced: Dictionary(uniqueKeysWithValues: unfenced.map { ($0.id, $0.epoch) }),
+            now: loop.nowMs)
+        if !late.isEmpty { confirm(late) }
+    }
+
+    /// Fences the brokers that still have no lease: one may have come back since the last look.
+    private func confirm(_ late: [NodeID: BrokerEpoch]) {
+        readAlive { [weak self] alive in
+            guard let self, let alive else { return }
+            fence(late.filter { !alive.contains($0.key) }, because: "its lease has ended")
+        }
+    }
+
+    /// Fences brokers that are dead.
+    func fence(_ brokers: [NodeID: BrokerEpoch], because reason: String) {
+        let news = brokers.filter { dead[$0.key] != $0.value && isUnfenced($0.key, $0.value) }
+        guard !isEnded, !news.isEmpty else { return }
+        for id in news.keys.sorted() where announced[id] != news[id] {
+            announced[id] = news[id]
+            log.warning(
+                "a broker is dead: others take over its partitions",
+                metadata: ["broker": .init(id.rawValue), "reason": "\(reason)"])
+        }
+        let isUnderWay = !dead.isEmpty
+        dead.merge(news) { $1 }
+        if !isUnderWay { proposeFence() }
+    }
+
+    private func isUnfenced(_ id: NodeID, _ epoch: BrokerEpoch) -> Bool {
+        image().brokers[id].map { $0.epoch == epoch && !$0.isFenced } ?? false
+    }
+
+    private func proposeFence() {
+        var decided: [NodeID: BrokerEpoch] = [:]
+        decider.fence({ [self] in
+            decided = dead
+            return dead
+        }) { [self] _ in
+            // What could not be stored is found again.
+            dead = dead.filter { decided[$0.key] != $0.value }
+            if !dead.isEmpty { proposeFence() }
+        }
+    }
+
+    // MARK: Upkeep
+
+    private func repeatUpkeep() {
+        loop.schedule(after: ClusterMaintenance.upkeepInterval) { [weak self] in
+            guard let self, !isEnded else { return }
+            upkeep()
+            repeatUpkeep()
+        }
+    }
+
+    private func upkeep() {
+        let (image, now) = (image(), loop.nowMs)
+        // A broker that follows others, but that nobody can reach, is no use as a leader.
+        let balances = now - lastBalance >= context.configuration.leaderBalanceInterval && reachesAll()
+        if balances { lastBalance = now }
+        decider.upkeep(of: image, balancesLeaders: balances) { isUndone in
+            scheduler.isDue(
+                isUndone: isUndone, active: image.brokers.values.lazy.filter(\.isActive).map(\.id), now: now)
+        }
+    }
+}

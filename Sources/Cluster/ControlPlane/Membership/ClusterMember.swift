@@ -1,0 +1,143 @@
+import BrokerCore
+import Bytes
+import Controller
+import EtcdGateway
+import EtcdStore
+import KafkaProtocol
+import MartletLogging
+import Metadata
+import Runtime
+
+/// The parts that make a broker a member of a cluster.
+final class ClusterMember {
+    /// How long a stop waits for each of its steps. Others notice the end of this broker anyway.
+    private static let patience = Interval.seconds(3)
+
+    private let context: BrokerContext
+    private let loop: EventLoop
+    private let store: ClusterStore
+    private let membership: Membership
+    private let neighbours: FailureDetector
+    private let care: ClusterMaintenance
+    /// When etcd has answered last, in milliseconds of the monotonic clock; nil before and after the broker's membership.
+    var etcdAnsweredAt: Int64? { care.etcdAnsweredAt }
+    /// Whether the others go on without this broker, by metadata that it has not read.
+    var isLeftBehind: Bool { neighbours.haveMovedOn(from: store.follower.image) }
+
+    /// - Parameters:
+    ///   - kept: what the log directories still have of the last run.
+    ///   - doubted: gets the brokers whose processes may have ended a moment ago, whenever these are others.
+    init(
+        _ context: BrokerContext, _ loop: EventLoop, _ store: ClusterStore, _ decider: ControllerEventManager,
+        kept: KeptReplicas,
+        doubted: @escaping (Set<NodeID>) -> Void
+    ) {
+        self.context = context
+        self.loop = loop
+        self.store = store
+        let (etcd, keys) = (store.etcd, LivenessKeys(prefix: store.prefix))
+        let lease = OwnLease(
+            etcd, EventLoopTimers(loop), key: keys.alive(context.nodeID),
+            value: Array(context.incarnationID.description.utf8))
+        membership = Membership(context, loop, etcd, keys, lease, decider, kept: kept)
+        let care = ClusterMaintenance(context, loop, etcd, keys, decider) { [unowned store] in store.follower.image }
+        self.care = care
+        neighbours = FailureDetector(
+            context, loop, etcd, keys, lease,
+            died: { [unowned care] peer in
+                care.fence([peer.id: peer.epoch], because: "two brokers find that its process has ended")
+            }, doubted: doubted)
+        care.reachesAll = { [unowned neighbours] in neighbours.reachesAll }
+        store.onStop = { problem in
+            // As long as this broker kept its lease, nobody else would lead its partitions.
+            if case .aheadOfRecovery = problem { context.status.fail(StartupError(.identity, "\(problem)")) }
+        }
+        store.copies.update()
+    }
+
+    /// - Parameter then: gets the reason if the broker cannot join.
+    func join(_ endpoints: [BrokerEndpoint], then: @escaping (StartupError?) -> Void) {
+        membership.join(endpoints) { [self] error in
+            if error == nil { begin() }
+            then(error)
+        }
+    }
+
+    /// Joins with the registration that the broker got when it was alone.
+    func goOn() {
+        guard let registration = store.follower.image.brokers[context.nodeID]?.registration else { return }
+        membership.goOn(registration) { [self] _ in begin() }
+    }
+
+    private func begin() {
+        let image = store.follower.image
+        Logger(label: "cluster").info(
+            store.isFounded ? "founded a new cluster" : "joined the cluster",
+            metadata: [
+                "cluster": "\(store.name)", "brokers": .init(image.brokers.count),
+                "epoch": .init(membership.epoch.rawValue),
+            ])
+        neighbours.update(image)
+        care.start()
+    }
+
+    /// Follows a change of the metadata. What comes of it is done later, when the change has been applied everywhere in this
+    /// thread.
+    func followChange() {
+        loop.perform { [self] in
+            let image = store.follower.image
+            store.copies.update()
+            membership.take(image)
+            if membership.isServing { neighbours.update(image) }
+        }
+    }
+
+    /// Stores this broker's metadata in an etcd that has lost it. `reply` gets the reason if that is not done.
+    func recover(isTrial: Bool, reply: @escaping (ControllerError?) -> Void) {
+        let image = store.follower.image
+        store.metadataLog.recover(from: image, clusterID: context.identity.id, isTrial: isTrial) { problem in
+            if problem == nil, !isTrial {
+                Logger(label: "cluster").warning(
+                    "the metadata log in etcd begins anew, with the metadata of this broker",
+                    metadata: ["record": .init(image.position.offset)])
+            }
+            reply(problem.map { ControllerError(.invalidRequest, "\($0)") })
+        }
+    }
+
+    /// Lets other brokers lead, as far as they can. To be called before this broker's connections end.
+    func beginLeaving(then: @escaping () -> Void) {
+        care.end()
+        store.metadataLog.hurry()
+        briefly(membership.beginLeaving, then)
+    }
+
+    /// Leaves the cluster. To be called when this broker's connections have ended.
+    func leave(then: @escaping () -> Void) {
+        neighbours.close()
+        briefly(membership.leave) { [self] in
+            if context.status.troubles.contains(.metadataUnavailable) {
+                Logger(label: "cluster").warning(
+                    "etcd does not answer: this broker stops without telling the others, which notice it by themselves")
+            }
+            briefly(store.copies.finish, then)
+        }
+    }
+
+    /// Ends the membership of the last broker, which goes on alone.
+    func dissolve() {
+        care.end()
+        neighbours.close()
+        membership.dissolve()
+    }
+
+    private func briefly(_ step: (@escaping () -> Void) -> Void, _ then: @escaping () -> Void) {
+        var isDone = false
+        let finish = {
+            if !isDone { then() }
+            isDone = true
+        }
+        step(finish)
+        loop.schedule(after: ClusterMember.patience, finish)
+    }
+}

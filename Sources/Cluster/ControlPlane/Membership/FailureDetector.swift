@@ -1,0 +1,111 @@
+import BrokerCore
+import Bytes
+import EtcdStore
+import KafkaConnections
+import MartletConfiguration
+import MartletLogging
+import Metadata
+import Runtime
+
+/// Watches the other brokers of the cluster by connections. If one cannot be reached any more, this broker says so in etcd;
+/// when a second broker says the same, the process of that broker has ended.
+final class FailureDetector {
+    /// Alone a broker may be wrong: a firewall refuses connections as well.
+    private static let witnesses = 2
+
+    private let context: BrokerContext
+    private let loop: EventLoop
+    private let etcd: any EtcdClient
+    private let keys: LivenessKeys
+    private let lease: OwnLease
+    private let died: (PeerLink.Peer) -> Void
+    private let doubted: (Set<NodeID>) -> Void
+    private var inDoubt: Set<NodeID> = []
+    private var links: [NodeID: PeerLink] = [:]
+    private lazy var securer = LinkSecurer(context.interBroker.links, on: loop, pool: context.resolvers)
+    private let log = Logger(label: "cluster")
+
+    /// - Parameters:
+    ///   - lease: ends what this broker says about others if it dies itself.
+    ///   - died: gets each broker whose process has ended, perhaps several times.
+    ///   - doubted: gets the brokers whose processes may have ended a moment ago, whenever these are others.
+    init(
+        _ context: BrokerContext, _ loop: EventLoop, _ etcd: any EtcdClient, _ keys: LivenessKeys, _ lease: OwnLease,
+        died: @escaping (PeerLink.Peer) -> Void, doubted: @escaping (Set<NodeID>) -> Void
+    ) {
+        self.context = context
+        self.loop = loop
+        self.etcd = etcd
+        self.keys = keys
+        self.lease = lease
+        self.died = died
+        self.doubted = doubted
+    }
+
+    /// Connects to all brokers that are active now, and leaves the others.
+    func update(_ image: ClusterImage) {
+        let listener = context.configuration.interBrokerListener
+        var peers: [NodeID: PeerLink.Peer] = [:]
+        for broker in image.brokers.values where broker.isActive && broker.id != context.nodeID {
+            peers[broker.id] = PeerLink.Peer(broker, listener: listener)
+        }
+        for (id, link) in links where peers[id] != link.peer {
+            link.close()
+            links[id] = nil
+        }
+        for (id, peer) in peers where links[id] == nil {
+            let link = PeerLink(
+                to: peer, from: context.nodeID, on: loop, resolvers: context.pool, securer,
+                judged: { [weak self] in self?.take($0, of: peer) }, doubted: { [weak self] in self?.tellDoubts() })
+            links[id] = link
+            link.open()
+        }
+        tellDoubts()
+    }
+
+    /// Whether there is a connection to every active broker.
+    var reachesAll: Bool { links.values.allSatisfy(\.isOpen) }
+
+    /// Whether another broker has newer metadata than `image`, in which this broker is fenced. Newer metadata alone proves nothing:
+    /// etcd may have gone away for all before this broker has read the last change.
+    func haveMovedOn(from image: ClusterImage) -> Bool {
+        links.values.compactMap(\.view).contains { view in
+            view.endOffset > image.position.offset + 1 && !view.unfenced.contains(context.nodeID)
+        }
+    }
+
+    private func tellDoubts() {
+        let now = Set(links.filter(\.value.isInDoubt).keys)
+        if now != inDoubt { doubted(now) }
+        inDoubt = now
+    }
+
+    func close() {
+        for link in links.values { link.close() }
+        links = [:]
+        tellDoubts()
+    }
+
+    private func take(_ judgement: PeerHealth.Judgement, of peer: PeerLink.Peer) {
+        let key = keys.suspicion(of: peer.id, peer.epoch, by: context.nodeID)
+        switch judgement {
+        case .cleared: etcd.run(EtcdTransaction([.delete(EtcdKeys(key))])) { _ in }
+        case .unreachable:
+            etcd.run(EtcdTransaction([.read(keys.suspicions(of: peer.id, peer.epoch))])) { [weak self] result in
+                guard let self, case .success(let response) = result else { return }
+                if response.reads.first?.isEmpty == false { died(peer) }
+            }
+        case .suspicious:
+            // Without a lease of its own this broker may be the one that is cut off.
+            guard let lease = lease.id else { return }
+            log.info(
+                "another broker refuses connections",
+                metadata: ["broker": .init(peer.id.rawValue), "address": "\(peer.address)"])
+            let others = keys.suspicions(of: peer.id, peer.epoch)
+            etcd.run(EtcdTransaction([.put(key: key, value: [], lease: lease), .read(others)])) { [weak self] result in
+                guard let self, case .success(let response) = result else { return }
+                if response.reads.first?.count ?? 0 >= FailureDetector.witnesses { died(peer) }
+            }
+        }
+    }
+}

@@ -1,0 +1,69 @@
+import BrokerCore
+import Bytes
+import EtcdStore
+import MartletLogging
+import Runtime
+
+/// Notices when etcd has not answered for as long as a lease lasts, and tells the shards then which followers still fetch.
+///
+/// Others may have elected new leaders by then. What a leader takes without its followers would be cut from its log later.
+/// If another broker shows that they have, this one takes no connections until it has caught up, so that its clients ask the others.
+final class IsolationWatch {
+    private static let interval = Interval.seconds(1)
+    private static let lease = Int64(OwnLease.seconds) * 1_000
+
+    private let loop: EventLoop
+    private let shards: [ShardContacts]
+    /// When etcd has answered last; nil for a broker that is not a member of a cluster now.
+    private let answeredAt: () -> Int64?
+    /// Whether the others go on without this broker, by metadata that it has not read.
+    private let isLeftBehind: () -> Bool
+    private let log = Logger(label: "cluster")
+    private var isSilent = false
+    private var isClosed = false
+
+    init(
+        _ loop: EventLoop, _ shards: [ShardContacts], answeredAt: @escaping () -> Int64?,
+        isLeftBehind: @escaping () -> Bool
+    ) {
+        self.loop = loop
+        self.shards = shards
+        self.answeredAt = answeredAt
+        self.isLeftBehind = isLeftBehind
+        loop.repeat(every: IsolationWatch.interval) { [weak self] in self?.look() }
+    }
+
+    private func look() {
+        let wasSilent = isSilent
+        isSilent = answeredAt().map { loop.nowMs - $0 >= IsolationWatch.lease } ?? false
+        if isSilent { ask(shards[...], heard: []) } else if wasSilent { for shard in shards { shard.tell(nil) } }
+        guard isSilent, !isClosed, isLeftBehind() else { return openIfCaughtUp() }
+        log.warning(
+            "this broker has lost etcd, and the others go on without it: it closes its connections until it has caught up"
+        )
+        isClosed = true
+        for shard in shards { shard.admit(false) }
+    }
+
+    /// To be called when the shards have been sent a change of the metadata.
+    func openIfCaughtUp() {
+        guard isClosed, !isLeftBehind() else { return }
+        log.info("this broker has caught up with the metadata: it takes connections again")
+        isClosed = false
+        for shard in shards { shard.admit(true) }
+    }
+
+    /// Asks one shard after the other, then tells all of them.
+    private func ask(_ rest: ArraySlice<ShardContacts>, heard: Set<NodeID>) {
+        guard let shard = rest.first else {
+            if isSilent { for shard in shards { shard.tell(heard) } }
+            return
+        }
+        shard.followers(
+            loop.expect { [weak self] followers in
+                guard let self else { return }
+                let recent = followers.filter { self.loop.nowMs - $0.value < IsolationWatch.lease }
+                ask(rest.dropFirst(), heard: heard.union(recent.keys))
+            })
+    }
+}

@@ -1,0 +1,202 @@
+import BrokerCore
+import Bytes
+import Controller
+import EtcdStore
+import KafkaProtocol
+import MartletConfiguration
+import MartletLogging
+import Metadata
+import Partitions
+import Runtime
+
+/// This broker's place in its cluster.
+///
+/// | it is | until |
+/// |---|---|
+/// | outside | `join` is called: `joining` |
+/// | joining: registered, but fenced | its lease has begun, and it is unfenced: `serving` |
+/// | serving | others have fenced it: `joining`; another process has its id: `ended`; it stops: `leaving` |
+/// | leaving: it leads nothing where others can | `leave` is called: `ended` |
+/// | ended | – |
+final class Membership {
+    private enum State {
+        case outside, joining, serving, leaving, ended
+    }
+
+    /// Another process with this broker's id may be one that was killed a moment ago. Its lease ends within this time, in
+    /// milliseconds.
+    private static let patience = Int64(OwnLease.seconds) * 3_000
+    private static let pause = Interval.milliseconds(500)
+
+    private let context: BrokerContext
+    private let loop: EventLoop
+    private let etcd: any EtcdClient
+    private let keys: LivenessKeys
+    private let decider: ControllerEventManager
+    private let lease: OwnLease
+    private let kept: KeptReplicas
+    private let log = Logger(label: "cluster")
+    private var state = State.outside
+    private var endpoints: [BrokerEndpoint] = []
+    /// Is told once how the first registration has ended.
+    private var joined: ((StartupError?) -> Void)?
+    /// When the present attempt to join has begun.
+    private var joiningSince: Int64 = 0
+    private var hasServed = false
+    /// This broker's newest registration.
+    private(set) var epoch = BrokerEpoch.unknown
+
+    var isServing: Bool { state == .serving }
+
+    /// - Parameter kept: what the log directories still have of the last run.
+    init(
+        _ context: BrokerContext, _ loop: EventLoop, _ etcd: any EtcdClient, _ keys: LivenessKeys, _ lease: OwnLease,
+        _ decider: ControllerEventManager, kept: KeptReplicas
+    ) {
+        self.context = context
+        self.loop = loop
+        self.etcd = etcd
+        self.keys = keys
+        self.lease = lease
+        self.decider = decider
+        self.kept = kept
+    }
+
+    // MARK: Joining
+
+    /// Registers the broker, and lets it serve. As long as etcd does not answer, that waits.
+    ///
+    /// - Parameter then: gets the reason if the broker cannot join.
+    func join(_ endpoints: [BrokerEndpoint], then: @escaping (StartupError?) -> Void) {
+        self.endpoints = endpoints
+        joined = then
+        begin()
+    }
+
+    /// Lets a broker serve on that was alone until now.
+    func goOn(_ registration: BrokerRegistrationRecord, then: @escaping (StartupError?) -> Void) {
+        (endpoints, epoch) = (registration.endpoints, registration.brokerEpoch)
+        joined = then
+        hasServed = true
+        state = .joining
+        joiningSince = loop.nowMs
+        lease.keep { [self] in unfence() }
+    }
+
+    private func begin() {
+        state = .joining
+        joiningSince = loop.nowMs
+        register()
+    }
+
+    private func again() {
+        loop.schedule(after: Membership.pause) { [weak self] in if self?.state == .joining { self?.register() } }
+    }
+
+    private func register() {
+        let own = EtcdTransaction([.read(EtcdKeys(keys.alive(context.nodeID)))])
+        etcd.run(own) { [self] result in
+            guard state == .joining else { return }
+            guard case .success(let response) = result else { return again() }
+            let holder = response.reads.first?.first?.value
+            register(isPreviousAlive: holder != nil && holder != Array(context.incarnationID.description.utf8))
+        }
+    }
+
+    private func register(isPreviousAlive: Bool) {
+        var registration = BrokerRegistration(
+            brokerId: context.nodeID, incarnationId: context.incarnationID, endpoints: endpoints,
+            rack: context.configuration.rack, logDirectories: context.directories.map(\.id))
+        registration.isFenced = true
+        registration.isPreviousAlive = isPreviousAlive
+        // A broker that was fenced while it was running has lost nothing.
+        if !hasServed {
+            (registration.keepsReplicas, registration.keepsSyncedReplicas) = (kept.complete, kept.synced)
+            registration.lostReplicas = kept.lost
+        }
+        decider.register(registration) { [self] result in
+            guard state == .joining else { return }
+            switch result {
+            case .success(let epoch):
+                self.epoch = epoch
+                lease.keep { [self] in unfence() }
+            case .failure(let error): take(error)
+            case nil: again()
+            }
+        }
+    }
+
+    private func take(_ refusal: ControllerError) {
+        let reason = refusal.message ?? "\(refusal.code)"
+        if refusal.code == .duplicateBrokerRegistration, loop.nowMs - joiningSince < Membership.patience {
+            log.warning("waiting for the end of another broker with this id", metadata: ["reason": "\(reason)"])
+            return again()
+        }
+        end(because: "the broker \(context.nodeID) cannot join its cluster: \(reason)")
+    }
+
+    private func unfence() {
+        guard state == .joining else { return }
+        decider.unfence(context.nodeID, epoch) { [self] isRegistered in
+            guard state == .joining else { return }
+            // The registration may have been replaced.
+            guard isRegistered == true else { return again() }
+            state = .serving
+            hasServed = true
+            if joined == nil { log.info("joined the cluster again", metadata: ["epoch": .init(epoch.rawValue)]) }
+            let joined = joined
+            self.joined = nil
+            joined?(nil)
+        }
+    }
+
+    /// Follows what others decide about this broker.
+    func take(_ image: ClusterImage) {
+        guard state == .serving || state == .joining && hasServed else { return }
+        let own = image.brokers[context.nodeID]
+        if let own, own.registration.incarnationId != context.incarnationID {
+            return end(
+                because: "another process has registered as broker \(context.nodeID): each needs its own node.id")
+        }
+        guard state == .serving, own?.isFenced ?? true else { return }
+        log.warning("others took this broker for dead: it joins the cluster again")
+        begin()
+    }
+
+    /// Ends the broker: it cannot be a member of the cluster.
+    private func end(because reason: String) {
+        state = .ended
+        lease.end()
+        let error = StartupError(.identity, reason)
+        if let joined { joined(error) } else { context.status.fail(error) }
+        joined = nil
+    }
+
+    // MARK: Leaving
+
+    /// There is no cluster any more.
+    func dissolve() {
+        state = .ended
+        lease.end()
+    }
+
+    /// Lets other brokers lead.
+    func beginLeaving(then: @escaping () -> Void) {
+        guard state == .serving else { return then() }
+        state = .leaving
+        decider.beginStop(of: context.nodeID, epoch) { _ in then() }
+    }
+
+    func leave(then: @escaping () -> Void) {
+        guard state == .leaving else {
+            state = .ended
+            lease.end()
+            return then()
+        }
+        state = .ended
+        decider.fence({ [self] in [context.nodeID: epoch] }) { [self] _ in
+            lease.end()
+            then()
+        }
+    }
+}

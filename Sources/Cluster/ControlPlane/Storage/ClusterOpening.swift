@@ -1,0 +1,100 @@
+import BrokerCore
+import Bytes
+import EtcdGateway
+import EtcdStore
+import Files
+import LogStorage
+import MartletLogging
+import Metadata
+import Partitions
+import Runtime
+
+/// Opens the metadata of a cluster, which is in etcd. As long as etcd does not answer, the start waits for it.
+struct ClusterOpening {
+    typealias Completion = (Result<ClusterStore, StartupError>) -> Void
+
+    private let context: BrokerContext
+    private let settings: ClusterSettings
+    private let store: ClusterStore
+    /// Then an etcd without this cluster refuses the start, which must leave nothing there.
+    private let hasFollowedBefore: Bool
+
+    init(
+        _ context: BrokerContext, _ settings: ClusterSettings, _ loop: EventLoop, _ jobs: PoolJobs
+    ) throws(StartupError) {
+        (self.context, self.settings) = (context, settings)
+        do {
+            let files = context.directories.map { NewestEntryFile(in: $0.path, context.partitions.fileSystem) }
+            // A directory that was missing in the last run has an older entry.
+            let remembered = try files.compactMap { try $0.read() }.max { $0.position.offset < $1.position.offset }
+            hasFollowedBefore = remembered?.position.offset ?? -1 >= 0
+            store = ClusterStore(
+                context, try settings.makeClient(loop), settings, MetadataFollower(), remembered: remembered, loop, jobs
+            )
+        } catch {
+            throw StartupError(.environment, "the metadata in etcd cannot be followed: \(error)")
+        }
+    }
+
+    func run(_ then: @escaping Completion) {
+        var random = ProcessRandomNumberGenerator()
+        let known = context.formattedClusterID
+        let candidate = known ?? UUID.random(using: &random).description
+        store.metadataLog.takeClusterID(candidate, mayStore: !hasFollowedBefore) { id in
+            if let known, known != id { return then(.failure(otherCluster(known, id))) }
+            context.identity.id = id
+            store.isFounded = known == nil && id == candidate
+            if store.isFounded { warnOfOtherClusters { follow(then) } } else { follow(then) }
+        }
+    }
+
+    /// A new broker with a misspelt name founds a cluster of its own. So does the first one of a second cluster, which is allowed.
+    private func warnOfOtherClusters(then: @escaping () -> Void) {
+        ClusterNames.read(under: EtcdAddress.root, store.etcd) { names in
+            let others = names.filter { $0 != store.name }
+            if !others.isEmpty {
+                Logger(label: "cluster").warning(
+                    "this broker founds a new cluster, and etcd has others. If it is to join one of them: stop it, correct the name "
+                        + "in martlet.metadata.store, and empty its log directories",
+                    metadata: ["cluster": "\(store.name)", "others": "\(others.joined(separator: ","))"])
+            }
+            then()
+        }
+    }
+
+    private func follow(_ then: @escaping Completion) {
+        // Until the log has been read or has stopped, nobody else holds the store.
+        store.onStop = { [store] problem in
+            store.onStop = nil
+            guard case .otherHistory = problem, store.metadataLog.newestEntry == .none else {
+                return then(.failure(StartupError(.environment, "\(problem)")))
+            }
+            ClusterNames.read(under: EtcdAddress.root, store.etcd) { then(.failure(noLog(problem, among: $0))) }
+        }
+        store.metadataLog.follow(store.follower.take) {
+            store.onStop = nil
+            if let failure = store.follower.failure {
+                return then(.failure(StartupError(.environment, "the metadata in etcd cannot be used: \(failure)")))
+            }
+            then(.success(store))
+        }
+    }
+
+    /// - Parameter names: of the clusters in etcd; none also if this broker may not read them.
+    private func noLog(_ problem: EtcdLogProblem, among names: [String]) -> StartupError {
+        let others = names.filter { $0 != store.name }.joined(separator: ", ")
+        let message =
+            others.isEmpty
+            ? "\(problem). If etcd has lost nothing, check martlet.metadata.store: it names the cluster '\(store.name)'"
+            : "etcd has no cluster '\(store.name)', only \(others): correct the name in martlet.metadata.store. If it is right, \(problem)"
+        return StartupError(.environment, message)
+    }
+
+    private func otherCluster(_ known: String, _ found: String) -> StartupError {
+        let paths = context.directories.filter { !$0.directory.isNew }.map(\.path).joined(separator: ", ")
+        return StartupError(
+            .configuration,
+            "\(paths) belongs to the cluster \(known), but '\(settings.address.name)' in etcd is the cluster \(found): "
+                + "correct martlet.metadata.store, or choose an empty directory")
+    }
+}

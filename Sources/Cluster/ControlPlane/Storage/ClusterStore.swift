@@ -1,0 +1,105 @@
+import BrokerCore
+import EtcdGateway
+import EtcdStore
+import MartletLogging
+import Metadata
+import Runtime
+
+/// The metadata of a cluster in etcd, as this broker follows it.
+final class ClusterStore {
+    let etcd: any EtcdClient
+    let metadataLog: EtcdMetadataLog
+    /// The address of etcd with the name of the cluster, as it was written.
+    let address: String
+    /// The prefix of the cluster's keys.
+    let prefix: String
+    let name: String
+    /// Whether this start of the broker has founded the cluster.
+    var isFounded = false
+    let follower: MetadataFollower
+    /// Runs when the log has stopped.
+    var onStop: ((EtcdLogProblem) -> Void)?
+    let copies: MetadataCopyWriter
+    private let notices: ClusterNotices
+
+    /// - Parameters:
+    ///   - follower: follows the log as soon as somebody lets it.
+    ///   - remembered: the newest entry that an earlier run has followed.
+    init(
+        _ context: BrokerContext, _ etcd: any EtcdClient, _ settings: ClusterSettings, _ follower: MetadataFollower,
+        remembered: AppliedEntry?, _ loop: EventLoop, _ jobs: PoolJobs
+    ) {
+        self.follower = follower
+        self.etcd = etcd
+        address = settings.store
+        name = settings.address.name
+        prefix = settings.address.prefix
+        let notices = ClusterNotices(context.status, address: "\(settings.address.name)")
+        self.notices = notices
+        var logSettings = EtcdMetadataLog.Settings(prefix: prefix)
+        logSettings.compactsHistory = settings.compactsHistory
+        logSettings.remembered = remembered
+        let metadataLog = EtcdMetadataLog(
+            etcd, timers: EventLoopTimers(loop), random: ProcessRandomNumberGenerator(), settings: logSettings,
+            notify: notices.take)
+        self.metadataLog = metadataLog
+        copies = MetadataCopyWriter(context, loop, jobs) {
+            let copy = metadataLog.copy(of: follower.image, clusterID: context.identity.id, time: loop.wallClockMs)
+            return (metadataLog.newestEntry, copy)
+        }
+        notices.onStop = { [unowned self] problem in onStop?(problem) }
+    }
+
+    /// Follows the log no longer. The next run has nothing to do with it.
+    func close(now: Int64) {
+        copies.close()
+        metadataLog.close(now: now) { _ in }
+    }
+}
+
+/// Tells the operator what the metadata log in etcd reports.
+final class ClusterNotices {
+    var onStop: (EtcdLogProblem) -> Void = { _ in }
+    private let status: BrokerStatus
+    private let log = Logger(label: "controller")
+    private let cluster: LogValue
+
+    init(_ status: BrokerStatus, address: LogValue) {
+        self.status = status
+        cluster = address
+    }
+
+    func take(_ notice: EtcdLogNotice) {
+        switch notice {
+        case .unavailable(let error):
+            status.set(.metadataUnavailable, true)
+            let consequence =
+                status.phase == .running ? "changes of the metadata wait for it" : "the start waits for it"
+            log.warning("etcd does not answer: \(consequence)", metadata: ["cluster": cluster, "error": "\(error)"])
+        case .availableAgain:
+            status.set(.metadataUnavailable, false)
+            log.info("etcd answers again", metadata: ["cluster": cluster])
+        case .nearlyFull(let usage):
+            status.set(.metadataNearlyFull, true)
+            log.error(
+                "etcd is nearly full: only the changes are stored that keep the cluster running",
+                metadata: ["MiB": .init(usage.size >> 20), "quota-MiB": .init(usage.quota >> 20)])
+        case .hasRoomAgain:
+            status.set(.metadataNearlyFull, false)
+            log.info("etcd has room again")
+        case .full:
+            status.set(.metadataFull, true)
+            log.error("etcd has no space left: the metadata cannot change, and there is no failover")
+        case .writableAgain:
+            status.set(.metadataFull, false)
+            log.info("etcd takes changes again")
+        case .stopped(let problem):
+            status.set(.metadataStopped, true)
+            log.error("this broker does not follow the metadata any more", metadata: ["reason": "\(problem)"])
+            onStop(problem)
+        case .followsAgain:
+            status.set(.metadataStopped, false)
+            log.info("this broker follows the metadata in etcd again")
+        }
+    }
+}

@@ -1,0 +1,48 @@
+import BrokerCore
+import Bytes
+import EtcdGateway
+import EtcdStore
+import Files
+import MartletLogging
+import Metadata
+import Runtime
+
+/// Finishes, at the next start, a return of the metadata from etcd that was interrupted.
+struct InterruptedMigrationFromEtcd {
+    let context: BrokerContext
+    let loop: EventLoop
+    let jobs: PoolJobs
+
+    /// Waits until etcd answers, if it has to be asked.
+    ///
+    /// - Parameter then: runs when the log directories say where the metadata is.
+    func finish(then: @escaping (StartupError?) -> Void) {
+        do {
+            guard let returning = try ReturningLog.find(context) else { return then(nil) }
+            guard let store = try returning.formerStore() else { return settle(returning, isGone: false, then) }
+            let settings = try context.clusterSettings(noted: store)
+            let removal = LogRemoval(
+                try settings.makeClient(loop), timers: EventLoopTimers(loop), random: ProcessRandomNumberGenerator(),
+                prefix: settings.address.prefix, clusterID: context.formattedClusterID ?? "")
+            let notices = ClusterNotices(context.status, address: "\(settings.address.name)")
+            removal.onAvailability = { notices.take($0.map { .unavailable($0) } ?? .availableAgain) }
+            removal.hasLog { settle(returning, isGone: !$0, then) }
+        } catch {
+            then(failure(error))
+        }
+    }
+
+    private func settle(_ returning: ReturningLog, isGone: Bool, _ then: @escaping (StartupError?) -> Void) {
+        jobs.run({
+            Result { () throws(FileError) in try isGone ? returning.settle() : returning.discard() }
+        }) { settled in
+            if case .failure(let error) = settled { return then(failure(error)) }
+            if isGone { Logger(label: "cluster").info("the metadata is back from etcd: this broker is alone") }
+            then(nil)
+        }
+    }
+
+    private func failure(_ error: any Error) -> StartupError {
+        StartupError(.environment, "the return of the metadata from etcd cannot be finished: \(error)")
+    }
+}

@@ -1,0 +1,56 @@
+import BrokerCore
+import EmbeddedStore
+import EtcdGateway
+import MartletLogging
+import Metadata
+import Runtime
+
+/// Follows the metadata of a broker that was alone to etcd, at a later start. If the move was interrupted, it is finished.
+struct InterruptedMigrationToEtcd {
+    private let context: BrokerContext
+    private let loop: EventLoop
+    private let jobs: PoolJobs
+    private let successor: LogSuccessor
+    private let settings: ClusterSettings
+
+    init(
+        _ context: BrokerContext, _ loop: EventLoop, _ jobs: PoolJobs, _ successor: LogSuccessor
+    ) throws(StartupError) {
+        (self.context, self.loop, self.jobs, self.successor) = (context, loop, jobs, successor)
+        settings = try context.clusterSettings(noted: successor.address)
+        if let configured = context.cluster?.address.name, configured != settings.address.name {
+            throw StartupError(
+                .configuration,
+                "the metadata of this broker has moved to \(successor.address), but martlet.metadata.store names the cluster "
+                    + "'\(configured)'")
+        }
+    }
+
+    /// - Parameters:
+    ///   - image: the metadata at the end of the journal.
+    ///   - then: gets the settings of the cluster when etcd has the metadata, however long that takes.
+    func finish(
+        _ image: ClusterImage, _ journal: EmbeddedLog, then: @escaping (Result<ClusterSettings, StartupError>) -> Void
+    ) {
+        let log = Logger(label: "controller")
+        log.info("the metadata of this broker is in etcd", metadata: ["store": "\(successor.address)"])
+        // After a clean stop, the next start expects a closed journal.
+        journal.close(now: loop.wallClockMs) { _ in
+            do {
+                if try context.directoryOfCluster() != nil { return then(.success(settings)) }
+                log.warning("the move of the metadata to etcd was interrupted: it goes on now")
+                let arrival = MetadataUpload(
+                    context, settings, try settings.makeClient(loop), id: successor.entry, loop, jobs)
+                arrival.run(image) { result in
+                    then(result.map { _ in settings }.mapError { StartupError(.environment, describe($0)) })
+                }
+            } catch {
+                then(.failure(StartupError(.environment, "the metadata cannot move to etcd: \(error)")))
+            }
+        }
+    }
+
+    private func describe(_ problem: any Error) -> String {
+        "the metadata of this broker was about to move to \(successor.address), but \(problem)"
+    }
+}

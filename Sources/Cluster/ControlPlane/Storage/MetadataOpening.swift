@@ -1,0 +1,257 @@
+import BrokerCore
+import Bytes
+import Controller
+import EmbeddedStore
+import EtcdGateway
+import Files
+import LogStorage
+import MartletConfiguration
+import MartletLogging
+import Metadata
+import Partitions
+import Runtime
+
+/// Reads the metadata at the start of a broker, and compares the log directories with it. Nothing is changed before the
+/// comparison has succeeded, so a refused start leaves metadata and directories as they were.
+struct MetadataOpening {
+    /// The metadata, all of which `proposals.follower` has read.
+    struct Opened {
+        let proposals: ProposalQueue
+        let home: Home
+        let place: Place
+        /// What the log directories of a broker of a cluster have of its last run.
+        let kept: KeptReplicas
+    }
+
+    /// Where the metadata is.
+    enum Place {
+        /// In a log directory of a broker that is alone.
+        case journal(EmbeddedLog)
+        case etcd(ClusterStore)
+
+        var isAlone: Bool { if case .journal = self { true } else { false } }
+    }
+
+    /// The metadata log of this broker, and the thread of its files.
+    struct Home {
+        let log: MovableLog
+        let jobs: PoolJobs
+    }
+
+    typealias Completion = (Result<Opened, StartupError>) -> Void
+
+    private let context: BrokerContext
+    private let loop: EventLoop
+    private let jobs: PoolJobs
+    private let then: Completion
+
+    static func run(_ context: BrokerContext, on loop: EventLoop, then: @escaping Completion) {
+        let pool: BlockingPool
+        do {
+            // The metadata has a thread of its own, so that its changes need not wait for the many disk jobs of a start,
+            // or of moves and deletions.
+            pool = try BlockingPool(name: "metadata", threads: 1)
+        } catch {
+            return then(.failure(StartupError(.environment, "\(error)")))
+        }
+        MetadataOpening(context: context, loop: loop, jobs: PoolJobs(loop: loop, pool: pool), then: then).start()
+    }
+
+    private func start() {
+        InterruptedMigrationFromEtcd(context: context, loop: loop, jobs: jobs).finish { error in
+            if let error { then(.failure(error)) } else { open() }
+        }
+    }
+
+    private func open() {
+        do throws(StartupError) {
+            if let cluster = context.cluster, try !hasJournal() { return try openCluster(cluster) }
+            try EmbeddedOpening(context, loop, jobs).run { opened in
+                switch opened {
+                case .success(let (journal, follower)): take(journal, follower)
+                case .failure(let error): then(.failure(error))
+                }
+            }
+        } catch {
+            then(.failure(error))
+        }
+    }
+
+    private func hasJournal() throws(StartupError) -> Bool {
+        do {
+            return try !context.directoriesWithMetadata().isEmpty
+        } catch {
+            throw StartupError(.environment, "the metadata cannot be read: \(error)")
+        }
+    }
+
+    private func openCluster(_ settings: ClusterSettings) throws(StartupError) {
+        try ClusterOpening(context, settings, loop, jobs).run { opened in
+            switch opened {
+            case .success(let store): take(store.metadataLog, store.follower, .etcd(store))
+            case .failure(let error): then(.failure(error))
+            }
+        }
+    }
+
+    /// Uses the journal of a broker that is alone, or follows it to where the log went.
+    private func take(_ journal: EmbeddedLog, _ follower: MetadataFollower) {
+        do throws(StartupError) {
+            if let successor = journal.successor {
+                return try InterruptedMigrationToEtcd(context, loop, jobs, successor).finish(follower.image, journal) {
+                    settled in
+                    do throws(StartupError) { try openCluster(try settled.get()) } catch { then(.failure(error)) }
+                }
+            }
+            guard try context.cluster.map(isFormer) ?? true else {
+                let path = context.directoryList
+                throw StartupError(
+                    .configuration,
+                    "\(path) has the metadata of a broker that is alone: start it without martlet.metadata.store, and turn "
+                        + "it into the first broker of a cluster by 'martlet cluster grow'; or choose an empty directory"
+                )
+            }
+            take(journal, follower, .journal(journal))
+        } catch {
+            then(.failure(error))
+        }
+    }
+
+    /// Whether the metadata of this broker has come back from there.
+    private func isFormer(_ cluster: ClusterSettings) throws(StartupError) -> Bool {
+        do {
+            for directory in try context.directoriesWithMetadata() {
+                let metadata = EmbeddedOpening.path(in: directory)
+                guard let store = try ReturningLog.formerStore(of: metadata, context.partitions.fileSystem),
+                    try EtcdAddress(store).name == cluster.address.name
+                else { continue }
+                Logger(label: "controller").warning(
+                    "this broker is alone, and does not use martlet.metadata.store: remove it from the configuration",
+                    metadata: ["store": "\(cluster.store)"])
+                return true
+            }
+            return false
+        } catch {
+            throw StartupError(.environment, "the metadata cannot be read: \(error)")
+        }
+    }
+
+    private func take(_ metadataLog: any MetadataLog, _ follower: MetadataFollower, _ place: Place) {
+        do throws(StartupError) {
+            let controller = Controller(configuration: context.configuration, image: follower.image)
+            if let refusal = controller.refusalOfOpenStart(isAlone: place.isAlone) {
+                throw StartupError(.configuration, refusal)
+            }
+            try compareDirectories(with: follower.image, isAlone: place.isAlone)
+            takeOverDirectories(follower.image, isAlone: place.isAlone) { taken in
+                switch taken {
+                case .success(let kept):
+                    let home = Home(log: MovableLog(metadataLog, loop), jobs: jobs)
+                    let proposals = ProposalQueue(home.log, follower) { loop.wallClockMs }
+                    then(.success(Opened(proposals: proposals, home: home, place: place, kept: kept)))
+                case .failure(let error):
+                    then(.failure(StartupError(.environment, "a log directory cannot be taken over: \(error)")))
+                }
+            }
+        } catch {
+            then(.failure(error))
+        }
+    }
+
+    private func takeOverDirectories(
+        _ image: ClusterImage, isAlone: Bool, _ then: @escaping (Result<KeptReplicas, any Error>) -> Void
+    ) {
+        let registered = image.brokers[context.nodeID]?.registration.incarnationId
+        jobs.run(
+            { [context] in
+                Result {
+                    let directories = context.directories
+                    for directory in directories {
+                        try directory.directory.takeOver(newClusterID: context.identity.id)
+                    }
+                    if isAlone { return KeptReplicas() }
+                    let fileSystem = context.partitions.fileSystem
+                    return try KeptReplicas.claim(
+                        directories, registered: registered, incarnationID: context.incarnationID,
+                        missing: KeptReplicas.missing(in: directories, of: context.nodeID, image, fileSystem),
+                        fileSystem)
+                }
+            }, then: then)
+    }
+
+    /// Why a broker with new log directories cannot have the id of one that the cluster knows; nil if it replaces that one. It is
+    /// more often a new broker whose id was forgotten, or copied with the settings.
+    private func idTaken(in image: ClusterImage) -> StartupError? {
+        let (id, settings) = (context.nodeID, context.configuration.settings)
+        let isSet = ["node.id", "broker.id"].contains { settings.written[$0] != nil }
+        if isSet, context.configuration.acceptsLostDirectories { return nil }
+        let address = image.brokers[id]?.registration.endpoints.first.map { " (\($0.host):\($0.port))" } ?? ""
+        let free = (1...Int32.max).first { image.brokers[NodeID($0)] == nil } ?? 0
+        guard isSet else {
+            return StartupError(
+                .configuration,
+                "node.id is not set, and the cluster has a broker with the default id \(id)\(address). Give this one an id of "
+                    + "its own, such as node.id=\(free). If it is broker \(id) itself, set node.id=\(id)")
+        }
+        let paths = context.directoryList
+        return StartupError(
+            .environment,
+            "the cluster has a broker \(id)\(address), and \(paths) has none of its data. If this is a new broker, give it an "
+                + "id of its own, such as node.id=\(free). If it is broker \(id), its log directories may be unmounted or missing "
+                + "in log.dirs. Only if they are lost, start without them by martlet.log.dirs.accept.lost=true")
+    }
+
+    /// Checks that all directories of the last run are present. If one were missing, its partitions would seem to be
+    /// empty.
+    private func compareDirectories(with image: ClusterImage, isAlone: Bool) throws(StartupError) {
+        let registered = image.brokers[context.nodeID]?.registration.logDirectories ?? []
+        let lost = registered.filter { id in !context.directories.contains { $0.id == id } }
+        guard !lost.isEmpty else { return }
+        let names = lost.map(\.description).joined(separator: ", ")
+        if !isAlone, context.formattedClusterID == nil, let error = idTaken(in: image) { throw error }
+        guard context.configuration.acceptsLostDirectories else {
+            let paths = context.directoryList
+            throw StartupError(
+                .environment,
+                "none of \(paths) is the log directory with the id \(names), which broker \(context.nodeID) had: it may be "
+                    + "unmounted, replaced or missing in log.dirs. Bring it back, or start without the data of its partitions "
+                    + "by martlet.log.dirs.accept.lost=true.")
+        }
+        let log = Logger(label: "controller")
+        log.error("starting without log directories that this broker had before", metadata: ["ids": "\(names)"])
+        for topic in image.topics.all {
+            for (index, state) in topic.partitions.enumerated() where state.replicas.contains(context.nodeID) {
+                let id = TopicPartition(topic: topic.name, partition: Int32(index))
+                if context.directories.contains(where: { $0.partitions[id] != nil }) { continue }
+                log.error("a partition starts empty: its log directory was given up", metadata: ["partition": "\(id)"])
+            }
+        }
+    }
+}
+
+extension BrokerContext {
+    /// The id of the cluster that the log directories belong to; nil if all of them are new.
+    var formattedClusterID: String? { directories.lazy.compactMap(\.directory.clusterID).first }
+
+    /// Whether there are partitions from an earlier run. Its metadata must be there, too.
+    var hasPartitions: Bool { directories.contains { !$0.directory.isNew && !$0.partitions.isEmpty } }
+
+    /// A log directory of a broker of a cluster, if there is one.
+    func directoryOfCluster() throws(FileError) -> BrokerDirectory? {
+        for directory in directories where try NewestEntryFile(in: directory.path, partitions.fileSystem).exists() {
+            return directory
+        }
+        return nil
+    }
+
+    /// The log directories with the metadata of a broker that is alone.
+    func directoriesWithMetadata() throws(FileError) -> [BrokerDirectory] {
+        let fileSystem = partitions.fileSystem
+        var found: [BrokerDirectory] = []
+        for directory in directories {
+            let path = EmbeddedOpening.path(in: directory)
+            if try fileSystem.status(path) != nil, try !fileSystem.list(path).isEmpty { found.append(directory) }
+        }
+        return found
+    }
+}

@@ -1,0 +1,59 @@
+import BrokerCore
+import Bytes
+import EtcdGateway
+import EtcdStore
+import MartletLogging
+import Metadata
+import Partitions
+import Runtime
+
+/// Brings the metadata of a broker that was alone into etcd, after its journal has ended. That may be repeated after a crash at
+/// any moment: the log in etcd begins only once.
+struct MetadataUpload {
+    private static let pause = Interval.seconds(1)
+
+    let founder: LogFounder
+    private let files: [NewestEntryFile]
+    let loop: EventLoop
+    let jobs: PoolJobs
+    private let notices: ClusterNotices
+
+    init(
+        _ context: BrokerContext, _ settings: ClusterSettings, _ etcd: any EtcdClient, id: ProposalID,
+        _ loop: EventLoop,
+        _ jobs: PoolJobs
+    ) {
+        founder = LogFounder(
+            etcd, timers: EventLoopTimers(loop), random: ProcessRandomNumberGenerator(),
+            prefix: settings.address.prefix,
+            clusterID: context.identity.id, id: id)
+        files = context.directories.map { NewestEntryFile(in: $0.path, context.partitions.fileSystem) }
+        notices = ClusterNotices(context.status, address: "\(settings.address.name)")
+        (self.loop, self.jobs) = (loop, jobs)
+    }
+
+    /// - Parameters:
+    ///   - image: the metadata at the end of the journal.
+    ///   - then: gets the newest entry in etcd when the next start will know it. That takes as long as etcd does not answer.
+    func run(_ image: ClusterImage, then: @escaping (Result<AppliedEntry, LogFounder.Problem>) -> Void) {
+        founder.onAvailability = { [notices] in notices.take($0.map { .unavailable($0) } ?? .availableAgain) }
+        founder.found(with: image) { found in
+            switch found {
+            case .success(let entry): note(entry) { then(found) }
+            case .failure: then(found)
+            }
+        }
+    }
+
+    /// Nothing may be proposed in etcd before: without the files, a start that finds no log there would begin it again.
+    private func note(_ entry: AppliedEntry, then: @escaping () -> Void) {
+        jobs.run({ [files] in
+            Result { for file in files { try file.write(entry) } }
+        }) { written in
+            guard case .failure(let error) = written else { return then() }
+            Logger(label: "controller").error(
+                "the move of the metadata waits: a log directory cannot be written", metadata: ["error": "\(error)"])
+            loop.schedule(after: MetadataUpload.pause) { note(entry, then: then) }
+        }
+    }
+}

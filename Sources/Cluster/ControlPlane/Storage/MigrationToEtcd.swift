@@ -1,0 +1,187 @@
+import BrokerCore
+import Bytes
+import Controller
+import EmbeddedStore
+import EtcdGateway
+import EtcdStore
+import Files
+import KafkaProtocol
+import MartletLogging
+import Metadata
+import Partitions
+import Runtime
+
+/// Turns a broker that is alone into the first one of a cluster, while it serves.
+///
+/// | it is | until |
+/// |---|---|
+/// | alone | `begin` is called: `preparing` |
+/// | preparing: nothing has changed yet | etcd has reserved the name, and the journal has ended: `moving`; else `alone` |
+/// | moving | etcd has the metadata: `grown`; etcd has other metadata: `stuck` |
+/// | stuck: it serves, but the metadata cannot change | – |
+/// | grown | – |
+final class MigrationToEtcd {
+    private enum State {
+        case alone, preparing, moving, grown
+        case stuck(ControllerError)
+    }
+
+    private static let pause = Interval.milliseconds(500)
+
+    private let context: BrokerContext
+    private let loop: EventLoop
+    private let home: MetadataOpening.Home
+    private let journal: EmbeddedLog
+    private let follower: MetadataFollower
+    private let grown: (ClusterStore) -> Void
+    private let log = Logger(label: "cluster")
+    private var state = State.alone
+    /// The address of the store, once there is one.
+    private var address: EtcdAddress?
+    private let replies: MoveReplies
+
+    var isUnderWay: Bool {
+        switch state {
+        case .preparing, .moving: true
+        case .alone, .grown, .stuck: false
+        }
+    }
+
+    /// - Parameter grown: gets the metadata in etcd, which `follower` follows from then on.
+    init(
+        _ context: BrokerContext, _ loop: EventLoop, _ home: MetadataOpening.Home, _ journal: EmbeddedLog,
+        _ follower: MetadataFollower, grown: @escaping (ClusterStore) -> Void
+    ) {
+        self.context = context
+        self.loop = loop
+        self.home = home
+        self.journal = journal
+        self.follower = follower
+        self.grown = grown
+        replies = MoveReplies(loop)
+    }
+
+    /// - Parameters:
+    ///   - store: the address of an etcd, with the name of the cluster.
+    ///   - reply: gets the reason if the broker is not the first one of the cluster.
+    func begin(_ store: String, isTrial: Bool, reply: @escaping MoveReplies.Reply) {
+        let settings: ClusterSettings
+        do throws(StartupError) {
+            settings = try context.clusterSettings(at: store)
+        } catch {
+            return reply(ControllerError(.invalidConfig, error.description))
+        }
+        if let address, address != settings.address {
+            return reply(ControllerError(.invalidRequest, "the metadata moves to the cluster \(address.name) already"))
+        }
+        switch state {
+        case .grown: return reply(nil)
+        case .stuck(let error): return reply(error)
+        case .preparing, .moving: return replies.add(reply)
+        case .alone: break
+        }
+        if !isTrial { (state, address) = (.preparing, settings.address) }
+        do {
+            try prepare(settings, store, try settings.makeClient(loop), isTrial: isTrial, reply)
+        } catch {
+            refuse("\(error)", isTrial: isTrial, reply)
+        }
+    }
+
+    /// Clients do not get to know the outcome any more.
+    func stop() { replies.stop() }
+
+    // MARK: Preparing
+
+    private func prepare(
+        _ settings: ClusterSettings, _ store: String, _ etcd: any EtcdClient, isTrial: Bool,
+        _ reply: @escaping MoveReplies.Reply
+    ) throws {
+        var random = ProcessRandomNumberGenerator()
+        let successor = LogSuccessor(address: store, entry: ProposalID(.random(using: &random)))
+        let arrival = MetadataUpload(context, settings, etcd, id: successor.entry, loop, home.jobs)
+        if isTrial {
+            return arrival.founder.check { problem in
+                reply(problem.map { ControllerError(.invalidConfig, "\($0)") })
+            }
+        }
+        replies.add(reply)
+        arrival.founder.reserve { [self] problem in
+            if let problem { return refuse("\(problem)") }
+            claimDirectories { [self] error in
+                if let error { return refuse("\(error)") }
+                endJournal(successor) { [self] in move(settings, etcd, arrival) }
+            }
+        }
+    }
+
+    private func refuse(_ reason: String, isTrial: Bool = false, _ reply: MoveReplies.Reply? = nil) {
+        let error = ControllerError(.invalidConfig, "the broker stays alone: \(reason)")
+        reply?(error)
+        if isTrial { return }
+        log.warning("the metadata does not move to etcd", metadata: ["reason": "\(reason)"])
+        (state, address) = (.alone, nil)
+        replies.end(error)
+    }
+
+    /// Writes into the log directories which start of the broker has used them: otherwise they would count as emptied at the
+    /// next start.
+    private func claimDirectories(_ then: @escaping (FileError?) -> Void) {
+        home.jobs.run(
+            { [context] () -> FileError? in
+                do throws(FileError) {
+                    _ = try KeptReplicas.claim(
+                        context.directories, registered: context.incarnationID, incarnationID: context.incarnationID,
+                        context.partitions.fileSystem)
+                    return nil
+                } catch {
+                    return error
+                }
+            }, then: then)
+    }
+
+    private func endJournal(_ successor: LogSuccessor, _ then: @escaping () -> Void) {
+        home.log.hold()
+        journal.move(to: successor, now: loop.wallClockMs) { [self] outcome in
+            switch outcome {
+            case .moved: then()
+            case .refused(let reason):
+                home.log.goOn(with: journal)
+                refuse(reason)
+            case .unknown(let reason):
+                log.error("the metadata log cannot be written: trying again", metadata: ["reason": "\(reason)"])
+                loop.schedule(after: MigrationToEtcd.pause) { [self] in endJournal(successor, then) }
+            }
+        }
+    }
+
+    // MARK: Moving
+
+    private func move(_ settings: ClusterSettings, _ etcd: any EtcdClient, _ arrival: MetadataUpload) {
+        state = .moving
+        arrival.run(follower.image) { [self] result in
+            switch result {
+            case .success(let entry):
+                let store = ClusterStore(context, etcd, settings, follower, remembered: entry, loop, home.jobs)
+                store.metadataLog.follow(follower.take) { [self] in arrive(store) }
+            case .failure(let problem):
+                let error = ControllerError(.invalidRequest, "the metadata cannot change any more: \(problem)")
+                log.error("the metadata cannot change any more", metadata: ["reason": "\(problem)"])
+                state = .stuck(error)
+                replies.end(error)
+            }
+        }
+    }
+
+    private func arrive(_ store: ClusterStore) {
+        state = .grown
+        home.log.goOn(with: store.metadataLog)
+        // After a clean stop, the next start expects a closed journal.
+        journal.close(now: loop.wallClockMs) { _ in }
+        log.info(
+            "the metadata is in etcd now: other brokers can join. Later starts of this broker find it there by themselves",
+            metadata: ["cluster": "\(address?.name ?? "")"])
+        grown(store)
+        replies.end(nil)
+    }
+}

@@ -1,0 +1,154 @@
+import BrokerCore
+import Bytes
+import Coordination
+import GroupCoordinator
+import KafkaMessages
+import KafkaProtocol
+import LogStorage
+import MartletConfiguration
+import MartletLogging
+import Metadata
+import Partitions
+import Replication
+import Runtime
+
+/// The group coordinators of one shard. Passes commands to the coordinators of all shards.
+package final class GroupManager: ShardService {
+    private let loop: EventLoop
+    private let view: ClusterView
+    private let peers: Peers<GroupManager>
+    package let writer: PartitionWriter
+    package let groups: CoordinatorRegistry<GroupMachine>
+    private let topics: TopicTable
+    private var series: GroupSeries
+    /// Only shard 0 uses it.
+    private lazy var metrics = GroupMetricsCollector(loop, view.context.pool, peers)
+    private let news = GroupNoticeLogger()
+    private lazy var loads = CoordinatorLoadLog(on: loop) { [news] partitions, groups, duration in
+        news.log.logger.info(
+            "loaded coordinators",
+            metadata: ["partitions": .init(partitions), "groups": .init(groups), "seconds": .seconds(duration)])
+    }
+    /// The rules that requests of groups are checked against. Every shard has them, because it checks the requests that
+    /// it receives.
+    private var groupRules: GroupRules
+
+    package init(_ shard: ShardContext, _: Void, _ peers: Peers<GroupManager>) {
+        (loop, view, topics, writer) = (shard.loop, shard.view, shard.topics, shard.writer)
+        self.peers = peers
+        groupRules = view.groupRules
+        groups = CoordinatorRegistry(.groups, shard.partitions, writer)
+        series = GroupSeries(view.context.configuration.observability, shardCount: view.context.shardCount)
+        groups.loadEnded = { [unowned self] in logLoaded() }
+        loop.repeat(every: .milliseconds(200)) { [unowned self] in self.news.settle(at: self.loop.nowMs) }
+    }
+
+    package var apis: [ServedApi] {
+        [
+            ServedApi(.offsetCommit, self, OffsetCommitHandler.handle),
+            ServedApi(.offsetFetch, self, OffsetFetchHandler.handle),
+            ServedApi(.joinGroup, self, JoinGroupHandler.handle),
+            ServedApi(.heartbeat, self, HeartbeatHandler.handle),
+            ServedApi(.leaveGroup, self, LeaveGroupHandler.handle),
+            ServedApi(.syncGroup, self, SyncGroupHandler.handle),
+            ServedApi(.describeGroups, self, DescribeGroupsHandler.handle),
+            ServedApi(.listGroups, self, ListGroupsHandler.handle),
+            ServedApi(.deleteGroups, self, DeleteGroupsHandler.handle),
+            ServedApi(.offsetDelete, self, OffsetDeleteHandler.handle),
+            ServedApi(.consumerGroupHeartbeat, self, ConsumerGroupHeartbeatHandler.handle),
+            ServedApi(.consumerGroupDescribe, self, ConsumerGroupDescribeHandler.handle),
+        ]
+    }
+
+    // MARK: Partitions
+
+    package func becameLeader(_ hosted: HostedPartition) {
+        groups.becameLeader(hosted, makeMachine(), count: \.groupCount)
+    }
+
+    private func makeMachine() -> GroupMachine {
+        GroupMachine(
+            image: view.image, rules: view.groupRules, patterns: Re2Patterns(),
+            observer: { [unowned loop, news] in news.tell($0, at: loop.nowMs) })
+    }
+
+    package func resigned(_ hosted: HostedPartition) { groups.closed(hosted) }
+
+    package func stop() { groups.end() }
+
+    package func partitionsOpened() { logLoaded() }
+
+    /// Logs which coordinators were loaded, once no partition is being opened any more.
+    private func logLoaded() {
+        guard let load = groups.takeFinishedLoad() else { return }
+        peers.tell(0) { $0.loads.add(load) }
+    }
+
+    // MARK: Metadata
+
+    package func metadataChanged(_ delta: ClusterDelta) {
+        if delta.changedConfigurations.contains(where: { $0.kind != .topic }) {
+            groupRules = view.groupRules
+            groups.tell(.rulesChanged(groupRules))
+        }
+        guard !delta.changedTopics.isEmpty || !delta.removedTopics.isEmpty else { return }
+        groups.tell(.metadataChanged(delta.image, removedTopics: Set(delta.removedTopics.values.map { Name($0) })))
+    }
+
+    // MARK: Metrics
+
+    package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
+        metrics.collect(then: then)
+    }
+
+    func report() -> GroupsReport {
+        var report = series.report(groups.running.compactMapValues(\.machine))
+        guard series.isEnabled else { return report }
+        report.logs = topics.hosted.map {
+            ($0.id, LogBounds(topic: $0.topicID, start: $0.log.logStartOffset, end: $0.replica.highWatermark))
+        }
+        return report
+    }
+
+    /// As `RecordTimeSearch`, in the partitions of this shard.
+    func findRecordTimes(at places: [GroupLag.Place], then: @escaping ([GroupLag.Place: Int64]) -> Void) {
+        RecordTimeSearch(loop, topics, places, then).goOn()
+    }
+
+    // MARK: Commands
+
+    /// Has a group's coordinator handle a command, whatever shard it is on. `then` runs once, on this shard. An invalid
+    /// request is refused without asking the coordinator.
+    package func ask(
+        _ group: String, _ command: GroupOperation, then: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
+    ) {
+        guard let refusal = command.refusal(by: groupRules) else { return route(group, command, then: then) }
+        then(.success(refusal.reply))
+        if refusal.isRemembered { route(group, .refused(refusal)) { _ in } }
+    }
+
+    private func route(
+        _ group: String, _ command: GroupOperation, then: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
+    ) {
+        peers.ask(groups.shard(of: group), { $0.groups.ask(group, command, then: $1) }, then: then)
+    }
+
+    /// Lists groups with the coordinators of all shards. The list of a shard is nil if one of its coordinators is still
+    /// loading.
+    func list(
+        _ request: ListGroupsRequest, then: @escaping ([[ListGroupsResponse.ListedGroup]?]) -> Void
+    ) {
+        peers.askAll({ $0.groups.machines?.flatMap { $0.list(request) } }, then: then)
+    }
+}
+
+extension ClusterView {
+    /// The rules for groups, from the settings of the broker and of single groups.
+    fileprivate var groupRules: GroupRules {
+        var own: [Name: [String: String]] = [:]
+        for resource in image.configuredResources where resource.kind == .group {
+            own[resource.name] = image.configuration(of: resource)
+        }
+        return GroupRules(liveSettings, groups: own)
+    }
+}

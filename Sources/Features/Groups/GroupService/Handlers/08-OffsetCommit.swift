@@ -1,0 +1,84 @@
+import Authorization
+import BrokerCore
+import Bytes
+import GroupCoordinator
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import Partitions
+
+/// OffsetCommit, versions 2 to 10. Version 3 added the throttle time; 6 leader epochs; 7 the instance ID; 8 flexible
+/// encoding; 9 member epochs (KIP-848) and their errors. Version 5 removed the retention time; 10 replaced topic names
+/// by IDs.
+package enum OffsetCommitHandler {
+    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+        var body = try context.decode(
+            OffsetCommitRequest.self, maximumElements: context.limits.partitions)
+        guard context.may(.read, .group(body.groupId)) else {
+            return context.answer(OffsetCommitResponse.refusal(of: body, .groupAuthorizationFailed))
+        }
+        // The record of each offset has the group's id.
+        try context.limits.check(body.topics) { (body.groupId, $0.partitions.count) }
+        if context.version >= 10 { name(&body, context) }
+        let (known, refused) = split(body, context)
+        guard !known.isEmpty || refused.topics.isEmpty else { return context.answer(refused) }
+        body.topics = known
+        let asked = body
+        context.answer(
+            via: manager, group: body.groupId, .commitOffsets(body, context.client), needs: .read,
+            response: { (reply) -> OffsetCommitResponse? in
+                guard case .commitOffsets(let response) = reply else { return nil }
+                return refused.adding(response)
+            }, failed: { refused.adding(.refusal(of: asked, $0)) })
+    }
+
+    private static func name(_ body: inout OffsetCommitRequest, _ context: RequestContext) {
+        for index in body.topics.indices {
+            body.topics[index].name = context.topics[body.topics[index].topicId]?.name ?? ""
+        }
+    }
+
+    /// Splits a request: returns the partitions that exist and may be read, and a response with errors for the others.
+    package static func split(
+        _ body: OffsetCommitRequest, _ context: RequestContext
+    ) -> ([OffsetCommitRequest.OffsetCommitRequestTopic], OffsetCommitResponse) {
+        var (topics, refused) = (body.topics.filter { !$0.partitions.isEmpty }, OffsetCommitResponse())
+        refused.topics = topics.removeRefused { topic in
+            if context.version >= 10, topic.name.isEmpty { return .init(topic, .unknownTopicId) }
+            return context.may(.read, .topic(topic.name)) ? nil : .init(topic, .topicAuthorizationFailed)
+        }
+        let (known, missing) = topics.split(by: context.topics)
+        refused.topics += missing.map { .init($0, .unknownTopicOrPartition) }
+        return (known, refused)
+    }
+}
+
+extension OffsetCommitResponse {
+    package static func refusal(of request: OffsetCommitRequest, _ error: ErrorCode) -> OffsetCommitResponse {
+        var response = OffsetCommitResponse()
+        response.topics = request.topics.map { .init($0, error) }
+        return response
+    }
+
+    /// Returns this answer with the rows of another one. Partitions of the same topic are put together.
+    package func adding(_ other: OffsetCommitResponse) -> OffsetCommitResponse {
+        guard !topics.isEmpty else { return other }
+        var response = self
+        response.topics.merge(other.topics)
+        return response
+    }
+}
+
+extension OffsetCommitResponse.OffsetCommitResponseTopic {
+    init(_ topic: OffsetCommitRequest.OffsetCommitRequestTopic, _ error: ErrorCode) {
+        self.init()
+        name = topic.name
+        topicId = topic.topicId
+        partitions = topic.partitions.map { partition in
+            var row = OffsetCommitResponse.OffsetCommitResponsePartition()
+            row.partitionIndex = partition.partitionIndex
+            row.errorCode = error.rawValue
+            return row
+        }
+    }
+}

@@ -1,0 +1,153 @@
+import Authorization
+import BrokerCore
+import Bytes
+import GroupCoordinator
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import Partitions
+
+/// OffsetFetch, versions 1 to 10. Version 2 added requests for all topics of a group, and an error for the whole
+/// answer; 3 the throttle time; 5 leader epochs; 6 flexible encoding; 7 requests for stable offsets only
+/// (KIP-447); 8 several groups; 9 member epochs (KIP-848). Version 10 replaced topic names
+/// by IDs.
+enum OffsetFetchHandler {
+    private typealias Group = OffsetFetchRequest.OffsetFetchRequestGroup
+    private typealias Row = OffsetFetchResponse.OffsetFetchResponseGroup
+
+    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+        let body = try context.decode(
+            OffsetFetchRequest.self, maximumElements: context.limits.partitions)
+        let version = context.version
+        let asked = version >= 8 ? eachOnce(body.groups) : [Group(body)]
+        try context.limits.check(asked.flatMap { $0.topics ?? [] }) { ($0.name, $0.partitionIndexes.count) }
+        var groups = asked
+        let refused = groups.indices.map { screen(&groups[$0], context) }
+        let isVisible = context.access.visibility(of: .topic)
+        context.answer(
+            via: manager, groups: groups.map { ($0.groupId, .fetchOffsets($0, requiresStable: body.requireStable)) },
+            needs: .describe,
+            row: { (reply) -> Row? in
+                guard case .fetchOffsets(var row) = reply else { return nil }
+                row.topics.removeAll { !isVisible($0.name) }
+                return row
+            },
+            failed: { name, error in
+                var row = Row()
+                row.groupId = name
+                row.errorCode = error.rawValue
+                return row
+            },
+            response: { rows in
+                let all = response(rows, refused)
+                return version >= 8 ? all : singleResponse(all.groups.first ?? Row(), of: asked[0], version)
+            })
+    }
+
+    /// Merges the rows that name the same group, so that each group has one row in the response.
+    private static func eachOnce(_ groups: [Group]) -> [Group] {
+        var places: [Name: Int] = [:]
+        var result: [Group] = []
+        for group in groups {
+            if let place = places[Name(group.groupId)] {
+                if let topics = group.topics { result[place].topics? += topics } else { result[place].topics = nil }
+            } else {
+                places[Name(group.groupId)] = result.count
+                result.append(group)
+            }
+        }
+        return result
+    }
+
+    /// Takes out the topics that the client may not describe, and unknown IDs, and returns their rows. Topics that are
+    /// given by ID get their names.
+    private static func screen(_ group: inout Group, _ context: RequestContext) -> [OffsetFetchResponse
+        .OffsetFetchResponseTopics]
+    {
+        guard var topics = group.topics else { return [] }
+        defer { group.topics = topics }
+        let usesIDs = context.version >= 10
+        for place in topics.indices where usesIDs {
+            topics[place].name = context.topics[topics[place].topicId]?.name ?? ""
+        }
+        return topics.removeRefused { topic in
+            let isUnknown = usesIDs && topic.name.isEmpty
+            guard isUnknown || !context.may(.describe, .topic(topic.name)) else { return nil }
+            var row = OffsetFetchResponse.OffsetFetchResponseTopics()
+            (row.name, row.topicId) = (topic.name, topic.topicId)
+            row.partitions = topic.partitionIndexes.map {
+                .init($0, isUnknown ? .unknownTopicId : .topicAuthorizationFailed)
+            }
+            return row
+        }
+    }
+
+    private static func response(
+        _ rows: [Row], _ refused: [[OffsetFetchResponse.OffsetFetchResponseTopics]]
+    ) -> OffsetFetchResponse {
+        var response = OffsetFetchResponse()
+        response.groups = zip(rows, refused).map { row, refused in
+            var row = row
+            if row.errorCode == 0 { row.topics += refused }
+            return row
+        }
+        return response
+    }
+
+    /// The response up to version 7, which is about one group. Up to version 1 it has errors only in partitions.
+    private static func singleResponse(_ row: Row, of group: Group, _ version: Int16) -> OffsetFetchResponse {
+        var response = OffsetFetchResponse()
+        if row.errorCode != 0, version < 2 {
+            response.topics = (group.topics ?? []).map { topic in
+                var answer = OffsetFetchResponse.OffsetFetchResponseTopic()
+                answer.name = topic.name
+                answer.partitions = topic.partitionIndexes.map { partition in
+                    .init(.init(partition, ErrorCode(rawValue: row.errorCode)))
+                }
+                return answer
+            }
+            return response
+        }
+        response.errorCode = row.errorCode
+        response.topics = row.topics.map { topic in
+            var answer = OffsetFetchResponse.OffsetFetchResponseTopic()
+            answer.name = topic.name
+            answer.partitions = topic.partitions.map(OffsetFetchResponse.OffsetFetchResponsePartition.init)
+            return answer
+        }
+        return response
+    }
+}
+
+extension OffsetFetchRequest.OffsetFetchRequestGroup {
+    fileprivate init(_ body: OffsetFetchRequest) {
+        self.init()
+        groupId = body.groupId
+        topics = body.topics?.map { topic in
+            var named = OffsetFetchRequest.OffsetFetchRequestTopics()
+            named.name = topic.name
+            named.partitionIndexes = topic.partitionIndexes
+            return named
+        }
+    }
+}
+
+extension OffsetFetchResponse.OffsetFetchResponsePartitions {
+    fileprivate init(_ partition: Int32, _ error: ErrorCode) {
+        self.init()
+        partitionIndex = partition
+        committedOffset = -1
+        errorCode = error.rawValue
+    }
+}
+
+extension OffsetFetchResponse.OffsetFetchResponsePartition {
+    fileprivate init(_ row: OffsetFetchResponse.OffsetFetchResponsePartitions) {
+        self.init()
+        partitionIndex = row.partitionIndex
+        committedOffset = row.committedOffset
+        committedLeaderEpoch = row.committedLeaderEpoch
+        metadata = row.metadata
+        errorCode = row.errorCode
+    }
+}

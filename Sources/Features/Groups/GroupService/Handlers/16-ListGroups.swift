@@ -1,0 +1,26 @@
+import Authorization
+import BrokerCore
+import Bytes
+import GroupCoordinator
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+
+/// ListGroups, versions 0 to 5. Version 1 added the throttle time; 3 flexible encoding; 4 states, and a filter for
+/// them; 5 types, and a filter for them.
+enum ListGroupsHandler {
+    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+        let body = try context.decode(ListGroupsRequest.self, maximumElements: RequestLimits.filters)
+        let answer: (ListGroupsResponse) -> Void = context.answerLater()
+        let (seesAll, isVisible) = (context.sees(.describe, .cluster), context.access.visibility(of: .group))
+        manager.list(body) { lists in
+            var response = ListGroupsResponse()
+            response.groups = lists.flatMap { $0 ?? [] }.filter { seesAll || isVisible($0.groupId) }
+                .sorted { Name($0.groupId) < Name($1.groupId) }
+            if lists.contains(where: { $0 == nil }) {
+                response.errorCode = ErrorCode.coordinatorLoadInProgress.rawValue
+            }
+            answer(response)
+        }
+    }
+}

@@ -1,0 +1,29 @@
+import BrokerCore
+import Bytes
+import GroupCoordinator
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+
+/// DeleteGroups, versions 0 to 2. Version 1 added the throttle time; 2 flexible encoding.
+enum DeleteGroupsHandler {
+    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+        let body = try context.decode(
+            DeleteGroupsRequest.self, maximumElements: context.limits.topics)
+        let groups = body.groupsNames.lastOfEach { Name($0) }
+        context.answer(
+            via: manager, groups: groups.map { ($0, .deleteGroup($0)) }, needs: .delete,
+            row: { (reply) -> ErrorCode? in if case .deleteGroup(let error) = reply { error } else { nil } },
+            failed: { $1 },
+            response: { errors in
+                var response = DeleteGroupsResponse()
+                response.results = zip(groups, errors).map { group, error in
+                    var row = DeleteGroupsResponse.DeletableGroupResult()
+                    row.groupId = group
+                    row.errorCode = error.rawValue
+                    return row
+                }
+                return response
+            })
+    }
+}

@@ -1,0 +1,45 @@
+import Authorization
+import BrokerCore
+import GroupCoordinator
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+
+/// OffsetDelete, version 0.
+enum OffsetDeleteHandler {
+    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+        var body = try context.decode(
+            OffsetDeleteRequest.self, maximumElements: context.limits.partitions)
+        var refused: [OffsetDeleteResponse.OffsetDeleteResponseTopic] = body.topics.removeRefused {
+            context.may(.read, .topic($0.name)) ? nil : .init($0, .topicAuthorizationFailed)
+        }
+        let (known, missing) = body.topics.split(by: context.topics)
+        body.topics = known
+        refused += missing.map { .init($0, .unknownTopicOrPartition) }
+        context.answer(
+            via: manager, group: body.groupId, .deleteOffsets(body), needs: .delete,
+            response: { (reply) -> OffsetDeleteResponse? in
+                guard case .deleteOffsets(var response) = reply else { return nil }
+                if response.errorCode == 0 { response.topics.merge(refused) }
+                return response
+            },
+            failed: { error in
+                var response = OffsetDeleteResponse()
+                response.errorCode = error.rawValue
+                return response
+            })
+    }
+}
+
+extension OffsetDeleteResponse.OffsetDeleteResponseTopic {
+    fileprivate init(_ topic: OffsetDeleteRequest.OffsetDeleteRequestTopic, _ error: ErrorCode) {
+        self.init()
+        name = topic.name
+        partitions = topic.partitions.map { partition in
+            var row = OffsetDeleteResponse.OffsetDeleteResponsePartition()
+            row.partitionIndex = partition.partitionIndex
+            row.errorCode = error.rawValue
+            return row
+        }
+    }
+}

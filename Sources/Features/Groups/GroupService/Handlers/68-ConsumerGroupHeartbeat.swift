@@ -1,0 +1,59 @@
+import Authorization
+import BrokerCore
+import Controller
+import Coordination
+import GroupCoordinator
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import Runtime
+
+/// ConsumerGroupHeartbeat, versions 0 and 1. Version 1 added regular expressions, and member IDs that clients generate
+/// (KIP-848, KIP-1082).
+enum ConsumerGroupHeartbeatHandler {
+    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+        // The request has the partitions that the member owns, and the topics that it subscribes to, which need not
+        // exist.
+        let limits = context.limits
+        let body = try context.decode(
+            ConsumerGroupHeartbeatRequest.self, maximumElements: limits.partitions + limits.topics)
+        let denial =
+            context.denial(.read, .group(body.groupId))
+            ?? body.subscribedTopicNames?.compactMap { context.denial(.describe, .topic($0)) }.first
+        if let denial { return context.answer(ConsumerGroupHeartbeatResponse(denial)) }
+        let answer: (ConsumerGroupHeartbeatResponse) -> Void = context.answerLater()
+        let client = context.client
+        func askCoordinator() {
+            manager.ask(body.groupId, .consumerGroupHeartbeat(body, client)) { outcome in
+                var response = ConsumerGroupHeartbeatResponse()
+                switch outcome {
+                case .success(.consumerGroupHeartbeat(let replied)): response = replied
+                case .success: preconditionFailure("the coordinator replied to another command")
+                case .failure(let failure): response.errorCode = failure.errorCode.rawValue
+                }
+                answer(response)
+            }
+        }
+        guard let pattern = body.subscribedTopicRegex, !pattern.isEmpty else { return askCoordinator() }
+        context.shard.loop.run(
+            patientlyOn: context.view.context.searches,
+            job: { [topics = context.image.topics] in isCheap(pattern, over: topics) }
+        ) { isCheap in
+            if isCheap { return askCoordinator() }
+            let message = "Matching SubscribedTopicRegex against the names of all topics takes too long: simplify it."
+            answer(ConsumerGroupHeartbeatResponse(ControllerError(.invalidRegularExpression, message)))
+        }
+    }
+
+    /// Tries a pattern before the coordinator matches it on a shard. RE2 usually takes a few nanoseconds for each byte
+    /// of a name, but with some patterns ten thousand times as long. An invalid pattern is for the coordinator to refuse.
+    private static func isCheap(_ pattern: String, over topics: TopicsImage) -> Bool {
+        let end = Interval.threadCPUTime() + .milliseconds(30) + .microseconds(2 * Int64(topics.count))
+        guard let compiled = try? Re2Patterns().compile(pattern) else { return true }
+        for (place, topic) in topics.all.enumerated() {
+            _ = compiled.matches(topic.name)
+            if place % 16 == 0, Interval.threadCPUTime() > end { return false }
+        }
+        return Interval.threadCPUTime() <= end
+    }
+}

@@ -1,0 +1,78 @@
+import Authorization
+import BrokerCore
+import Bytes
+import Coordination
+import GroupCoordinator
+import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
+import Metadata
+import Partitions
+import Runtime
+
+extension RequestContext {
+    /// The client that sent the request, as groups remember it.
+    var client: GroupClient {
+        GroupClient(
+            version: version, clientID: request.clientID, host: "/\(session.connection.peer.hostText)",
+            seesTopic: access.visibility(of: .topic))
+    }
+
+    /// Has a group's coordinator handle a command, and answers with what it replies.
+    ///
+    /// - Parameters:
+    ///   - response: makes the response from the coordinator's reply; nil if that is the reply to another command.
+    ///   - failed: makes the response if the client lacks the right, or there is no coordinator.
+    func answer<Response: KafkaResponse>(
+        via manager: GroupManager, group: String, _ command: GroupOperation, needs operation: AclOperation,
+        response: @escaping (GroupReply) -> Response?, failed: @escaping (ErrorCode) -> Response
+    ) {
+        guard may(operation, .group(group)) else { return self.answer(failed(.groupAuthorizationFailed)) }
+        let answer: (Response) -> Void = answerLater()
+        manager.ask(group, command) { answer($0.settled(response, failed)) }
+    }
+
+    /// Has the coordinators of several groups handle a command each, and answers when all have replied.
+    ///
+    /// - Parameters:
+    ///   - row: makes a group's row of the response from the coordinator's reply; nil if that is the reply to another
+    ///     command.
+    ///   - failed: makes the row of a group to which the client lacks the right, or that has no coordinator.
+    func answer<Row, Response: KafkaResponse>(
+        via manager: GroupManager, groups commands: [(group: String, command: GroupOperation)],
+        needs operation: AclOperation,
+        row: @escaping (GroupReply) -> Row?, failed: @escaping (String, ErrorCode) -> Row,
+        response: @escaping ([Row]) -> Response
+    ) {
+        let answer: (Response) -> Void = answerLater()
+        let gathered = ResultCollector<Row>(count: commands.count) { answer(response($0)) }
+        forEachInSlices(commands) { place, asked in
+            let (group, command) = asked
+            guard may(operation, .group(group)) else {
+                return gathered.put(failed(group, .groupAuthorizationFailed), at: place)
+            }
+            manager.ask(group, command) { outcome in
+                gathered.put(outcome.settled(row) { failed(group, $0) }, at: place)
+            }
+        }
+    }
+}
+
+extension RequestLimits {
+    /// For JoinGroup and SyncGroup, whose contents have to fit into one batch of the topic with the groups.
+    static func groupBytes(_ topics: TopicTable) -> Int {
+        RequestLimits(topics).bytes + (topics[CoordinatorTopic.groups.name]?.configuration.maxMessageBytes ?? 0)
+    }
+}
+
+extension Result where Success == GroupReply, Failure == CoordinatorFailure {
+    /// The part of the response that stands for this reply or failure.
+    fileprivate func settled<Part>(_ part: (GroupReply) -> Part?, _ failed: (ErrorCode) -> Part) -> Part {
+        switch self {
+        case .success(let reply):
+            guard let part = part(reply) else { preconditionFailure("the coordinator replied to another command") }
+            return part
+        case .failure(let failure): return failed(failure.errorCode)
+        }
+    }
+}

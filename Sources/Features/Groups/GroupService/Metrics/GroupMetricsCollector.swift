@@ -1,0 +1,75 @@
+import BrokerCore
+import Bytes
+import Runtime
+
+/// Collects the metrics of groups, on shard 0: first the reports of all shards, then the timestamps of the records that groups have to
+/// read next.
+final class GroupMetricsCollector {
+    typealias Reply = (Result<MetricsSection, MetricsUnavailable>) -> Void
+
+    /// After this time the metrics are written without the timestamps that are missing.
+    private static let timeout = MetricsGatherer.timeout - .seconds(1)
+
+    private let loop: EventLoop
+    private let pool: BlockingPool
+    private let peers: Peers<GroupManager>
+    private var recordTimes = RecordTimes()
+
+    private struct Plan: Sendable {
+        let lags: [GroupLag]
+        let times: RecordTimes
+        /// By shard.
+        let lookups: [[GroupLag.Place]]
+
+        init(_ reports: [GroupsReport], _ times: RecordTimes) {
+            lags = GroupLag.all(reports)
+            var times = times
+            lookups = times.plan(lags, shardCount: reports.count)
+            self.times = times
+        }
+    }
+
+    init(_ loop: EventLoop, _ pool: BlockingPool, _ peers: Peers<GroupManager>) {
+        (self.loop, self.pool, self.peers) = (loop, pool, peers)
+    }
+
+    func collect(then: @escaping Reply) {
+        let deadline = loop.now + GroupMetricsCollector.timeout
+        peers.askAll({ $0.report() }, then: { [self] in plan($0, until: deadline, then) })
+    }
+
+    private func plan(_ reports: [GroupsReport], until deadline: MonotonicTime, _ then: @escaping Reply) {
+        guard reports.contains(where: { !$0.groups.isEmpty }) else { return finish(reports, [], then) }
+        let times = recordTimes
+        do {
+            try loop.run(
+                on: pool, job: { Plan(reports, times) }, then: { [self] in lookUp($0, reports, until: deadline, then) })
+        } catch {
+            then(.failure(MetricsUnavailable(reason: "The broker is too busy: \(error).")))
+        }
+    }
+
+    private func lookUp(_ plan: Plan, _ reports: [GroupsReport], until deadline: MonotonicTime, _ then: @escaping Reply)
+    {
+        guard loop.now < deadline else { return finish(reports, plan.lags, then) }
+        recordTimes = plan.times
+        let shards = plan.lookups.indices.filter { !plan.lookups[$0].isEmpty }
+        let round = Awaited<Void>(
+            on: loop, within: deadline - loop.now, else: {}, then: { [self] _ in finish(reports, plan.lags, then) })
+        let results = ResultCollector<Void>(count: shards.count) { _ in round.finish(()) }
+        for (place, shard) in shards.enumerated() {
+            let places = plan.lookups[shard]
+            peers.ask(
+                ShardIndex(shard), { $0.findRecordTimes(at: places, then: $1) },
+                then: { [self] (found: [GroupLag.Place: Int64]) in
+                    if !round.isFinished { recordTimes.take(found) }
+                    results.put((), at: place)
+                })
+        }
+    }
+
+    private func finish(_ reports: [GroupsReport], _ lags: [GroupLag], _ then: Reply) {
+        let metrics = GroupMetrics(shards: reports, lags: lags, recordTimes: recordTimes, now: loop.wallClockMs)
+        then(.success(MetricsSection(metrics.write)))
+    }
+}

@@ -1,0 +1,88 @@
+import BrokerCore
+import Bytes
+import Controller
+import LogStorage
+import MartletLogging
+import Metadata
+import Mirroring
+import Partitions
+import Replication
+import Runtime
+
+/// Has what the leaders of one shard find stored in the metadata, that of a tick in one decision, and logs it.
+final class MirrorCheckpoints {
+    /// How many gaps of a partition are remembered. The log has them all.
+    private static let gapCount = 16
+
+    private let loop: EventLoop
+    private let proposals: ControllerChannel
+    private var log = LimitedLogger(Logger(label: "mirror"), limit: 20)
+    private var pending: [(partition: MirroredPartition, finding: MirroredPartitionUpdate)] = []
+
+    init(_ loop: EventLoop, _ proposals: ControllerChannel) { (self.loop, self.proposals) = (loop, proposals) }
+
+    /// Something that may pass is in the way. That is logged once it has outlasted an election.
+    func failed(_ partition: MirroredPartition, _ reason: String) {
+        partition.fail(reason, at: loop.now)
+        guard partition.failures == 6 else { return }
+        log.warning(
+            "cannot copy a partition, trying again", at: loop.nowMs,
+            metadata: partition.logFields(["reason": "\(reason)"]))
+    }
+
+    func halt(_ partition: MirroredPartition, _ reason: String) {
+        guard partition.notes.halt == nil else { return }
+        partition.fail(reason, at: loop.now)
+        let advice = "martlet mirror status \(partition.topic.mirror) says how to go on"
+        log.error(
+            "the copy of a partition halts", at: loop.nowMs,
+            metadata: partition.logFields(["reason": "\(reason)", "advice": "\(advice)"]))
+        change(partition) { $0.halt = reason }
+    }
+
+    func note(gap: Range<Int64>, of partition: MirroredPartition) {
+        log.warning(
+            "the source has deleted records before they were copied", at: loop.nowMs,
+            metadata: partition.logFields(["first": .init(gap.lowerBound), "end": .init(gap.upperBound)]))
+        change(partition) {
+            $0.gaps = ($0.gaps.filter { $0.lowerBound < gap.lowerBound } + [gap]).suffix(MirrorCheckpoints.gapCount)
+        }
+    }
+
+    func noteEnd(of partition: MirroredPartition) {
+        let end = MirrorEnd(
+            offset: partition.hosted.log.logEndOffset, sourceEndOffset: partition.progress.sourceEnd ?? -1,
+            openTransactions: partition.openTransactions)
+        log.info(
+            "the copy of a partition ends", at: loop.nowMs,
+            metadata: partition.logFields(["offset": .init(end.offset), "aborted": .init(end.openTransactions.count)]))
+        change(partition) { $0.end = end }
+    }
+
+    /// If the change is not stored, the partition comes to the same finding again.
+    private func change(_ partition: MirroredPartition, _ body: (inout MirroredPartitionState) -> Void) {
+        guard !partition.isChanging else { return }
+        var notes = partition.notes
+        body(&notes)
+        let hosted = partition.hosted
+        partition.isChanging = true
+        pending.append(
+            (
+                partition,
+                MirroredPartitionUpdate(
+                    notes, topicID: hosted.topicID, partition: hosted.id.partition,
+                    leaderEpoch: hosted.replica.leaderEpoch)
+            ))
+        if pending.count == 1 { loop.perform { [self] in propose() } }
+    }
+
+    private func propose() {
+        let (partitions, findings) = (pending.map(\.partition), pending.map(\.finding))
+        pending = []
+        proposals.decide { controller, _ in
+            controller.note(findings)
+        } then: { _, _ in
+            for partition in partitions { partition.isChanging = false }
+        }
+    }
+}

@@ -1,0 +1,300 @@
+import BrokerCore
+import Bytes
+import Controller
+import KafkaClientCore
+import KafkaMessages
+import KafkaProtocol
+import MartletLogging
+import Metadata
+import Mirroring
+import Partitions
+import Runtime
+
+/// Keeps all of a mirror but its records in line with the source, in *rounds*: it surveys the source, copies the schemas, has the
+/// controller align topics and rules, and hands the groups' offsets to their coordinators. A round needs nothing of the one before,
+/// so another broker can take over at any time.
+final class MirrorReconciler {
+    private static let interval = Interval.seconds(3)
+    /// An attended mirror is paused when its command has been silent for this long.
+    private static let patience = Interval.seconds(15)
+
+    /// What one round has found so far.
+    private final class Round {
+        let began: MonotonicTime
+        var survey: SourceSnapshot
+        var offsets: [String: [TopicPartition: GroupOffset]] = [:]
+        var status = MirrorStatus()
+        var isAwaited = false
+
+        init(began: MonotonicTime, targetCluster: String) {
+            (self.began, survey) = (began, SourceSnapshot(sourceCluster: "", targetCluster: targetCluster))
+        }
+    }
+
+    let settings: MirrorSettings
+    private let name: String
+    private unowned let service: MirrorSupervisor
+    private let client: Result<Client, InvalidMirror>
+    private let log = Logger(label: "mirror")
+    private var schemas: SchemaMirror?
+    /// Whether a command waits for the next round, which therefore must find every change.
+    private var isAwaited = false
+    private var last: Round?
+    /// Set between rounds.
+    private var timer: DeadlineToken?
+    /// Whether somebody waits for a round that has not begun yet.
+    private var isHurried = false
+    /// Whether `last` began after everybody who waits had asked.
+    private var isCurrent = false
+    private var attendedAt: MonotonicTime
+    private var hasEnded = false
+    /// Set if the mirror does not exist: there is one round then, which stores nothing.
+    private let dryRun: MirrorDryRun?
+
+    init(_ name: String, _ settings: MirrorSettings, _ service: MirrorSupervisor, dryRun: MirrorDryRun? = nil) {
+        (self.name, self.settings, self.service, self.dryRun) = (name, settings, service, dryRun)
+        let manager = service.manager
+        client = Result { () throws(InvalidMirror) in
+            try Client(
+                source: settings, of: name, node: manager.view.nodeID, patience: .seconds(8),
+                on: manager.environment.links)
+        }
+        attendedAt = manager.loop.now
+        schemas = (try? client.get()).flatMap { SchemaMirror(name, settings, $0, manager) }
+        schemas?.changed = { [weak self] in self?.audit([$0], isConfirmed: $1) }
+        schemas?.dryRun = dryRun
+        schedule(after: .zero)
+    }
+
+    private var manager: MirrorManager { service.manager }
+    private var loop: EventLoop { manager.loop }
+
+    /// What the last round has found.
+    var status: MirrorStatus {
+        var status = last?.status ?? MirrorStatus()
+        if let last, isCurrent { status.roundAgeMs = (loop.now - last.began).milliseconds }
+        return status
+    }
+
+    func attended() { attendedAt = loop.now }
+
+    /// Has a round begin as soon as possible. Until that has ended, the status has no round's age.
+    func hurry() {
+        (isCurrent, isAwaited) = (false, true)
+        if timer == nil { isHurried = true } else { schedule(after: .zero) }
+    }
+
+    func end() {
+        hasEnded = true
+        if let timer { loop.cancel(timer) }
+        schemas?.end()
+        try? client.get().close()
+    }
+
+    private func schedule(after wait: Interval) {
+        if let timer { loop.cancel(timer) }
+        isHurried = false
+        timer = loop.schedule(after: wait) { [self] in
+            timer = nil
+            begin()
+        }
+    }
+
+    // MARK: A round
+
+    private func begin() {
+        let round = Round(began: loop.now, targetCluster: manager.view.clusterID)
+        (round.isAwaited, isAwaited) = (isAwaited, false)
+        if settings.isAttended, dryRun == nil, loop.now - attendedAt > MirrorReconciler.patience {
+            log.warning("a mirror is paused, because the command that ran it is gone", metadata: ["mirror": "\(name)"])
+            let pause = MirrorCommand(name, becomes: .paused)
+            manager.proposals.decide { controller, _ in
+                controller.changeMirror(pause)
+            } then: { _, _ in
+            }
+        }
+        switch client {
+        case .failure(let error): finish(round, problem: error.description)
+        case .success(let client): surveyTopics(round, client)
+        }
+    }
+
+    /// Returns a completion that goes on with the round, or ends it.
+    private func orFinish<Value>(_ round: Round, _ next: @escaping (Value) -> Void) -> (Result<Value, ClientError>) ->
+        Void
+    {
+        { [self] result in
+            guard !hasEnded else { return }
+            switch result {
+            case .success(let value): next(value)
+            case .failure(let error): finish(round, problem: "the source \(settings.source): \(error)")
+            }
+        }
+    }
+
+    /// The same for something that a mirror can do without: `next` gets nil if the source does not have it, or does not tell.
+    private func ifTold<Value>(_ round: Round, _ what: String, _ next: @escaping (Value?) -> Void) -> (
+        Result<Value, ClientError>
+    ) -> Void {
+        { [self] result in
+            if case .failure(let error) = result,
+                [.broker(.securityDisabled), .broker(.clusterAuthorizationFailed), .unsupportedVersion].contains(
+                    error.code)
+            {
+                if error.code != .broker(.securityDisabled) {
+                    round.status.remarks.append("\(what) are not copied: \(error)")
+                }
+                return orFinish(round, next)(.success(nil))
+            }
+            orFinish(round, next)(result.map { $0 })
+        }
+    }
+
+    private func surveyTopics(_ round: Round, _ client: Client) {
+        let copied = manager.view.image.copies(of: name).filter { !$0.copy.isPromoted }.map(\.copy.sourceName)
+        client.survey(
+            where: { [settings, copied = Set(copied)] in settings.topics.selects($0) || copied.contains($0) },
+            completion: orFinish(round) { [self] cluster, topics in
+                (round.survey.sourceCluster, round.survey.topics) = (cluster.clusterId ?? "", topics)
+                guard round.survey.sourceCluster != round.survey.targetCluster else {
+                    return finish(round, problem: "\(settings.source) is this cluster itself")
+                }
+                let known = Set(topics.map(\.name))
+                round.status.remarks += settings.topics.remarks(on: cluster.topics.keys.filter { !known.contains($0) })
+                surveyGroups(round, client)
+            })
+    }
+
+    private func surveyGroups(_ round: Round, _ client: Client) {
+        let selected = Set(round.survey.topics.map(\.name))
+        client.committedOffsets(
+            matching: settings.groups,
+            completion: orFinish(round) { [self] groups in
+                for (group, result) in groups.sorted(by: { $0.key < $1.key }) {
+                    switch result.map({ $0.filter { selected.contains($0.key.topic) } }) {
+                    case .success(let offsets) where offsets.isEmpty: continue
+                    case .success(let offsets): round.offsets[group] = offsets
+                    case .failure(let error) where error.isRetriable:
+                        round.status.problem = "the source \(settings.source): \(error)"
+                    case .failure(let error):
+                        round.status.remarks.append("the offsets of group \(group) are not copied: \(error)")
+                    }
+                    round.survey.groups.append(group)
+                }
+                surveyRules(round, client)
+            })
+    }
+
+    private func surveyRules(_ round: Round, _ client: Client) {
+        guard settings.rules != .none else { return copySchemas(round) }
+        client.allAcls(
+            completion: ifTold(round, "ACLs") { [self] found in
+                (round.survey.acls, round.survey.origins) = (found?.acls, found?.origins ?? [:])
+                guard settings.rules == .all else { return copySchemas(round) }
+                client.allQuotas(
+                    completion: ifTold(round, "quotas") { [self] found in
+                        round.survey.quotas = found?.quotas
+                        round.survey.origins.merge(found?.origins ?? [:]) { $1 }
+                        copySchemas(round)
+                    })
+            })
+    }
+
+    /// Comes after the survey of topics, so that a new topic finds the schemas that were registered before it.
+    private func copySchemas(_ round: Round) {
+        guard let schemas else { return align(round) }
+        let (image, selection) = (manager.view.image, settings.topics)
+        let copies = Set(image.copies(of: name).map(\.topic.name))
+        let topics = round.survey.topics.map { selection.targetName(of: $0.name) }
+            .filter { copies.contains($0) || image.topics[$0] == nil }
+        schemas.copy(for: topics, isThorough: round.isAwaited) { [self] outcome in
+            guard !hasEnded else { return }
+            round.status.schemas = Int32(clamping: outcome.count)
+            if let remark = outcome.remark { round.status.remarks.append(remark) }
+            round.status.remarks += outcome.limitations
+            guard let problem = outcome.problem else { return align(round) }
+            guard !copies.isEmpty else { return finish(round, problem: problem) }
+            // The copies that exist keep their rules and offsets current, but no further one is made.
+            round.status.problem = problem
+            round.survey.topics.removeAll { !copies.contains(selection.targetName(of: $0.name)) }
+            align(round)
+        }
+    }
+
+    private func align(_ round: Round) {
+        guard dryRun == nil else { return predict(round) }
+        manager.proposals.decide { [name, survey = round.survey] controller, random in
+            controller.align(mirror: name, with: survey, using: &random)
+        } then: { [self] remarks, change in
+            guard !hasEnded else { return }
+            audit(change.auditTexts, isConfirmed: change.isConfirmed)
+            guard let remarks else { return finish(round, problem: "the metadata of this cluster cannot be changed") }
+            round.status.remarks += remarks
+            guard !round.offsets.isEmpty else { return finish(round) }
+            service.describe(name) { [self] in if !hasEnded { storeOffsets(round, copies: $0.first?.topics ?? []) } }
+        }
+    }
+
+    private func predict(_ round: Round) {
+        manager.proposals.decide { [name, settings, survey = round.survey] controller, random in
+            ControllerResult(reply: controller.dryRun(mirror: name, settings, with: survey, using: &random))
+        } then: { [self] predicted, _ in
+            guard !hasEnded else { return }
+            guard let predicted else { return finish(round, problem: "the metadata of this cluster cannot be changed") }
+            round.status.topics = predicted.topics
+            round.status.remarks += predicted.remarks
+            finish(round, problem: predicted.problem)
+        }
+    }
+
+    private func audit(_ changes: @autoclosure () -> [String], isConfirmed: Bool) {
+        guard manager.audit.isComplete else { return }
+        manager.audit.write(
+            changes().map { .changed($0, request: "mirror", [], isConfirmed: isConfirmed) },
+            by: AuditedClient(
+                principal: Principal(type: "Mirror", name: Name(name)), host: settings.source, listener: ""))
+    }
+
+    private func storeOffsets(_ round: Round, copies: [MirroredTopicStatus]) {
+        let copies = Dictionary(copies.map { ($0.sourceName, $0) }) { first, _ in first }
+        var commands: [NodeID: MirrorCommand] = [:]
+        for (group, offsets) in round.offsets {
+            guard let coordinator = CoordinatorTopic.groups.locate(group, in: manager.host.topics)?.route.leader else {
+                manager.proposals.create(CoordinatorTopic.groups.name)
+                return finish(round, problem: "the topic for the offsets of groups is being created", retriesSoon: true)
+            }
+            let rows = offsets.compactMap { partition, offset in
+                copies[partition.topic]?.offset(
+                    offset.offset, of: group, in: partition.partition, metadata: offset.metadata)
+            }
+            if !rows.isEmpty { commands[coordinator, default: MirrorCommand(.storeOffsets, name)].offsets += rows }
+        }
+        round.status.groups = Int32(clamping: round.offsets.count)
+        let gathered = ResultCollector<EnvelopeResponse>(count: commands.count) { [self] answers in
+            guard !hasEnded else { return }
+            round.status.remarks += answers.flatMap(\.mirrors).flatMap(\.remarks)
+            let failure = answers.first { $0.errorCode != 0 }?.errorMessage
+            finish(
+                round, problem: failure.map { "offsets cannot be committed here: \($0)" }, retriesSoon: failure != nil)
+        }
+        for (place, (broker, command)) in commands.enumerated() {
+            service.ask(broker, command, within: .seconds(10)) { gathered.put($0, at: place) }
+        }
+    }
+
+    private func finish(_ round: Round, problem: String? = nil, retriesSoon: Bool = false) {
+        round.status.problem = problem ?? round.status.problem
+        if let dryRun { return dryRun.ended(round.status) }
+        let remarks = round.status.remarks
+        if remarks.count > 100 { round.status.remarks = remarks.prefix(100) + ["and \(remarks.count - 100) more"] }
+        if let problem = round.status.problem, problem != last?.status.problem, !retriesSoon {
+            log.warning(
+                "a mirror cannot follow its source, trying again",
+                metadata: ["mirror": "\(name)", "reason": "\(problem)"])
+        }
+        (last, isCurrent) = (round, !isHurried)
+        // A large source is asked for a fifth of the time at most.
+        let rest = round.status.problem == nil ? Interval.nanoseconds(4 * (loop.now - round.began).nanoseconds) : .zero
+        schedule(after: isHurried ? .zero : retriesSoon ? .milliseconds(500) : max(MirrorReconciler.interval, rest))
+    }
+}

@@ -1,0 +1,151 @@
+import BrokerCore
+import Bytes
+import Controller
+import KafkaConnections
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import Mirroring
+import Partitions
+import Runtime
+
+extension MirrorManager {
+    /// Has shard 0 answer a command that changes no metadata.
+    func serve(_ command: MirrorCommand, then: @escaping (EnvelopeResponse) -> Void) {
+        peers.ask(0, { $0.ownService.serve(command, then: $1) }, then: then)
+    }
+
+    var ownService: MirrorSupervisor {
+        if let service { return service }
+        precondition(peers.index == 0, "the supervisor belongs to shard 0")
+        let started = MirrorSupervisor(self)
+        service = started
+        return started
+    }
+}
+
+/// A broker's part in mirrors beyond single partitions: it gathers their status from all brokers, and commits copied offsets. On
+/// the controller it also has a `MirrorReconciler` for each mirror that runs.
+final class MirrorSupervisor {
+    unowned let manager: MirrorManager
+    private let offsets: OffsetCommitter
+    private(set) var reconcilers: [String: MirrorReconciler] = [:]
+    private lazy var dryRuns = MirrorDryRuns(self)
+    /// To other brokers, by their addresses.
+    private var connections: [BrokerAddress: BrokerConnection] = [:]
+
+    init(_ manager: MirrorManager) {
+        self.manager = manager
+        offsets = OffsetCommitter(manager.groups, manager.view)
+    }
+
+    private var view: ClusterView { manager.view }
+
+    func update() {
+        let image = view.image
+        let isRegistered = image.brokers[view.nodeID]?.registration.incarnationId == view.context.incarnationID
+        let wanted = isRegistered && image.controllerID == view.nodeID ? image.mirrors.settings : [:]
+        for (name, reconciler) in reconcilers where wanted[name] != reconciler.settings.texts {
+            reconciler.end()
+            reconcilers[name] = nil
+        }
+        for (name, texts) in wanted where reconcilers[name] == nil {
+            guard let settings = try? MirrorSettings(texts), settings.state == .running else { continue }
+            reconcilers[name] = MirrorReconciler(name, settings, self)
+        }
+        offsets.keep(only: image.mirrors.settings.keys)
+    }
+
+    func end() {
+        for reconciler in reconcilers.values { reconciler.end() }
+        dryRuns.end()
+        for connection in connections.values { connection.shut() }
+        (reconcilers, connections) = ([:], [:])
+    }
+
+    func serve(_ command: MirrorCommand, then: @escaping (EnvelopeResponse) -> Void) {
+        let (name, action) = (command.name, MirrorAction(rawValue: command.action))
+        if action == .dryRun { return dryRuns.begin(command, then: then) }
+        if action == .report { return report(name, then: then) }
+        guard view.image.mirrors.settings[name] != nil || name.isEmpty && action == .describe else {
+            return then(EnvelopeResponse(.noMirror(name)))
+        }
+        switch action {
+        case .storeOffsets: return offsets.commit(command.offsets, of: name, then: then)
+        case .synchronize, .attend:
+            guard view.image.controllerID == view.nodeID else {
+                return then(EnvelopeResponse(.init(.notController, nil)))
+            }
+            if action == .attend { reconcilers[name]?.attended() } else { reconcilers[name]?.hurry() }
+        default: break
+        }
+        describe(name) { mirrors in
+            var response = EnvelopeResponse()
+            response.mirrors = mirrors
+            then(response)
+        }
+    }
+
+    // MARK: Status
+
+    /// - Parameter name: empty for all mirrors.
+    func describe(_ name: String, then: @escaping ([MirrorStatus]) -> Void) {
+        let brokers = Set(view.image.brokers.values.filter { !$0.isFenced }.map(\.id) + [view.nodeID]).sorted()
+        let gathered = ResultCollector<[MirrorStatus]>(count: brokers.count) { [view] answers in
+            let reports = zip(brokers, answers).flatMap { broker, mirrors in
+                mirrors.map { (broker: broker, status: $0) }
+            }
+            then(
+                view.image.mirrors.settings.keys.filter { name.isEmpty || $0 == name }.sorted().map { name in
+                    MirrorStatus(name, in: view.image, reports: reports.filter { $0.status.name == name })
+                })
+        }
+        for (place, broker) in brokers.enumerated() {
+            ask(broker, MirrorCommand(.report, name), within: .seconds(2)) { gathered.put($0.mirrors, at: place) }
+        }
+    }
+
+    /// What this broker knows beyond the metadata.
+    private func report(_ name: String, then: @escaping (EnvelopeResponse) -> Void) {
+        manager.peers.askAll { manager in
+            manager.partitions.values.filter { name.isEmpty || $0.topic.mirror == name }.map {
+                (mirror: $0.topic.mirror, topic: $0.hosted.id.topic, status: $0.status(on: manager.loop))
+            }
+        } then: { [self] shards in
+            let byMirror = Dictionary(grouping: shards.joined(), by: \.mirror)
+            var response = EnvelopeResponse()
+            response.mirrors = view.image.mirrors.settings.keys.filter { name.isEmpty || $0 == name }.map { mirror in
+                var status = reconcilers[mirror]?.status ?? MirrorStatus()
+                status.name = mirror
+                status.topics = Dictionary(grouping: byMirror[mirror] ?? [], by: \.topic).map { topic, rows in
+                    var copy = MirroredTopicStatus()
+                    (copy.name, copy.partitions) = (topic, rows.map(\.status))
+                    return copy
+                }
+                return status
+            }
+            then(response)
+        }
+    }
+
+    /// Has a broker, which may be this one, answer a command. Without a response the error is NETWORK_EXCEPTION.
+    func ask(
+        _ broker: NodeID, _ command: MirrorCommand, within time: Interval, then: @escaping (EnvelopeResponse) -> Void
+    ) {
+        guard broker != view.nodeID else { return serve(command, then: then) }
+        let silence = EnvelopeResponse(.init(.networkException, "broker \(broker) does not answer"))
+        let listeners = InterBrokerListeners(view.context.configuration)
+        guard !manager.hasEnded, let address = view.image.brokers[broker].flatMap(listeners.address) else {
+            return then(silence)
+        }
+        let connection =
+            connections[address]
+            ?? BrokerConnection(
+                endpoint: address, loop: manager.environment.links,
+                configuration: .init(clientId: "broker-\(view.nodeID)-mirrors"), seed: 0)
+        connections[address] = connection
+        var request = EnvelopeRequest()
+        request.mirror = command
+        connection.ask(request, deadline: manager.loop.now + time) { then((try? $0.get()) ?? silence) }
+    }
+}

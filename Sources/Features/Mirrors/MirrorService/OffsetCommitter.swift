@@ -1,0 +1,119 @@
+import BrokerCore
+import Bytes
+import Controller
+import Coordination
+import GroupCoordinator
+import GroupService
+import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
+import Metadata
+import Mirroring
+import Runtime
+
+/// Commits the offsets that groups have at the source of a mirror, with the coordinators of this broker.
+final class OffsetCommitter {
+    typealias Offset = EnvelopeRequest.SourceOffset
+
+    private static let reasons: [ErrorCode: String] = [
+        .unknownMemberId: "it has members here", .offsetOutOfRange: "it is further here than at the source",
+    ]
+
+    private let coordinators: GroupManager
+    private let view: ClusterView
+    /// By mirror and group.
+    private var ledgers: [String: [String: OffsetLedger]] = [:]
+
+    init(_ coordinators: GroupManager, _ view: ClusterView) { (self.coordinators, self.view) = (coordinators, view) }
+
+    private var now: Int64 { coordinators.writer.loop.nowMs }
+
+    func keep(only mirrors: some Collection<String>) { ledgers = ledgers.filter { mirrors.contains($0.key) } }
+
+    /// The response has an error if trying again may help, and a remark for each group that is left as it is.
+    ///
+    /// - Parameter offsets: those of all groups of the mirror that this broker coordinates.
+    func commit(_ offsets: [Offset], of mirror: String, then: @escaping (EnvelopeResponse) -> Void) {
+        let byGroup = Dictionary(grouping: offsets, by: \.group)
+        let groups = byGroup.keys.sorted()
+        ledgers[mirror] = ledgers[mirror]?.filter { byGroup[$0.key] != nil }
+        let gathered = ResultCollector<ErrorCode>(count: groups.count) { errors in
+            let failed = zip(groups, errors).filter { $1 != .none }
+            var response = EnvelopeResponse(
+                failed.first { $1.isRetriable }.map { ControllerError($1, "group \($0): \($1)") })
+            var status = MirrorStatus()
+            status.remarks = failed.filter { !$1.isRetriable }.map { group, error in
+                "the offsets of group \(group) are not copied: "
+                    + (OffsetCommitter.reasons[error] ?? "\(error)")
+            }
+            response.mirrors = [status]
+            then(response)
+        }
+        for (place, group) in groups.enumerated() {
+            commit(byGroup[group] ?? [], for: group, of: mirror) { gathered.put($0, at: place) }
+        }
+    }
+
+    private func commit(_ offsets: [Offset], for group: String, of mirror: String, then: @escaping (ErrorCode) -> Void)
+    {
+        var question = OffsetFetchRequest.OffsetFetchRequestGroup()
+        (question.groupId, question.topics) = (group, nil)
+        coordinators.ask(group, .fetchOffsets(question, requiresStable: false)) { [self] answer in
+            guard case .success(.fetchOffsets(let row)) = answer else { return then(.coordinatorNotAvailable) }
+            guard row.errorCode == 0 else { return then(ErrorCode(rawValue: row.errorCode)) }
+            var present: [TopicPartition: Int64] = [:]
+            for topic in row.topics {
+                for each in topic.partitions {
+                    present[TopicPartition(topic: topic.name, partition: each.partitionIndex)] = each.committedOffset
+                }
+            }
+            let ledger = ledgers[mirror]?[group] ?? OffsetLedger()
+            let minutes = view.liveSettings.text(of: "offsets.retention.minutes").flatMap { Int32($0) } ?? 1
+            let due = offsets.filter { offset in
+                view.image.topics[offset.topic]?.partitions.indices.contains(Int(offset.partition)) == true
+                    && ledger.isDue(
+                        offset.offset, in: offset.place, present: present[offset.place],
+                        renewalMs: Int64(minutes) * 60_000 / 4, now: now)
+            }
+            let moved = Set(due.map(\.place))
+            let isAhead = offsets.contains { !moved.contains($0.place) && present[$0.place] ?? .min > $0.offset }
+            let finish = { (error: ErrorCode) in then(error == .none && isAhead ? .offsetOutOfRange : error) }
+            if due.isEmpty { finish(.none) } else { write(due, for: group, of: mirror, then: finish) }
+        }
+    }
+
+    /// A coordinator refuses offsets from outside while the group has a member. The source's leader epochs mean nothing here, and
+    /// would make Java's consumer wait for an epoch that never comes, so they are left out.
+    private func write(_ offsets: [Offset], for group: String, of mirror: String, then: @escaping (ErrorCode) -> Void) {
+        var request = OffsetCommitRequest()
+        request.groupId = group
+        request.topics = Dictionary(grouping: offsets, by: \.topic).map { name, offsets in
+            var topic = OffsetCommitRequest.OffsetCommitRequestTopic()
+            topic.name = name
+            topic.partitions = offsets.map { offset in
+                var row = OffsetCommitRequest.OffsetCommitRequestPartition()
+                (row.partitionIndex, row.committedOffset, row.committedMetadata) = (
+                    offset.partition, offset.offset, offset.metadata
+                )
+                return row
+            }
+            return topic
+        }
+        let client = GroupClient(version: 9, clientID: "martlet-mirror-\(mirror)", host: "")
+        coordinators.ask(group, .commitOffsets(request, client)) { [self] answer in
+            guard case .success(.commitOffsets(let response)) = answer else { return then(.coordinatorNotAvailable) }
+            if let error = response.topics.flatMap(\.partitions).first(where: { $0.errorCode != 0 }) {
+                return then(ErrorCode(rawValue: error.errorCode))
+            }
+            for offset in offsets {
+                ledgers[mirror, default: [:]][group, default: OffsetLedger()].committed(
+                    offset.offset, in: offset.place, now: now)
+            }
+            then(.none)
+        }
+    }
+}
+
+extension EnvelopeRequest.SourceOffset {
+    fileprivate var place: TopicPartition { TopicPartition(topic: topic, partition: partition) }
+}

@@ -1,0 +1,84 @@
+import BrokerCore
+import HTTPServer
+import MartletConfiguration
+import Runtime
+import SchemaRegistry
+import Synchronization
+
+/// Where the threads of the HTTP server meet the registry. They answer lookups themselves, from the newest image, and send
+/// every other request to shard 0. Where logins count they are given no image, and send all.
+final class RegistryHTTP: Sendable {
+    typealias Serve =
+        @Sendable (RegistryOperation, RegistryCaller, _ then: @escaping @Sendable (RegistryResponse) -> Void) -> Void
+
+    /// A schema of 1 MiB fits with all its escapes.
+    private static let maximumBodyBytes = 4 << 20
+
+    private let parser: SchemaParser
+    private let image = Mutex<RegistryImage?>(nil)
+    private let serve = Mutex<Serve?>(nil)
+
+    init(_ parser: SchemaParser) { self.parser = parser }
+
+    func publish(_ newest: RegistryImage?) { image.withLock { $0 = newest } }
+
+    /// The broker has started.
+    func open(_ serve: @escaping Serve) { self.serve.withLock { $0 = serve } }
+
+    func start(on listeners: [HTTPListener], _ security: HTTPSecurity, _ limits: HTTPLimits) throws(StartupError)
+        -> HTTPServer
+    {
+        var routes = HTTPRoutes()
+        routes.bodyTooLarge = HTTPResponse(
+            RegistryResponse(RegistryError(.schemaTooLarge, "The request is too large; a schema may have 1 MiB")))
+        for method in [HTTPMethod.get, .post, .put, .delete] {
+            routes.add(method, "/{path...}", maximumBodyBytes: Self.maximumBodyBytes) { [self] request, responder in
+                guard let peer = request.peer else { return }
+                let caller = RegistryCaller(
+                    authorization: request.headers["Authorization"], peer: peer, isSecure: request.isSecure)
+                let accepted = request.headers["Accept"]
+                let request = RegistryRequest(
+                    method: method.rawValue, segments: request.target.segments,
+                    query: request.target.query.map { ($0.name, $0.value) }, body: request.body)
+                handle(request, of: caller) { responder.respond(HTTPResponse($0, accepted: accepted)) }
+            }
+        }
+        do {
+            return try security.serve(routes, on: listeners, limits, saying: "the schema registry is served")
+        } catch {
+            throw StartupError(.environment, "\(error) (martlet.registry.listeners says where schemas are served)")
+        }
+    }
+
+    private func handle(
+        _ request: RegistryRequest, of caller: RegistryCaller, then: @escaping @Sendable (RegistryResponse) -> Void
+    ) {
+        do throws(RegistryError) {
+            let operation = try RegistryOperation(request)
+            if operation.kind == .lookup, let image = image.withLock({ $0 }) {
+                let decision = operation.decide(over: image, parser)
+                if decision.isFinal { return then(decision.response) }
+            }
+            guard let serve = serve.withLock({ $0 }) else {
+                throw RegistryError(.storeFailed, "The broker is starting.")
+            }
+            serve(operation, caller, then)
+        } catch {
+            then(RegistryResponse(error))
+        }
+    }
+}
+
+extension HTTPResponse {
+    private static let mediaTypes = [
+        "application/vnd.schemaregistry.v1+json", "application/vnd.schemaregistry+json", "application/json",
+    ]
+
+    fileprivate init(_ response: RegistryResponse, accepted: String? = nil) {
+        self.init(
+            HTTPStatus(rawValue: response.status),
+            contentType: Self.mediaTypes.first { $0 == accepted } ?? Self.mediaTypes[0],
+            .bytes(response.body))
+        if status == .unauthorized { headers.add("WWW-Authenticate", "Basic realm=\"Martlet\"") }
+    }
+}

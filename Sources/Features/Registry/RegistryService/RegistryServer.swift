@@ -1,0 +1,109 @@
+import Runtime
+import SchemaRegistry
+
+/// The schema registry of a broker. It belongs to shard 0, and exists from its first use on.
+package final class RegistryServer {
+    /// Requests are refused while those without a response hold more.
+    private static let maximumPendingBytes = 64 << 20
+
+    package let reader: RegistryReader
+    let writer: RegistryWriter
+    private let loop: EventLoop
+    private let workers: RegistryWorkers
+    private var pendingBytes = 0
+    /// Whether the last regular catching up failed. Requests that the old image answers do not wait for another then.
+    private(set) var isBehind = false
+
+    init(loop: EventLoop, _ workers: RegistryWorkers, _ reader: RegistryReader, _ writer: RegistryWriter) {
+        (self.loop, self.workers, self.reader, self.writer) = (loop, workers, reader, writer)
+        follow()
+    }
+
+    /// Catches up twice a second, because nothing else tells lookups and validation of a deletion on another broker.
+    private func follow() {
+        reader.catchUp(within: .seconds(1)) { [self] isCurrent in
+            isBehind = !isCurrent
+            loop.schedule(after: .milliseconds(isCurrent ? 500 : 0), follow)
+        }
+    }
+
+    /// Is told of a change that was made, or may have been.
+    package typealias Changed = (_ summary: String, _ isConfirmed: Bool) -> Void
+
+    /// Answers a request of a client.
+    package func serve(
+        _ operation: RegistryOperation, changed: @escaping Changed, then: @escaping (RegistryResponse) -> Void
+    ) {
+        admit(operation, then: { if let response = $0 { then(response) } }) { [self] answer in
+            reader.catchUp(within: .seconds(isBehind ? 0 : 1)) { [self] isCurrent in
+                guard !isCurrent else { return decide(operation, changed, answer) }
+                answerFromOldImage(operation, changed, answer)
+            }
+        }
+    }
+
+    /// Answers a request that another broker has passed on, or with nil if this broker does not lead `_schemas-0`.
+    func serve(forwarded operation: RegistryOperation, then: @escaping (RegistryResponse?) -> Void) {
+        admit(operation, then: then) { write(operation, mayForward: false, $0) }
+    }
+
+    private typealias Answer = (RegistryResponse?) -> Void
+
+    private func admit(_ operation: RegistryOperation, then: @escaping Answer, _ serve: (@escaping Answer) -> Void) {
+        let bytes = operation.request.byteCount
+        guard pendingBytes + bytes <= RegistryServer.maximumPendingBytes else {
+            return then(RegistryResponse(RegistryError(.timedOut, "The registry has too many requests: try again.")))
+        }
+        pendingBytes += bytes
+        serve { [self] response in
+            pendingBytes -= bytes
+            then(response)
+        }
+    }
+
+    /// Without the leader, clients get what this broker knows. A refusal waits for the leader, because it may be wrong.
+    private func answerFromOldImage(
+        _ operation: RegistryOperation, _ changed: @escaping Changed, _ answer: @escaping Answer
+    ) {
+        let awaitLeader = { [self] in
+            reader.catchUp(within: .seconds(8)) { [self] isCurrent in
+                guard !isCurrent else { return decide(operation, changed, answer) }
+                let reason = reader.obstacle ?? "its leader does not answer, or it is still being loaded"
+                answer(RegistryResponse(RegistryError(.unknownLeader, "The topic _schemas cannot be read: \(reason).")))
+            }
+        }
+        guard let image = reader.replay?.image, operation.kind != .check else { return awaitLeader() }
+        workers.decide(operation, over: image, on: loop) { decision in
+            if decision.response.isSuccess, decision.records.isEmpty {
+                answer(decision.response)
+            } else {
+                awaitLeader()
+            }
+        }
+    }
+
+    /// Most registrations are of schemas that are there already, so every request is first decided here.
+    private func decide(_ operation: RegistryOperation, _ changed: @escaping Changed, _ answer: @escaping Answer) {
+        guard let image = reader.replay?.image else { preconditionFailure("a complete round leaves an image") }
+        workers.decide(operation, over: image, on: loop) { [self] decision in
+            if decision.records.isEmpty {
+                answer(decision.response)
+            } else {
+                write(operation, mayForward: true) { response in
+                    if let response, response.isSuccess || response.status >= 500 {
+                        changed(decision.summary, response.isSuccess)
+                    }
+                    answer(response)
+                }
+            }
+        }
+    }
+
+    /// The response waits until this broker has read the change, so that the client's next lookup sees it.
+    private func write(_ operation: RegistryOperation, mayForward: Bool, _ answer: @escaping Answer) {
+        writer.write(operation, mayForward: mayForward) { [reader] response in
+            guard response?.isSuccess == true else { return answer(response) }
+            reader.catchUp(within: .seconds(1)) { _ in answer(response) }
+        }
+    }
+}

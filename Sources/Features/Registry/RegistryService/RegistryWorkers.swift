@@ -1,0 +1,39 @@
+import Runtime
+import SchemaCore
+import SchemaRegistry
+
+/// The threads on which schemas are parsed and compared, so that no shard and no disk waits for that.
+package struct RegistryWorkers: Sendable {
+    let parser = SchemaParser()
+    private let requests: BlockingPool
+    /// Apart from `requests`, so that producers do not wait behind whoever sends large schemas.
+    private let validation: BlockingPool
+
+    init() throws(SystemError) {
+        requests = try BlockingPool(name: "registry", threads: 2)
+        validation = try BlockingPool(name: "schemas", threads: 1)
+    }
+
+    func decide(
+        _ operation: RegistryOperation, over image: RegistryImage, on loop: EventLoop,
+        then: @escaping (RegistryDecision) -> Void
+    ) {
+        loop.run(patientlyOn: requests, job: { [parser] in operation.decide(over: image, parser) }, then: then)
+    }
+
+    /// For other work on whole images.
+    package func run<Value: Sendable>(
+        on loop: EventLoop, _ job: @escaping @Sendable () -> Value, then: @escaping (Value) -> Void
+    ) {
+        loop.run(patientlyOn: requests, job: job, then: then)
+    }
+
+    func parse(
+        _ version: SchemaVersion, of image: RegistryImage, on loop: EventLoop,
+        then: @escaping (Result<any ParsedSchema, SchemaError>) -> Void
+    ) {
+        loop.run(
+            patientlyOn: validation,
+            job: { [parser] in Result { () throws(SchemaError) in try parser.parse(version, of: image) } }, then: then)
+    }
+}

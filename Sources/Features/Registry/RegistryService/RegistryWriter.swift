@@ -1,0 +1,139 @@
+import BrokerCore
+import Bytes
+import KafkaConnections
+import MartletCollections
+import MartletConfiguration
+import MartletLogging
+import Partitions
+import Records
+import Runtime
+import SchemaRegistry
+
+/// Carries out the requests that change the registry, one at a time.
+///
+/// The leader of `_schemas-0` reads to its end, decides, and appends; another broker passes the request on to the leader.
+/// An attempt that fails is made again from the beginning, until the request's time is up.
+final class RegistryWriter {
+    /// Has the shard with the log make a `ConditionalAppend`.
+    typealias Append = (Buffer, _ offset: Int64, LocalSchemasLeader, @escaping (ConditionalAppend.Outcome) -> Void) ->
+        Void
+
+    private struct Write {
+        let operation: RegistryOperation
+        /// A request that another broker has passed on is not passed on again. Its response is nil instead.
+        let mayForward: Bool
+        let answer: Awaited<RegistryResponse?>
+    }
+
+    private let loop: EventLoop
+    private let reader: RegistryReader
+    private let workers: RegistryWorkers
+    private let topics: TopicTable
+    private let proposals: ControllerChannel
+    private let append: Append
+    private var queue: Deque<Write> = []
+    private var current: Write?
+    /// Why the last attempt failed.
+    private var obstacle: String?
+
+    init(
+        loop: EventLoop, _ reader: RegistryReader, _ workers: RegistryWorkers, _ topics: TopicTable,
+        _ proposals: ControllerChannel,
+        append: @escaping Append
+    ) {
+        (self.loop, self.reader, self.workers) = (loop, reader, workers)
+        (self.topics, self.proposals, self.append) = (topics, proposals, append)
+    }
+
+    func write(_ operation: RegistryOperation, mayForward: Bool, then: @escaping (RegistryResponse?) -> Void) {
+        // The leader gives up first, because it knows the reason.
+        let answer = Awaited(on: loop, within: .seconds(mayForward ? 10 : 8), else: { [self] in timedOut }) { [self] in
+            then($0)
+            loop.perform(beginNext)
+        }
+        queue.append(Write(operation: operation, mayForward: mayForward, answer: answer))
+        beginNext()
+    }
+
+    private var timedOut: RegistryResponse? {
+        let reason =
+            reader.obstacle ?? obstacle
+            ?? "deciding on the change or storing it takes too long, and it may still be made"
+        return RegistryResponse(RegistryError(.timedOut, "The topic _schemas cannot be written: \(reason)."))
+    }
+
+    private func beginNext() {
+        guard current?.answer.isFinished != false else { return }
+        repeat { current = queue.popFirst() } while current?.answer.isFinished == true
+        if let current { attempt(current) }
+    }
+
+    private func attempt(_ write: Write) {
+        guard !write.answer.isFinished else { return }
+        if let leader = reader.leader as? LocalSchemasLeader { return decide(write, as: leader) }
+        guard write.mayForward else { return write.answer.finish(nil) }
+        if let leader = reader.leader as? RemoteSchemasLeader { return forward(write, to: leader) }
+        guard topics[SchemasTerm.topic] == nil else { return retry(write, because: "it has no leader") }
+        proposals.create(SchemasTerm.topic)
+        retry(write, after: .milliseconds(100), because: "it cannot be created; the broker's log says why")
+    }
+
+    private func retry(_ write: Write, after pause: Interval = .milliseconds(20), because reason: String) {
+        obstacle = reason
+        loop.schedule(after: pause) { [self] in attempt(write) }
+    }
+
+    private func retryInDoubt(_ write: Write, because reason: String, else code: RegistryError.Code) {
+        if write.operation.isIdempotent { return retry(write, because: reason) }
+        write.answer.finish(RegistryResponse(RegistryError(code, "The change may or may not be made: \(reason).")))
+    }
+
+    private func forward(_ write: Write, to leader: RemoteSchemasLeader) {
+        leader.forward(write.operation.request, deadline: write.answer.deadline) { [self] result in
+            switch result {
+            case .success(let response?):
+                obstacle = nil
+                write.answer.finish(response)
+            case .success(nil): retry(write, because: "its leader is changing")
+            case .failure(let error):
+                let reason = "broker \(leader.term.leader) does not answer: \(error)"
+                guard error.isInDoubt else { return retry(write, because: reason) }
+                retryInDoubt(write, because: reason, else: .forwardingFailed)
+            }
+        }
+    }
+
+    // MARK: As the leader
+
+    private func decide(_ write: Write, as leader: LocalSchemasLeader) {
+        guard topics[SchemasTerm.topic]?.configuration.cleanupPolicy == .compact else {
+            let message = "The topic _schemas would lose schemas: it needs cleanup.policy=compact."
+            return write.answer.finish(RegistryResponse(RegistryError(.storeFailed, message)))
+        }
+        reader.catchUp(within: .seconds(1)) { [self] isCurrent in
+            guard isCurrent, reader.leader === leader, let replay = reader.replay else { return attempt(write) }
+            workers.decide(write.operation, over: replay.image, on: loop) { [self] decision in
+                guard !decision.records.isEmpty, !write.answer.isFinished else {
+                    return write.answer.finish(decision.response)
+                }
+                store(decision, of: write, at: replay.nextOffset, as: leader)
+            }
+        }
+    }
+
+    private func store(_ decision: RegistryDecision, of write: Write, at offset: Int64, as leader: LocalSchemasLeader) {
+        guard let batch = BatchBuilder.batch(of: decision.records, timestamp: loop.wallClockMs) else {
+            return write.answer.finish(RegistryResponse(RegistryError(.schemaTooLarge, "The change is too large.")))
+        }
+        append(batch, offset, leader) { [self] outcome in
+            switch outcome {
+            case .refused(let reason): retry(write, because: reason)
+            case .inDoubt(let reason): retryInDoubt(write, because: reason, else: .storeFailed)
+            case .committed:
+                obstacle = nil
+                Logger(label: "registry").info("the registry changed", metadata: ["change": "\(decision.summary)"])
+                write.answer.finish(decision.response)
+            }
+        }
+    }
+}

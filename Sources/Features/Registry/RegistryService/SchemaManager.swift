@@ -1,0 +1,118 @@
+import BrokerCore
+import Bytes
+import HTTPServer
+import MartletConfiguration
+import Metadata
+import Partitions
+import Runtime
+import SchemaRegistry
+
+/// One shard's way to the schema registry, which shard 0 has.
+package final class SchemaManager: ShardService {
+    package struct Shared: Sendable {
+        let workers: RegistryWorkers
+        /// nil if the registry has no listeners.
+        let http: RegistryHTTP?
+    }
+
+    private let validator: ProduceValidator
+    /// nil on all other shards, and before the registry's first use.
+    private var server: RegistryServer?
+    private let shared: Shared
+    private let access: AccessManager
+    private let view: ClusterView
+    private let host: PartitionHost
+    private let decisions: PartitionWriter
+    private let proposals: ControllerChannel
+    private let peers: Peers<SchemaManager>
+    /// Set on shard 0, if the registry has listeners.
+    private var authenticator: RegistryAuthenticator?
+    /// Set on shard 0, if the HTTP server may answer lookups from an image of its own.
+    private var http: RegistryHTTP?
+    private var hasEnded = false
+
+    package static func makeShared(_ context: BrokerContext) throws -> Shared {
+        let workers = try RegistryWorkers()
+        return Shared(
+            workers: workers, http: context.configuration.registryListeners.isEmpty ? nil : RegistryHTTP(workers.parser)
+        )
+    }
+
+    package static func startHTTP(
+        _ shared: Shared, _ context: BrokerContext, _ security: HTTPSecurity, _ limits: HTTPLimits
+    ) throws(StartupError) -> HTTPServer? {
+        try shared.http?.start(on: context.configuration.registryListeners, security, limits)
+    }
+
+    package init(_ shard: ShardContext, _ shared: Shared, _ peers: Peers<SchemaManager>) {
+        (view, host, decisions, proposals) = (shard.view, shard.partitions, shard.writer, shard.proposals)
+        (self.shared, access, self.peers) = (shared, shard.environment.access, peers)
+        validator = ProduceValidator(loop: shard.loop, workers: shared.workers) { time, then in
+            peers.ask(0, { $0.registry.reader.catchUp(within: time, then: $1) }, then: then)
+        }
+        shard.batches.validator = validator
+    }
+
+    package var workers: RegistryWorkers { shared.workers }
+
+    package func brokerStarted(logins: LoginManager) {
+        guard let http = shared.http else { return }
+        let (configuration, post) = (view.context.configuration, peers.sender(0))
+        if configuration.admitsAnonymous, !configuration.settings.hasAuthorizer {
+            self.http = http
+            http.publish(registry.reader.replay?.image)
+        }
+        authenticator = RegistryAuthenticator(decisions.loop, configuration, registry, access, logins) { work in
+            post { work($0.access) }
+        }
+        http.open { operation, caller, answer in
+            post { $0.authenticator?.serve(operation, of: caller, then: answer) }
+        }
+    }
+
+    /// As `RegistryServer.serve(forwarded:then:)`, from any shard.
+    func serve(forwarded operation: RegistryOperation, then: @escaping (RegistryResponse?) -> Void) {
+        peers.ask(0, { $0.registry.serve(forwarded: operation, then: $1) }, then: then)
+    }
+
+    package func metadataChanged(_: ClusterDelta) { if !hasEnded { server?.reader.metadataChanged() } }
+
+    package func stop() {
+        hasEnded = true
+        server?.reader.end()
+    }
+
+    package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
+        peers.askAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
+    }
+
+    private func report() -> RegistryReport {
+        RegistryReport(
+            image: server?.reader.replay?.image, isBehind: server?.isBehind ?? false,
+            refusedBatches: validator.refusedBatches)
+    }
+
+    /// Only for shard 0.
+    package var registry: RegistryServer {
+        if let server { return server }
+        precondition(peers.index == 0, "the registry belongs to shard 0")
+        let loop = decisions.loop
+        let reader = RegistryReader(loop: loop, view: view, host: host)
+        reader.published = { [unowned self] image in
+            http?.publish(image)
+            validator.image = image
+            peers.tellOthers { $0.validator.image = image }
+        }
+        let writer = RegistryWriter(loop: loop, reader, workers, host.topics, proposals) {
+            [peers] batch, offset, leader, then in
+            peers.ask(
+                leader.shard,
+                { [term = leader.term] manager, reply in
+                    ConditionalAppend(batch, at: offset, in: term, manager.host.topics, manager.decisions, then: reply)
+                }, then: then)
+        }
+        let started = RegistryServer(loop: loop, workers, reader, writer)
+        server = started
+        return started
+    }
+}

@@ -1,0 +1,147 @@
+import BrokerCore
+import Bytes
+import Files
+import KafkaConnections
+import KafkaMessages
+import KafkaProtocol
+import LogStorage
+import MartletConfiguration
+import Metadata
+import Partitions
+import Replication
+import Runtime
+import SchemaRegistry
+
+/// One leader epoch of `_schemas-0`.
+struct SchemasTerm: Equatable, Sendable {
+    static let topic = TopicName.schemas
+
+    let topicID: UUID
+    let leader: NodeID
+    let epoch: LeaderEpoch
+    /// Where the leader is, if it is another broker.
+    let address: BrokerAddress?
+}
+
+/// What a fetch from `_schemas-0` returned.
+struct FetchedSchemas: Sendable {
+    let header: FetchResponsePartition
+    /// Returns the batches. It may wait for the disk.
+    var batches: @Sendable () throws -> [UInt8] = { [] }
+
+    static func failed(_ error: ErrorCode) -> FetchedSchemas {
+        FetchedSchemas(header: FetchResponsePartition(index: 0, errorCode: error))
+    }
+}
+
+/// The leader of `_schemas-0` in one term, as a consumer asks it. It refuses once it knows of a later term.
+protocol SchemasLeader: AnyObject {
+    var term: SchemasTerm { get }
+
+    /// Finds where the log starts. Fails while the leader's high watermark may be below that of an earlier leader.
+    func findStart(then: @escaping (ErrorCode, _ offset: Int64) -> Void)
+    func fetch(_ wanted: FetchPartition, then: @escaping (FetchedSchemas) -> Void)
+    /// Fails the requests that wait for another broker.
+    func shut()
+}
+
+/// The leader is this broker, on any of its shards.
+final class LocalSchemasLeader: SchemasLeader {
+    let term: SchemasTerm
+    let shard: ShardIndex
+    private let host: PartitionHost
+
+    init(_ term: SchemasTerm, on shard: ShardIndex, _ host: PartitionHost) {
+        (self.term, self.shard, self.host) = (term, shard, host)
+    }
+
+    func findStart(then: @escaping (ErrorCode, Int64) -> Void) {
+        ask(failed: { ($0, Int64(-1)) }, then: { then($0.0, $0.1) }) { hosted, reply in
+            reply((hosted.replica.isHighWatermarkCurrent ? .none : .offsetNotAvailable, hosted.log.logStartOffset))
+        }
+    }
+
+    func fetch(_ wanted: FetchPartition, then: @escaping (FetchedSchemas) -> Void) {
+        ask(failed: FetchedSchemas.failed, then: then) { hosted, reply in
+            let options = FetchOptions(version: FetchQuery.versions.upperBound, readsCommitted: false)
+            var reader = hosted.reader(wanted, options, budget: .max, atLeastOneBatch: true)
+            let answer = { (fetched: FetchedPartition) in
+                reply(FetchedSchemas(header: fetched.header) { try fetched.records?.bytes() ?? [] })
+            }
+            if let fetched = reader.read() { answer(fetched) } else { reader.readFromDisk(then: answer) }
+        }
+    }
+
+    func shut() {}
+
+    private func ask<Answer: Sendable>(
+        failed: @escaping @Sendable (ErrorCode) -> Answer, then: @escaping (Answer) -> Void,
+        _ question: @escaping @Sendable (HostedPartition, _ reply: @escaping (Answer) -> Void) -> Void
+    ) {
+        host.ask(
+            shard, term.topicID, 0,
+            { [epoch = term.epoch] served, reply in
+                switch served {
+                case .failure(let refused): reply(failed(refused.error))
+                case .success(let hosted):
+                    if let error = hosted.checkLeaderEpoch(epoch) { return reply(failed(error)) }
+                    // Another broker may lead by now, and have schemas that this one has not heard of.
+                    if hosted.appender.isIsolated { return reply(failed(.notEnoughReplicas)) }
+                    question(hosted, reply)
+                }
+            }, then: then)
+    }
+}
+
+/// The leader is another broker, which is reached by the listener that replicas use.
+final class RemoteSchemasLeader: SchemasLeader {
+    let term: SchemasTerm
+    private let loop: any ClientLoop
+    /// A broker answers one request of a connection at a time, and reads must not wait for writes.
+    private let reading: BrokerConnection
+    private let writing: BrokerConnection
+
+    init(_ term: SchemasTerm, at address: BrokerAddress, from node: NodeID, _ loop: any ClientLoop) {
+        (self.term, self.loop) = (term, loop)
+        let configuration = BrokerConnection.Configuration(clientId: "broker-\(node)-registry")
+        reading = BrokerConnection(endpoint: address, loop: loop, configuration: configuration, seed: 0)
+        writing = BrokerConnection(endpoint: address, loop: loop, configuration: configuration, seed: 1)
+    }
+
+    func shut() {
+        reading.shut()
+        writing.shut()
+    }
+
+    private var deadline: MonotonicTime { loop.now + .seconds(5) }
+
+    func findStart(then: @escaping (ErrorCode, Int64) -> Void) {
+        find(.end) { [self] error, _ in if error == .none { find(.start, then: then) } else { then(error, -1) } }
+    }
+
+    private func find(_ place: OffsetSpec, then: @escaping (ErrorCode, Int64) -> Void) {
+        let partition = TopicPartition(topic: SchemasTerm.topic, partition: 0)
+        reading.ask(place.request(for: partition, in: term.epoch, asReplica: .none), deadline: deadline) { result in
+            let row = try? result.get().topics.first?.partitions.first
+            then(row.map { ErrorCode(rawValue: $0.errorCode) } ?? .networkException, row?.offset ?? -1)
+        }
+    }
+
+    func fetch(_ wanted: FetchPartition, then: @escaping (FetchedSchemas) -> Void) {
+        reading.fetch(PartitionKey(topicID: term.topicID, partition: 0), wanted, deadline: deadline) { header, bytes in
+            then(FetchedSchemas(header: header) { bytes })
+        }
+    }
+
+    /// Has the leader decide on a request. `then` gets nil if the broker does not lead any more.
+    func forward(
+        _ request: RegistryRequest, deadline: MonotonicTime,
+        then: @escaping (Result<RegistryResponse?, RequestError>) -> Void
+    ) {
+        var envelope = EnvelopeRequest()
+        envelope.requestData = request.encoded
+        writing.ask(envelope, deadline: deadline) { result in
+            then(result.map { $0.responseData.flatMap(RegistryResponse.init(encoded:)) })
+        }
+    }
+}

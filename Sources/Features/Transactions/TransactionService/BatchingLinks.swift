@@ -1,0 +1,120 @@
+import BrokerCore
+import Bytes
+import KafkaConnections
+import KafkaProtocol
+import MartletCollections
+import MartletConfiguration
+import Metadata
+import Runtime
+
+/// A request between brokers that is a list of rows, each of which has a row at the same place of the response.
+protocol BatchedRequest: KafkaRequest {
+    associatedtype Row
+    associatedtype Answer
+
+    init(_ rows: [Row])
+    static func answers(in response: Response) -> [Answer]
+}
+
+/// Sends rows of one kind of request to other brokers. Rows that come while the connections to a broker are busy share
+/// the next request.
+final class BatchingLinks<Request: BatchedRequest> {
+    private struct Question {
+        let row: Request.Row
+        let partitionCount: Int
+        let then: (Request.Answer?) -> Void
+    }
+
+    private final class Link {
+        let address: BrokerAddress
+        var connections: [BrokerConnection] = []
+        var queue: Deque<Question> = []
+
+        init(_ address: BrokerAddress) { self.address = address }
+
+        func shut() {
+            for question in exchange(&queue, with: []) { question.then(nil) }
+            for connection in connections { connection.shut() }
+        }
+    }
+
+    /// A broker answers one request of a connection at a time. With several, a slow partition does not stop all others.
+    private static var connectionsPerBroker: Int { 4 }
+    private static var rowsPerRequest: Int { 250 }
+    /// Only a row that is alone in its request has more.
+    private static var partitionsPerRequest: Int { 5_000 }
+
+    private let view: ClusterView
+    private let writer: PartitionWriter
+    private let listeners: InterBrokerListeners
+    private lazy var loop = SocketClientLoop(writer.loop, view.context)
+    private var links: [NodeID: Link] = [:]
+    private var hasEnded = false
+
+    init(_ view: ClusterView, _ writer: PartitionWriter) {
+        (self.view, self.writer) = (view, writer)
+        let configuration = view.context.configuration
+        listeners = InterBrokerListeners(configuration)
+    }
+
+    /// `then` runs once; with nil if the broker has not answered, whether or not it has got the row.
+    func send(_ row: Request.Row, partitionCount: Int, to broker: NodeID, then: @escaping (Request.Answer?) -> Void) {
+        guard let link = links[broker] ?? address(of: broker).map(Link.init) else { return then(nil) }
+        links[broker] = link
+        if link.queue.isEmpty { writer.beforeWrites { [self] in flush(link) } }
+        link.queue.append(Question(row: row, partitionCount: partitionCount, then: then))
+    }
+
+    /// Gives up brokers that have moved or were fenced, without waiting for their responses.
+    func brokersChanged() {
+        for broker in links.keys.sorted() where links[broker]?.address != address(of: broker) {
+            links.removeValue(forKey: broker)?.shut()
+        }
+    }
+
+    func end() {
+        hasEnded = true
+        brokersChanged()
+    }
+
+    private func address(of broker: NodeID) -> BrokerAddress? {
+        guard !hasEnded, let broker = view.image.brokers[broker], !broker.isFenced else { return nil }
+        return listeners.address(of: broker)
+    }
+
+    private func flush(_ link: Link) {
+        while !link.queue.isEmpty, let connection = idleConnection(of: link) {
+            let questions = takeQuestions(of: link)
+            connection.ask(Request(questions.map(\.row)), deadline: loop.now + .seconds(5)) { [self] result in
+                let answers = (try? result.get()).map(Request.answers) ?? []
+                for (place, question) in questions.enumerated() {
+                    question.then(answers.count == questions.count ? answers[place] : nil)
+                }
+                if !link.queue.isEmpty { writer.beforeWrites { [self] in flush(link) } }
+            }
+        }
+    }
+
+    private func takeQuestions(of link: Link) -> [Question] {
+        var (questions, room) = ([Question](), Self.partitionsPerRequest)
+        while let next = link.queue.first,
+            questions.isEmpty || next.partitionCount <= room && questions.count < Self.rowsPerRequest
+        {
+            _ = link.queue.popFirst()
+            questions.append(next)
+            room -= next.partitionCount
+        }
+        return questions
+    }
+
+    private func idleConnection(of link: Link) -> BrokerConnection? {
+        if let idle = link.connections.first(where: { $0.load == 0 }) { return idle }
+        guard link.connections.count < Self.connectionsPerBroker else { return nil }
+        link.connections.append(
+            BrokerConnection(
+                endpoint: link.address, loop: loop,
+                configuration: .init(clientId: "broker-\(view.nodeID)-transactions"),
+                seed: UInt64(link.connections.count)))
+        return link.connections.last
+    }
+}

@@ -1,0 +1,36 @@
+import Authorization
+import BrokerCore
+import Bytes
+import Controller
+import Coordination
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import TransactionCoordinator
+
+/// EndTxn, versions 0 to 5. Version 2 added the error PRODUCER_FENCED; 3 flexible encoding; 4 the error
+/// TRANSACTION_ABORTABLE. Version 5 raises the epoch, and tells the producer of the next transaction (KIP-890).
+///
+/// The response leaves when the outcome is stored. The markers follow.
+enum EndTxnHandler {
+    static func handle(_ context: RequestContext, _ transactions: TransactionManager) throws {
+        let body = try context.decode(EndTxnRequest.self)
+        if let denial = context.denial(.write, .transactionalID(body.transactionalId)) {
+            var response = EndTxnResponse()
+            response.errorCode = denial.code.rawValue
+            return context.answer(response)
+        }
+        let producer = ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch)
+        let version = context.version >= 5 ? TransactionVersion.two : .one
+        let command = TransactionCommand(Name(body.transactionalId), .end(isCommit: body.committed, producer, version))
+        context.answer(via: transactions, command, from: version == .one ? producer : nil, knowsFencedFrom: 2) {
+            reply in
+            var response = EndTxnResponse()
+            response.errorCode = reply.error.rawValue
+            if version == .two {
+                (response.producerId, response.producerEpoch) = (reply.producer.id, reply.producer.epoch)
+            }
+            return response
+        }
+    }
+}

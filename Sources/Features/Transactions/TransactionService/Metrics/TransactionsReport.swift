@@ -1,0 +1,116 @@
+import Bytes
+import Coordination
+import MartletMetrics
+import TransactionCoordinator
+
+/// The transactions whose markers the coordinators of one shard have begun to send.
+struct TransactionCounts: Sendable {
+    var commits = 0
+    var aborts = 0
+    /// A part of `aborts`.
+    var timeouts = 0
+}
+
+/// What one shard knows of transactions.
+struct TransactionsReport: Sendable {
+    /// How many of the oldest transactions, and of the partitions that are held back longest, have series of their own.
+    static let seriesLimit = 20
+    /// Younger ones have none, since most are gone by the next request for metrics. In milliseconds.
+    private static let minimumAge: Int64 = 1_000
+
+    var counts = TransactionCounts()
+    var staleRequests = 0
+    private(set) var ids = 0
+    private(set) var bytes = 0
+    private(set) var open: [TransactionState: Int] = [:]
+    private(set) var oldest: [(id: Name, transaction: Transaction, milliseconds: Int64)] = []
+    private(set) var held: [HeldPartition] = []
+    private(set) var latePartitions = 0
+
+    /// - Parameter now: milliseconds since 1970.
+    mutating func add(_ tables: [TransactionTable], at now: Int64) {
+        for table in tables {
+            ids += table.count
+            bytes += table.byteCount
+            for id in table.open {
+                guard let transaction = table[id] else { continue }
+                open[transaction.state, default: 0] += 1
+                let age = now - transaction.startTime
+                if age >= Self.minimumAge { oldest.append((id, transaction, age)) }
+            }
+        }
+        oldest = Array(oldest.sorted { $0.milliseconds > $1.milliseconds }.prefix(Self.seriesLimit))
+    }
+
+    /// As in Kafka, a transaction is late five minutes after the longest timeout.
+    mutating func add(_ partitions: [HeldPartition], maximumTimeout: Int64) {
+        latePartitions = partitions.count { $0.milliseconds > maximumTimeout + 300_000 }
+        let old = partitions.filter { $0.milliseconds >= Self.minimumAge }
+        held = Array(old.sorted { $0.milliseconds > $1.milliseconds }.prefix(Self.seriesLimit))
+    }
+}
+
+extension Name {
+    /// The first 200 bytes, for log lines and labels.
+    var shortened: String { String(decoding: text.utf8.prefix(200), as: UTF8.self) }
+}
+
+extension [TransactionsReport] {
+    func write(to writer: inout ExpositionWriter) {
+        writer.begin(
+            "kafka_server_replicamanager_partitionswithlatetransactionscount", .gauge,
+            "Partitions with a transaction that is open for five minutes more than transaction.max.timeout.ms.")
+        writer.sample(sum(\.latePartitions))
+        writer.begin("martlet_transactional_ids", .gauge, "Transactional ids that this broker coordinates.")
+        writer.sample(sum(\.ids))
+        writer.begin(
+            "martlet_transaction_state_bytes", .gauge,
+            "What transactional ids count against martlet.transaction.state.max.bytes.")
+        writer.sample(sum(\.bytes))
+        writer.begin("martlet_transactions_open", .gauge, "Transactions that have not all their markers yet, by state.")
+        for state in TransactionState.allCases where state.isOpen {
+            writer.sample(sum { $0.open[state] ?? 0 }, [Dimension("state", state.name)])
+        }
+        writer.begin("martlet_transactions_total", .counter, "Transactions whose outcome was decided.")
+        writer.sample(sum(\.counts.commits), [Dimension("outcome", "commit")])
+        writer.sample(sum(\.counts.aborts), [Dimension("outcome", "abort")])
+        writer.begin(
+            "martlet_transaction_timeouts_total", .counter, "Transactions that were aborted because they timed out.")
+        writer.sample(sum(\.counts.timeouts))
+        writer.begin(
+            "martlet_transaction_stale_requests_total", .counter,
+            "Requests that were refused on a connection that their producer had replaced.")
+        writer.sample(sum(\.staleRequests))
+        writeOldest(to: &writer)
+    }
+
+    private func sum(_ part: (TransactionsReport) -> Int) -> Int { reduce(0) { $0 + part($1) } }
+
+    private func writeOldest(to writer: inout ExpositionWriter) {
+        let limit = TransactionsReport.seriesLimit
+        writer.begin(
+            "martlet_transaction_open_seconds", .gauge, "Age of the oldest open transactions of this coordinator.")
+        for open in flatMap(\.oldest).sorted(by: { $0.milliseconds > $1.milliseconds }).prefix(
+            limit)
+        {
+            let (producer, client) = (open.transaction.producer, open.transaction.client)
+            writer.sample(
+                Double(open.milliseconds) / 1_000,
+                [
+                    Dimension("transactional_id", open.id.shortened), Dimension("producer_id", "\(producer.id)"),
+                    Dimension("client_id", client.id), Dimension("client_host", client.host),
+                ])
+        }
+        writer.begin(
+            "martlet_last_stable_offset_held_seconds", .gauge,
+            "For how long one transaction has held back a partition's last stable offset.")
+        for held in flatMap(\.held).sorted(by: { $0.milliseconds > $1.milliseconds }).prefix(limit) {
+            writer.sample(
+                Double(held.milliseconds) / 1_000,
+                [
+                    Dimension("topic", held.id.topic), Dimension("partition", "\(held.id.partition)"),
+                    Dimension("producer_id", "\(held.producerID)"),
+                ])
+        }
+    }
+}

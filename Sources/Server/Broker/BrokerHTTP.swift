@@ -1,0 +1,62 @@
+import BrokerCore
+import HTTPServer
+import MartletConfiguration
+import MartletMetrics
+import Partitions
+import Runtime
+
+/// Serves the broker's health and metrics over HTTP.
+enum BrokerHTTP {
+    /// Starts the HTTP server on the configured addresses. Returns nil if there are none.
+    static func start(
+        _ configuration: BrokerConfiguration.Observability, _ status: BrokerStatus, _ security: HTTPSecurity,
+        _ limits: HTTPLimits
+    ) throws(StartupError) -> HTTPServer? {
+        guard !configuration.httpListeners.isEmpty else { return nil }
+        do {
+            return try security.serve(
+                routes(status), on: configuration.httpListeners, limits, saying: "metrics and health are served")
+        } catch {
+            throw StartupError(.environment, "\(error)")
+        }
+    }
+
+    static func routes(_ status: BrokerStatus) -> HTTPRoutes {
+        var routes = HTTPRoutes()
+        routes.add(.get, "/health/live") { _, responder in
+            responder.respond(.json("{\"status\":\"\(status.phase.name)\"}\n"))
+        }
+        routes.add(.get, "/health/ready") { _, responder in responder.respond(readiness(status)) }
+        routes.add(.get, "/metrics") { _, responder in
+            guard let metrics = status.metrics else {
+                responder.respond(.text("The broker is starting.\n", status: .serviceUnavailable))
+                return
+            }
+            metrics { responder.respond(response($0)) }
+        }
+        return routes
+    }
+
+    /// Status 200 once the broker serves clients, else 503. The body has the progress of the start, and the problems with
+    /// which the broker goes on.
+    private static func readiness(_ status: BrokerStatus) -> HTTPResponse {
+        let phase = status.phase
+        let logs = status.progress.logs
+        let troubles = status.troubles
+        let name = phase == .running && !troubles.isEmpty ? "degraded" : phase.name
+        let problems = troubles.map { "\"\($0.description)\"" }.joined(separator: ",")
+        let json = """
+            {"status":"\(name)","logs":{"found":\(logs.found),"open":\(logs.open),"failed":\(logs.failed)},\
+            "startMilliseconds":\(status.startDuration.milliseconds),"problems":[\(problems)]}
+
+            """
+        return .json(json, status: phase == .running ? .ok : .serviceUnavailable)
+    }
+
+    private static func response(_ metrics: Result<[UInt8], MetricsUnavailable>) -> HTTPResponse {
+        switch metrics {
+        case .success(let text): HTTPResponse(.ok, contentType: ExpositionWriter.contentType, .bytes(text))
+        case .failure(let error): .text(error.reason + "\n", status: .serviceUnavailable)
+        }
+    }
+}

@@ -1,0 +1,257 @@
+import BrokerCore
+import Bytes
+import ControlPlane
+import DiskScheduler
+import Files
+import HTTPServer
+import LogStorage
+import MartletConfiguration
+import MartletLogging
+import Metadata
+import Partitions
+import Runtime
+
+/// Brings a broker up, in this order: directories, control plane with the metadata, shards with the logs, listeners.
+/// All threads are started first. They take these steps by sending each other messages; none of them blocks.
+struct BrokerStartup {
+    private let configuration: BrokerConfiguration
+    private let fileSystem: any FileSystem
+    private let build: BuildInfo
+    /// Where the metadata of the cluster is; nil for a broker that is alone.
+    private let cluster: ClusterSettings?
+    private let makeEtcdClient: EtcdClientMaker?
+    private let interruption: StartInterruption
+    private let failed: @Sendable (StartupError) -> Void
+    private let https: HTTPSecurity
+    private let descriptorLimit = ProcessSetup.raiseDescriptorLimit()
+    private var descriptors: DescriptorShares { DescriptorShares(limit: descriptorLimit, configuration) }
+    private let log = Logger(label: "broker")
+
+    /// - Parameters:
+    ///   - etcd: makes the client for a cluster's etcd; nil for one that uses etcd's HTTP gateway.
+    ///   - interruption: is told what the start does.
+    ///   - failed: is called if the broker cannot go on after it has started.
+    init(
+        _ configuration: BrokerConfiguration, fileSystem: any FileSystem, build: BuildInfo, etcd: EtcdClientMaker?,
+        interruption: StartInterruption, failed: @escaping @Sendable (StartupError) -> Void
+    ) throws(StartupError) {
+        self.interruption = interruption
+        makeEtcdClient = etcd
+        self.failed = failed
+        self.configuration = configuration
+        self.fileSystem = fileSystem
+        self.build = build
+        https = try HTTPSecurity(configuration)
+        if let store = configuration.metadataStore {
+            cluster = try ClusterSettings(store, makeClient: etcd, fileSystem)
+        } else {
+            cluster = nil
+        }
+    }
+
+    /// Starts the threads, which then bring the broker up.
+    ///
+    /// - Parameter then: as for `StartedBroker.begin`.
+    func run(then: @escaping @Sendable (StartedBroker.Outcome) -> Void) throws(StartupError) -> StartedBroker {
+        ProcessSetup.ignoreBrokenPipes()
+        for warning in configuration.warnings { log.warning("configuration: \(warning)") }
+        let directories = try OpenedDirectories.open(configuration, fileSystem)
+        var threads = StartedThreads()
+        do {
+            return try start(directories, &threads, then)
+        } catch let error as StartupError {
+            threads.stop()
+            directories.release()
+            throw error
+        } catch {
+            threads.stop()
+            directories.release()
+            throw StartupError(.environment, "\(error)")
+        }
+    }
+
+    private func start(
+        _ directories: OpenedDirectories, _ threads: inout StartedThreads,
+        _ then: @escaping @Sendable (StartedBroker.Outcome) -> Void
+    ) throws -> StartedBroker {
+        let status = BrokerStatus(failed: failed)
+        threads.http = try BrokerHTTP.start(configuration.observability, status, https, descriptors.http)
+        // An audit that cannot be written is better noticed now.
+        if let path = configuration.settings.auditFile { _ = try fileSystem.open(path, .readWriteCreate) }
+        if let topic = configuration.settings.auditTopic,
+            TopicName.problem(with: topic) != nil || configuration.topics.internalTopics[topic] != nil
+        {
+            throw StartupError(.configuration, "martlet.audit.topic: '\(topic)' is not valid, or is an internal topic")
+        }
+        let context = try makeContext(directories, status, &threads)
+        if cluster != nil, let problem = context.interBroker.problem { throw problem }
+        for service in brokerServices { threads.services.append(try service.start(context, https, descriptors.http)) }
+        for (index, directory) in directories.all.enumerated() {
+            threads.directoryManagers.append(
+                try LogDirectoryManager(DirectoryIndex(index), of: directory, fileSystem, pool: context.pool))
+        }
+        let control = try startControlPlane(context, &threads, then)
+        let shards = try startShards(context, &threads)
+        introduce(shards, control)
+        control.post(
+            .publishStart {
+                BrokerStartup.tellRecovery(context)
+                guard interruption.enter(.joining) else { return }
+                shards[0].post(
+                    .call { shard in
+                        shard.startServices()
+                        do throws(StartupError) { try https.keepRenewed(shard.view, shard.loop) } catch {
+                            return then(.failure(error))
+                        }
+                        shard.openListeners { outcome in
+                            if case .success(let endpoints) = outcome { BrokerStartup.serves(context, endpoints) }
+                            then(outcome)
+                        }
+                    })
+            })
+        return StartedBroker(
+            context: context, threads: threads, shards: shards, control: control, directories: directories)
+    }
+
+    private func makeContext(
+        _ directories: OpenedDirectories, _ status: BrokerStatus, _ threads: inout StartedThreads
+    ) throws -> BrokerContext {
+        let pool = try BlockingPool(name: "pool")
+        threads.pool = pool
+        let compactors = try BlockingPool(
+            name: "compactor", threads: max(min(configuration.compaction.threads, directories.all.count), 1))
+        for (index, directory) in directories.all.enumerated() {
+            threads.sync.append(try SyncThread(directory: index, on: fileSystem.volume(of: directory.path)))
+        }
+        let limits = shareDescriptors()
+        let shardCount = configuration.shardCount ?? max(1, ProcessSetup.processorCount - 1)
+        var random = ProcessRandomNumberGenerator()
+        return BrokerContext(
+            configuration: configuration, build: build, cluster: cluster, makeEtcdClient: makeEtcdClient,
+            status: status,
+            connectionLimit: limits.connections,
+            partitions: PartitionEnvironment(
+                nodeID: NodeID(configuration.nodeId), incarnationID: UUID.random(using: &random),
+                shardCount: shardCount, fileSystem: fileSystem,
+                pool: pool, compactors: compactors, directories: directories.all, syncThreads: threads.sync,
+                openFileLimit: limits.logs, progress: status.progress),
+            resolvers: try BlockingPool(name: "resolver", threads: 2),
+            searches: try BlockingPool(name: "search", threads: 1),
+            logins: try BlockingPool(name: "login", threads: 1 + ProcessSetup.processorCount / 8, queueCapacity: 512),
+            batchWorkers: try BlockingPool(name: "batches", threads: BatchWorkers.threadsPerShard * shardCount))
+    }
+
+    /// Marks the broker as running, and logs its start.
+    private static func serves(_ context: BrokerContext, _ endpoints: [BoundListener]) {
+        let status = context.status
+        status.enter(.running)
+        Logger(label: "broker").info(
+            "started",
+            metadata: [
+                "node": .init(context.nodeID.rawValue), "cluster": "\(context.identity.id)",
+                "shards": .init(context.shardCount),
+                "listeners": "\(endpoints.map(\.description).joined(separator: ","))",
+                "data": "\(context.directories.map(\.path).joined(separator: ","))",
+                "clean": .bool(context.startsClean), "logs": .init(status.progress.logs.open),
+                "seconds": .seconds(status.startDuration),
+            ])
+    }
+
+    private func shareDescriptors() -> DescriptorShares {
+        let (limit, shares) = (descriptorLimit, descriptors)
+        let wanted = configuration.network.maximumConnections
+        if shares.connections < wanted {
+            let isWanted = configuration.settings.origin(of: "max.connections") != .defaultValue
+            log.log(
+                level: isWanted ? .warning : .debug,
+                "fewer connections than max.connections are possible: raise the limit of open files",
+                metadata: [
+                    "connections": .init(shares.connections), "max.connections": .init(wanted), "nofile": .init(limit),
+                ])
+        }
+        return shares
+    }
+
+    /// Starts the control plane. It handles messages once the metadata is read and every log directory manager knows the
+    /// partitions in its directory.
+    private func startControlPlane(
+        _ context: BrokerContext, _ threads: inout StartedThreads,
+        _ then: @escaping @Sendable (StartedBroker.Outcome) -> Void
+    ) throws -> Mailbox<ControlMessage> {
+        let (directoryManagers, interruption) = (threads.directoryManagers, interruption)
+        let (handle, mailbox) = try EventLoop.start(name: "control", receiving: ControlMessage.self) { loop, inbox in
+            ControlThread.start(on: loop, context) { started in
+                switch started {
+                case .failure(let error): then(.failure(error))
+                case .success(let plane):
+                    guard interruption.enter(.openingLogs) else { return }
+                    let (image, control) = (plane.image, inbox.mailbox)
+                    context.status.enter(.recovering)
+                    let node = context.nodeID
+                    loop.run(
+                        patientlyOn: context.pool, job: { context.partitions.putStraysAside(image, of: node) }
+                    ) { holders in
+                        for (directoryManager, holders) in zip(directoryManagers, holders) {
+                            directoryManager.hold(holders)
+                        }
+                        context.status.metrics = { reply in control.post(.metrics(reply: reply)) }
+                        inbox.open { plane.receive($0) }
+                    }
+                }
+            }
+        }
+        threads.control = handle
+        return mailbox
+    }
+
+    private func startShards(
+        _ context: BrokerContext, _ threads: inout StartedThreads
+    ) throws -> [Mailbox<ShardMessage>] {
+        var mailboxes: [Mailbox<ShardMessage>] = []
+        var options = EventLoopOptions()
+        options.memory = MemoryBudget(limit: configuration.network.connectionMemoryBytes)
+        let (directoryManagers, services) = (threads.directoryManagers, threads.services)
+        for index in 0..<context.shardCount {
+            let (handle, mailbox) = try EventLoop.start(
+                name: "shard-\(index)", options: options, receiving: ShardMessage.self
+            ) { loop, inbox in
+                let shard = BrokerShard(
+                    index: ShardIndex(index), loop: loop, context: context, directoryManagers: directoryManagers,
+                    services: services)
+                shard.open(inbox)
+            }
+            threads.shards.append(handle)
+            mailboxes.append(mailbox)
+        }
+        return mailboxes
+    }
+
+    /// Gives every thread the mailboxes of the others, before any other message.
+    private func introduce(_ shards: [Mailbox<ShardMessage>], _ control: Mailbox<ControlMessage>) {
+        for mailbox in shards {
+            mailbox.post(.call { shard in shard.meet(peers: shards, control: control) })
+        }
+        control.post(.meet(shards.map { shard in { shard.post(.metadata($0)) } }))
+        control.post(.measure(shards))
+        let contacts = shards.map { shard in
+            ShardContacts(
+                followers: { reply in shard.post(.call { reply($0.fetches.followers) }) },
+                tell: { reached in shard.post(.call { $0.partitions.roles.takeReached(reached) }) },
+                doubt: { brokers in shard.post(.call { $0.environment.lostBrokers.doubt(brokers) }) },
+                admit: { admits in shard.post(.call { $0.connections.admit(admits) }) })
+        }
+        control.post(.watch(contacts))
+    }
+
+    /// Logs how much of the logs was checked after a stop that was not clean.
+    private static func tellRecovery(_ context: BrokerContext) {
+        guard !context.startsClean else { return }
+        Logger(label: "broker").info(
+            "recovered after a stop that was not clean",
+            metadata: [
+                "logs": .init(context.status.progress.logs.open),
+                "checked-bytes": .init(context.status.progress.checkedBytes),
+                "seconds": .seconds(context.status.startDuration),
+            ])
+    }
+}

@@ -1,0 +1,75 @@
+import BrokerCore
+import Bytes
+import Files
+import LogStorage
+import MartletConfiguration
+import MartletLogging
+import Partitions
+import Runtime
+
+/// The log directories of a broker, locked by this process.
+struct OpenedDirectories: Sendable {
+    let all: [BrokerDirectory]
+
+    static func open(
+        _ configuration: BrokerConfiguration, _ fileSystem: any FileSystem
+    ) throws(StartupError) -> OpenedDirectories {
+        var opened: [BrokerDirectory] = []
+        var generator = ProcessRandomNumberGenerator()
+        let paths = configuration.logDirectories
+        do {
+            // Formatted directories are opened first: they have the cluster's ID, which the others are opened with.
+            let formatted = try paths.filter { path throws(FileError) in
+                try fileSystem.status("\(path)/\(LogDirectory.metaProperties)") != nil
+            }
+            var clusterID: String?
+            for path in formatted + paths.filter({ !formatted.contains($0) }) {
+                let directory = try LogDirectory.open(
+                    path, fileSystem, clusterID: clusterID, nodeID: configuration.nodeId,
+                    newID: UUID.random(using: &generator))
+                clusterID = directory.clusterID
+                do {
+                    opened.append(try BrokerDirectory(directory, fileSystem))
+                } catch {
+                    directory.release()
+                    throw error
+                }
+            }
+        } catch {
+            for directory in opened { directory.directory.release() }
+            throw StartupError(.environment, "\(error)\(advice(on: error))")
+        }
+        guard !opened.isEmpty else { throw StartupError(.configuration, "log.dirs names no directory") }
+        return OpenedDirectories(all: paths.compactMap { path in opened.first { $0.path == path } })
+    }
+
+    private static func advice(on error: any Error) -> String {
+        if case .otherNode(_, let found, _)? = error as? LogDirectoryError {
+            return ": set node.id=\(found), or choose another directory"
+        }
+        var failure = error as? FileError
+        if case .file(let inner)? = error as? LogDirectoryError { failure = inner }
+        return failure?.isForbidden == true ? " (not writable by this user; choose another with --data)" : ""
+    }
+
+    /// Releases the locks of the directories after a failed start.
+    func release() {
+        for directory in all { directory.directory.release() }
+    }
+
+    /// Records a clean stop in the directories if `isClean` is true, and releases their locks.
+    func close(isClean: Bool) {
+        for directory in all {
+            if isClean {
+                do throws(FileError) {
+                    try directory.directory.markCleanShutdown(brokerEpoch: -1)
+                } catch {
+                    Logger(label: "log").warning(
+                        "the clean stop could not be recorded: the next start will check the logs",
+                        metadata: ["directory": "\(directory.path)", "error": "\(error)"])
+                }
+            }
+            directory.directory.release()
+        }
+    }
+}

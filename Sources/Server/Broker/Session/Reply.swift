@@ -1,8 +1,0 @@
-import KafkaProtocol
-
-/// The parts of a request that its response needs. Unlike the request, it may be kept beyond the end of the tick.
-struct Reply: Sendable {
-    let key: ApiKey
-    let version: Int16
-    let correlationID: Int32
-}

@@ -1,0 +1,147 @@
+import BrokerCore
+import DiskScheduler
+import EtcdStore
+import Files
+import HTTPServer
+import MartletConfiguration
+import MartletLogging
+import Partitions
+import RegistryService
+import Replication
+import Runtime
+import SchemaRegistry
+
+/// The threads of a broker and what they share. The threads start and stop the broker by sending each other messages,
+/// and call back when that is done; none of them blocks. `BrokerServer` blocks its caller until the callback; a
+/// simulation steps the threads until then.
+package struct StartedBroker: Sendable {
+    /// The open listeners, or why the start failed.
+    package typealias Outcome = Result<[BoundListener], StartupError>
+
+    let context: BrokerContext
+    let threads: StartedThreads
+    let shards: [Mailbox<ShardMessage>]
+    let control: Mailbox<ControlMessage>
+    let directories: OpenedDirectories
+
+    /// Starts a broker.
+    ///
+    /// - Parameters:
+    ///   - etcd: makes the client for the etcd of a cluster; nil for one that uses etcd's HTTP gateway.
+    ///   - interruption: is told what the start does.
+    ///   - failed: is called if the broker cannot go on after it has started. The caller has to stop it.
+    ///   - then: is called once, on one of the broker's threads, perhaps before this returns. After a failure the caller
+    ///     has to call `abandon`.
+    /// - Throws: if a thread could not be started. Everything is released in that case, and a call of `then` is to be
+    ///   ignored.
+    package static func begin(
+        _ configuration: BrokerConfiguration, fileSystem: any FileSystem, build: BuildInfo = .unknown,
+        etcd: (@Sendable (_ loop: EventLoop) throws -> any EtcdClient)? = nil,
+        interruption: StartInterruption = StartInterruption(),
+        failed: @escaping @Sendable (StartupError) -> Void = { _ in },
+        then: @escaping @Sendable (Outcome) -> Void
+    ) throws(StartupError) -> StartedBroker {
+        try BrokerStartup(
+            configuration, fileSystem: fileSystem, build: build, etcd: etcd, interruption: interruption, failed: failed
+        ).run(then: then)
+    }
+
+    /// Has the registry answer a request without a check of rights. For the simulation, which has no HTTP.
+    package func serveRegistry(_ operation: RegistryOperation, then: @escaping @Sendable (RegistryResponse) -> Void) {
+        shards[0].post(
+            .call { $0.context.service(SchemaManager.self).registry.serve(operation, changed: { _, _ in }, then: then) }
+        )
+    }
+
+    /// Shows each open replica to `observer` at the end of every tick of its shard, before anything of that tick is sent. For the
+    /// simulation, which checks what no client can see.
+    package func observeReplicas(_ observer: @escaping @Sendable (Partition) -> Void) {
+        for shard in shards {
+            shard.post(
+                .call { [observer] shard in
+                    let topics = shard.partitions.topics
+                    shard.loop.onEndOfTick { topics.forEachHosted { observer($0.replica) } }
+                })
+        }
+    }
+
+    /// Whether a failed start had opened the logs, so that `end` and `close` can stop the broker as after any other start.
+    var hasOpenLogs: Bool { context.status.phase != .starting }
+
+    /// Ends the threads and releases the directories, without making anything durable: after a failed start, or in place of a
+    /// crash. Blocks until the threads have ended.
+    package func abandon() {
+        threads.stop()
+        directories.release()
+    }
+
+    /// Takes no more requests, answers those already taken, and makes every log durable. The threads keep running until
+    /// `close`.
+    ///
+    /// - Parameters:
+    ///   - timeout: how long connections may take to finish.
+    ///   - then: is told whether everything is durable, on one of the broker's threads.
+    package func end(within timeout: Interval, then: @escaping @Sendable (_ isClean: Bool) -> Void) {
+        Logger(label: "broker").info("stopping")
+        context.status.enter(.stopping)
+        // In a cluster clients still get answers, and learn from them which broker leads now.
+        control.post(
+            .beginLeaving {
+                endConnections(within: timeout) { control.post(.leave { closeLogs(then) }) }
+            })
+    }
+
+    /// - Parameter then: runs when the last connection has ended. Until then no log is closed, as a connection of one shard
+    ///   appends to the logs of all.
+    private func endConnections(within timeout: Interval, then: @escaping @Sendable () -> Void) {
+        let ended = JointOutcome(of: shards.count) { _ in
+            shards[0].post(.call { $0.environment.access.audit.close(then: then) })
+        }
+        for shard in shards { shard.post(.call { $0.endConnections(within: timeout) { ended.put(true) } }) }
+    }
+
+    private func closeLogs(_ then: @escaping @Sendable (_ isClean: Bool) -> Void) {
+        let logsClosed = JointOutcome(of: shards.count) { [self] areLogsDurable in
+            closeDirectoryManagers { [control] in control.post(.close { isStored in then(isStored && areLogsDurable) })
+            }
+        }
+        for shard in shards { shard.post(.call { $0.partitions.close { logsClosed.put($0) } }) }
+    }
+
+    /// Has each log directory manager write its checkpoint files for the last time; they say where the logs end.
+    private func closeDirectoryManagers(_ then: @escaping @Sendable () -> Void) {
+        let closed = JointOutcome(of: threads.directoryManagers.count) { _ in then() }
+        for directoryManager in threads.directoryManagers { directoryManager.close { closed.put(true) } }
+    }
+
+    /// Ends the threads after `end`, records a clean stop in the directories if `isClean` is true, and releases their
+    /// locks. Blocks until the threads have ended.
+    package func close(isClean: Bool) {
+        threads.stop()
+        directories.close(isClean: isClean)
+        Logger(label: "broker").info("stopped", metadata: ["clean": .bool(isClean)])
+    }
+}
+
+/// The threads of a broker, to be stopped in the reverse order of their start.
+struct StartedThreads: Sendable {
+    var pool: BlockingPool?
+    var sync: [SyncThread] = []
+    var directoryManagers: [LogDirectoryManager] = []
+    var control: EventLoopHandle?
+    var shards: [EventLoopHandle] = []
+    var http: HTTPServer?
+    var services: [StartedService] = []
+
+    func stop() {
+        http?.stop()
+        for service in services { service.http?.stop() }
+        for shard in shards { shard.stop() }
+        for shard in shards { shard.join() }
+        control?.stop()
+        control?.join()
+        for directoryManager in directoryManagers { directoryManager.stop() }
+        for thread in sync { thread.stop() }
+        pool?.shutDown()
+    }
+}

@@ -1,0 +1,141 @@
+import Authorization
+import Bytes
+import MartletLogging
+import Metadata
+
+extension String {
+    /// The beginning of a name that a client has chosen. Each name of a topic fits.
+    package var clippedForAudit: String { String(decoding: utf8.prefix(255), as: UTF8.self) }
+}
+
+/// Who has done something, and from where.
+package struct AuditedClient: Hashable, Sendable {
+    let principal: Principal
+    let host: String
+    let listener: String
+
+    package init(principal: Principal, host: String, listener: String) {
+        self.principal = principal
+        self.host = host
+        self.listener = listener
+    }
+}
+
+/// Something that a request wanted, and that the rules do not allow.
+package struct Refusal: Hashable, Sendable {
+    let request: String
+    let operation: AclOperation
+    var resource: Resource
+    let ruling: Ruling
+
+    package init(request: String, operation: AclOperation, resource: Resource, ruling: Ruling) {
+        self.request = request
+        self.operation = operation
+        self.resource = resource
+        self.ruling = ruling
+    }
+}
+
+package enum AuditEvent: Hashable, Sendable {
+    case loggedIn(mechanism: String)
+    case loginFailed(mechanism: String, reason: String)
+    case refused(Refusal, isEnforced: Bool)
+    case changed(String, request: String, [Ruling], isConfirmed: Bool)
+    /// Stands for failed logins, or for refusals of one kind of request, beyond the lines that a second may have.
+    case flood(request: String)
+
+    var name: String {
+        switch self {
+        case .loggedIn: "login"
+        case .loginFailed: "login failed"
+        case .refused(_, let isEnforced): isEnforced ? "refused" : "would refuse"
+        case .changed(_, _, _, let isConfirmed): isConfirmed ? "changed" : "change not confirmed"
+        case .flood: "further refusals"
+        }
+    }
+
+    fileprivate var fields: [(key: String, text: String)] {
+        switch self {
+        case .loggedIn(let mechanism): [("mechanism", mechanism)]
+        case .loginFailed(let mechanism, let reason): [("mechanism", mechanism), ("reason", reason)]
+        case .refused(let refusal, _):
+            [
+                ("request", refusal.request), ("operation", refusal.operation.name),
+                ("resource", "\(refusal.resource)"),
+                ("rule", "\(refusal.ruling)"),
+            ]
+        case .changed(let change, let request, let rulings, _):
+            [("request", request), ("change", change), ("rule", rulings.map(\.description).joined(separator: "; "))]
+        case .flood(let request): [("request", request)]
+        }
+    }
+}
+
+/// One line of the audit.
+struct AuditLine: Sendable {
+    let event: AuditEvent
+    /// nil for a flood from too many addresses.
+    let client: AuditedClient?
+    /// Of the first of the equal events, in milliseconds since 1970.
+    var time: Int64
+    var count = 1
+
+    func metadata(on broker: NodeID) -> LogMetadata {
+        let who = client.map { [("principal", "\($0.principal)"), ("host", $0.host), ("listener", $0.listener)] } ?? []
+        let texts = (who + event.fields).map { key, text in
+            (key, LogValue.string(String(decoding: text.utf8.prefix(key == "change" ? 65_536 : 1_024), as: UTF8.self)))
+        }
+        return LogMetadata(texts + [("broker", LogValue(broker.rawValue)), ("count", LogValue(count))])
+    }
+
+    func json(on broker: NodeID) -> [UInt8] {
+        LogFormat.json.line(
+            timeMs: time, level: .info, label: "audit", message: event.name, metadata: metadata(on: broker))
+    }
+}
+
+/// Makes one line of equal events. Logins always get their line. Of refusals, each client has a share for each kind of
+/// request, so that a flood of one kind hides no other.
+struct AuditTally: Sendable {
+    private struct Key: Hashable {
+        let event: AuditEvent
+        let client: AuditedClient?
+
+        /// The line that counts this one when its share is used up; nil if there is no limit.
+        var flood: Key? {
+            switch (event, client) {
+            case (.refused(let refusal, _), _): Key(event: .flood(request: refusal.request), client: client)
+            case (.loginFailed, let client?):
+                Key(
+                    event: .flood(request: "login"),
+                    client: .init(principal: .everybody, host: client.host, listener: client.listener))
+            default: nil
+            }
+        }
+    }
+
+    private static let share = 100
+    private static let maximumLines = 5_000
+
+    private(set) var lines: [AuditLine] = []
+    private var places: [Key: Int] = [:]
+    private var usedShares: [Key: Int] = [:]
+
+    mutating func add(_ line: AuditLine) {
+        var key = Key(event: line.event, client: line.client)
+        if places[key] == nil, let flood = key.flood {
+            if lines.count >= AuditTally.maximumLines {
+                key = Key(event: flood.event, client: nil)
+            } else {
+                usedShares[flood, default: 0] += 1
+                if usedShares[flood, default: 0] > AuditTally.share { key = flood }
+            }
+        }
+        guard let place = places[key] else {
+            places[key] = lines.count
+            return lines.append(AuditLine(event: key.event, client: key.client, time: line.time, count: line.count))
+        }
+        lines[place].count += line.count
+        lines[place].time = min(lines[place].time, line.time)
+    }
+}

@@ -1,0 +1,18 @@
+import Metadata
+
+/// Who has proved to be at the other end of a connection, and how.
+package final class Login: Sendable {
+    package let principal: Principal
+    /// The principals `Group:NAME` that an OAuth token gives beside the user.
+    package let groups: [Principal]
+    /// The SASL mechanism, or "SSL" for a certificate; nil if nothing was proved.
+    package let mechanism: String?
+    package let isByDelegationToken: Bool
+
+    package static let anonymous = Login(.anonymous, mechanism: nil)
+
+    init(_ principal: Principal, groups: [Principal] = [], mechanism: String?, isByDelegationToken: Bool = false) {
+        (self.principal, self.groups) = (principal, groups)
+        (self.mechanism, self.isByDelegationToken) = (mechanism, isByDelegationToken)
+    }
+}

@@ -1,0 +1,46 @@
+import MartletConfiguration
+import Partitions
+import Records
+import Runtime
+
+/// Validates the records of one shard's clients against schemas. Used only for topics that ask for it.
+package protocol RecordValidator: AnyObject {
+    /// - Parameter arrival: when the request was first received.
+    func snapshot(arrival: MonotonicTime) -> any ValidationSnapshot
+
+    /// Whether some of what an earlier snapshot lacked is still missing.
+    func lacks(_ needs: any ValidationNeeds, arrival: MonotonicTime) -> Bool
+
+    /// Starts to load what a snapshot lacked.
+    func load(_ needs: any ValidationNeeds)
+
+    /// Runs `then` when an undecided request is to be judged again, at the latest after `BatchChecker.registryTimeout`.
+    func whenLoaded(_ then: @escaping () -> Void)
+
+    /// Called for each refusal that is sent.
+    func noteRefusal(_ details: ProduceErrorDetails, topic: TopicEntry, client: String)
+}
+
+/// What a validator knew of the schemas at one moment. Any thread may validate batches by it.
+package protocol ValidationSnapshot: AnyObject, Sendable {
+    /// - Parameters:
+    ///   - field: the records of one partition, unchecked. What is no batch passes here, and is refused by the append.
+    ///   - onlyIfCheap: whether to stop at what would take more than some milliseconds.
+    ///   - mayGoOn: is called between records, and stops the work by returning false.
+    /// - Returns: nil if the work was stopped.
+    func judge(
+        _ field: UnsafeRawBufferPointer, by rules: ValidationRules, onlyIfCheap: Bool, _ scratch: CodecScratch,
+        while mayGoOn: () -> Bool
+    ) -> BatchCheck.Outcome?
+}
+
+/// What a validator has to load before a batch can be judged. Only the validator looks into it.
+package protocol ValidationNeeds: AnyObject, Sendable {}
+
+/// The settings for the batches of one topic.
+package struct ValidationRules: Sendable {
+    package let topic: String
+    package let validation: SchemaValidation
+    package let maximumBatchBytes: Int
+    package let maximumDecompressedBytes: Int
+}

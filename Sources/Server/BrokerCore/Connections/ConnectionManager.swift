@@ -1,0 +1,214 @@
+import Bytes
+import KafkaProtocol
+import MartletConfiguration
+import MartletLogging
+import Partitions
+import Quotas
+import Replication
+import Runtime
+import TLS
+
+/// The connections of one shard, from their acceptance to the end of their sessions. The first shard accepts the
+/// connections of all shards, and counts them.
+package final class ConnectionManager {
+    /// How many refused connections may wait to be closed. Any further one is closed at once.
+    private static let maximumDelayed = 1_000
+
+    private let view: ClusterView
+    private let environment: SessionEnvironment
+    private let server: RequestDispatcher
+    let logins: LoginManager
+    private let handshakes = HandshakeManager()
+    private let peers: Peers<ConnectionManager>
+    private(set) var sessions = SessionTable()
+    /// Limits the broker's connections. Used only on the first shard.
+    private var limits: ConnectionLimits
+    /// Clients that asked for something that is not served. Used only on the first shard, because a client that
+    /// connects again gets to another shard.
+    private var unsupportedClients = UnsupportedClientLogger(Logger(label: "broker"))
+    /// How many connections the broker has accepted. Used only on the first shard.
+    private var accepted: UInt64 = 0
+    /// The number of refused connections that wait to be closed. Used only on the first shard.
+    private var delayedConnections = 0
+    private var admits = true
+
+    /// - Parameter server: gets the requests of all connections.
+    init(
+        _ view: ClusterView, _ environment: SessionEnvironment, _ server: RequestDispatcher,
+        _ peers: Peers<ConnectionManager>
+    ) {
+        self.view = view
+        self.environment = environment
+        self.server = server
+        self.peers = peers
+        logins = LoginManager(environment.loop, view, peers.map { $0.logins })
+        let configuration = view.context.configuration
+        limits = ConnectionLimits(
+            configuration.network, maximum: view.context.connectionLimit,
+            window: QuotaWindow(configuration.quotas.clients))
+        environment.closed = { [unowned self] in closed($0) }
+        environment.warn = { client in
+            peers.tell(0) { $0.unsupportedClients.warn(of: client, at: $0.environment.loop.nowMs) }
+        }
+        environment.loop.repeat(every: .milliseconds(200)) { [unowned self] in
+            unsupportedClients.settle(at: environment.loop.nowMs)
+        }
+    }
+
+    /// Applies changed settings and quotas to new connections.
+    func reconfigure() {
+        limits.network = view.configuration.current.network
+        limits.quotas = environment.quotas.table
+    }
+
+    /// Gives every shard the keys and certificates of a listener. Called on the first shard.
+    package func renew(_ listener: String, _ tls: ListenerTLS) {
+        handshakes.renew(listener, tls, sessions: sessions.all)
+        peers.tellOthers { $0.handshakes.renew(listener, tls, sessions: $0.sessions.all) }
+    }
+
+    // MARK: Accepting
+
+    /// With false, closes all connections, and from then on each new one.
+    package func admit(_ admits: Bool) {
+        self.admits = admits
+        if !admits { for session in sessions.all { session.connection.close(afterFlush: false) } }
+    }
+
+    /// Opens a listener on an address. Connections are accepted after `EventLoop.startAccepting`, and are given to the
+    /// shards in turn.
+    package func listen(on address: SocketAddress, _ listener: ListenerInfo) throws(SystemError) -> Runtime.Listener {
+        let backlog = Int32(clamping: view.context.configuration.network.listenBacklog)
+        if view.context.shardCount == 1 {
+            return try environment.loop.listen(
+                on: address, options: options(for: listener), backlog: backlog, isAccepting: false
+            ) { [unowned self] in acceptHere($0, listener) }
+        }
+        return try environment.loop.listen(on: address, backlog: backlog, isAccepting: false) {
+            [unowned self] in handOver($0, listener)
+        }
+    }
+
+    /// Counts a new connection from that address, or returns the limit that refuses it.
+    private func refuse(_ peer: SocketAddress) -> ConnectionLimits.Refusal? {
+        guard let refusal = limits.opened(peer, now: environment.loop.now) else { return nil }
+        environment.log.debug("connection refused", metadata: ["peer": "\(peer)", "limit": "\(refusal.limit)"])
+        return refusal
+    }
+
+    /// Runs `close` when the delay of a refused connection is over.
+    private func delay(_ refusal: ConnectionLimits.Refusal, _ close: @escaping () -> Void) {
+        guard case .quota(let delay) = refusal, delayedConnections < ConnectionManager.maximumDelayed else {
+            return close()
+        }
+        delayedConnections += 1
+        environment.loop.schedule(after: delay) { [weak self] in
+            self?.delayedConnections -= 1
+            close()
+        }
+    }
+
+    /// Accepts a connection in a broker with one shard, unless a limit refuses it.
+    private func acceptHere(_ connection: Connection, _ listener: ListenerInfo) -> (any ConnectionHandler)? {
+        guard admits else { return nil }
+        guard let refusal = refuse(connection.peer) else {
+            accepted += 1
+            return accept(connection, listener, ordinal: accepted)
+        }
+        guard case .quota(let pause) = refusal else { return nil }
+        // It gets no handshake.
+        if listener.securityProtocol.usesTLS { connection.pauseReading(until: environment.loop.now + pause) }
+        let handler = RefusedConnection()
+        handler.connection = connection
+        delay(refusal) { [weak handler] in handler?.close() }
+        return handler
+    }
+
+    /// Gives a connection to the next shard in turn, unless a limit refuses it.
+    private func handOver(_ handoff: ConnectionHandoff, _ listener: ListenerInfo) {
+        // Releasing the last reference to a handoff closes its connection.
+        if let refusal = refuse(handoff.peer) { return delay(refusal) { withExtendedLifetime(handoff) {} } }
+        accepted += 1
+        let shard = ShardIndex(Int(accepted % UInt64(view.context.shardCount)))
+        peers.tell(shard) { [accepted] in $0.adopt(handoff, listener, ordinal: accepted) }
+    }
+
+    private func adopt(_ handoff: ConnectionHandoff, _ listener: ListenerInfo, ordinal: UInt64) {
+        guard admits else { return connectionEnded(handoff.peer) }
+        do {
+            try environment.loop.adopt(handoff, options: options(for: listener)) {
+                accept($0, listener, ordinal: ordinal)
+            }
+        } catch {
+            connectionEnded(handoff.peer)
+            environment.log.warning(
+                "an accepted connection could not be served",
+                metadata: ["peer": "\(handoff.peer)", "error": "\(error)"])
+        }
+    }
+
+    private func accept(_ connection: Connection, _ listener: ListenerInfo, ordinal: UInt64) -> any ConnectionHandler {
+        environment.log.debug(
+            "connection opened", metadata: ["peer": "\(connection.peer)", "listener": "\(listener.name)"])
+        let gate = logins.settings.listeners[listener.name].map { SaslAuthenticator($0, server, logins) }
+        let session = sessions.open { number in
+            ClientSession(
+                environment, gate ?? server, connection: connection,
+                SessionIdentity(
+                    number: number, ordinal: ordinal, listener: listener,
+                    access: Access(environment.access, peer: connection.peer, listener: listener.name),
+                    isRestricted: environment.access.authorizer != nil))
+        }
+        handshakes.opened(session)
+        return gate.map { SaslConnection($0, session) } ?? session
+    }
+
+    private func closed(_ session: ClientSession) {
+        handshakes.closed(session)
+        sessions.remove(session.identity.number)
+        environment.log.debug(
+            "connection closed",
+            metadata: ["peer": "\(session.connection.peer)", "listener": "\(session.identity.listener.name)"])
+        connectionEnded(session.connection.peer)
+    }
+
+    /// Tells the first shard, which counts the connections, that one has ended.
+    private func connectionEnded(_ peer: SocketAddress) {
+        if peers.index == 0 {
+            limits.closed(peer)
+        } else {
+            peers.tell(0) { $0.limits.closed(peer) }
+        }
+    }
+
+    /// The limits that the configuration sets for each connection.
+    private func options(for listener: ListenerInfo) -> ConnectionOptions {
+        var options = ConnectionOptions()
+        let network = view.context.configuration.network
+        options.maximumFrameSize = network.maximumRequestBytes
+        options.idleTimeout = network.maximumIdle.map { .milliseconds($0) }
+        options.firstFrameTimeout = network.firstRequestTimeout.map { .milliseconds($0) }
+        options.frameProgressTimeout = network.requestProgressTimeout.map { .milliseconds($0) }
+        if listener.securityProtocol.usesTLS { options.secureTransport = { TLSTransport($0) } }
+        return options
+    }
+
+    // MARK: Produces
+
+    /// Called when a batch of one of this shard's connections was appended or refused after its request was served.
+    func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, isAnswered: Bool) {
+        guard let session = sessions[token.session] else { return }
+        if isAnswered { return session.changeProduce(token) { $0 = outcome } }
+        // With acks=0 there is no response that could tell the client of the error, so the connection is closed.
+        if outcome.error != .none { session.close("produce with acks=0 failed: \(outcome.error)") }
+    }
+
+    func acknowledged(_ acknowledgement: Acknowledgement) {
+        sessions[acknowledgement.token.session]?.changeProduce(acknowledgement.token) { partition in
+            switch acknowledgement.outcome {
+            case .committed: partition.isWaiting = false
+            case .failed(let failure): partition.fail(failure.errorCode)
+            }
+        }
+    }
+}

@@ -1,0 +1,92 @@
+import Bytes
+import EtcdGateway
+import LogStorage
+import MartletConfiguration
+import Partitions
+import Runtime
+
+/// The settings and services that all threads of a broker share. Immutable. A class, because every request reads it and
+/// would copy a structure.
+package final class BrokerContext: Sendable {
+    package let configuration: BrokerConfiguration
+    let build: BuildInfo
+    /// Where the configuration says that the metadata of the cluster is.
+    package let cluster: ClusterSettings?
+    /// Makes the client for the etcd of a cluster; nil for one that uses etcd's HTTP gateway.
+    private let makeEtcdClient: EtcdClientMaker?
+    package let interBroker: InterBrokerSecurity
+    package let identity = ClusterIdentity()
+    package let status: BrokerStatus
+    /// How many connections the process has file descriptors for.
+    let connectionLimit: Int
+    package let partitions: PartitionEnvironment
+    /// Threads that find the addresses of other brokers. A name server that does not answer keeps no thread of the disks busy.
+    package let resolvers: BlockingPool
+    /// A thread for searches whose cost a client chooses, so that nothing else waits for them.
+    package let searches: BlockingPool
+    /// Threads that check passwords and signatures.
+    let logins: BlockingPool
+    /// Threads that validate, decompress and recompress costly batches.
+    let batchWorkers: BlockingPool
+
+    package init(
+        configuration: BrokerConfiguration, build: BuildInfo, cluster: ClusterSettings?,
+        makeEtcdClient: EtcdClientMaker?, status: BrokerStatus, connectionLimit: Int, partitions: PartitionEnvironment,
+        resolvers: BlockingPool, searches: BlockingPool, logins: BlockingPool, batchWorkers: BlockingPool
+    ) {
+        self.makeEtcdClient = makeEtcdClient
+        self.configuration = configuration
+        interBroker = InterBrokerSecurity(configuration)
+        self.build = build
+        self.cluster = cluster
+        self.status = status
+        self.connectionLimit = connectionLimit
+        self.partitions = partitions
+        self.resolvers = resolvers
+        self.searches = searches
+        self.logins = logins
+        self.batchWorkers = batchWorkers
+    }
+
+    package var nodeID: NodeID { NodeID(configuration.nodeId) }
+    /// A new id for each start of the broker.
+    package var incarnationID: UUID { partitions.incarnationID }
+    package var shardCount: Int { partitions.shardCount }
+    package var directories: [BrokerDirectory] { partitions.directories }
+    /// The paths of the log directories, as a list for messages.
+    package var directoryList: String { directories.map(\.path).joined(separator: ", ") }
+    package var pool: BlockingPool { partitions.pool }
+
+    /// The settings for a metadata store that the configuration does not name. Its user and its files count all the same.
+    package func clusterSettings(at address: String) throws(StartupError) -> ClusterSettings {
+        if let problem = interBroker.problem { throw problem }
+        let store: BrokerConfiguration.MetadataStore
+        do throws(ConfigurationProblems) {
+            store = try configuration.metadataStore(at: address)
+        } catch {
+            throw StartupError(.configuration, error.description)
+        }
+        return try ClusterSettings(store, makeClient: makeEtcdClient, partitions.fileSystem)
+    }
+
+    /// The settings for the store that a log directory names. If the configuration names the same cluster, its address
+    /// counts: the servers of etcd may have moved, or have got TLS.
+    package func clusterSettings(noted address: String) throws(StartupError) -> ClusterSettings {
+        if let cluster, cluster.address.name == (try? EtcdAddress(address))?.name { return cluster }
+        return try clusterSettings(at: address)
+    }
+
+    /// Whether every log directory is new, or was left by a clean stop.
+    package var startsClean: Bool { directories.allSatisfy { $0.directory.isNew || $0.directory.wasCleanShutdown } }
+}
+
+/// The part of a listener's configuration that its connections need.
+package struct ListenerInfo: Sendable {
+    let name: String
+    let securityProtocol: SecurityProtocol
+
+    package init(name: String, securityProtocol: SecurityProtocol) {
+        self.name = name
+        self.securityProtocol = securityProtocol
+    }
+}

@@ -1,0 +1,130 @@
+import Partitions
+import Runtime
+import Synchronization
+
+/// The phase of a broker's life, and the progress of its start. Any thread can read it at any time, also while the
+/// broker's threads are busy.
+package final class BrokerStatus: Sendable {
+    package enum Phase: Int, Sendable {
+        case starting, recovering, running, stopping
+
+        package var name: String {
+            switch self {
+            case .starting: "starting"
+            case .recovering: "recovering"
+            case .running: "running"
+            case .stopping: "stopping"
+            }
+        }
+
+        /// The number that Kafka's `BrokerState` has for this phase.
+        var kafkaState: Int {
+            switch self {
+            case .starting: 1
+            case .recovering: 2
+            case .running: 3
+            case .stopping: 7
+            }
+        }
+    }
+
+    /// A problem with which the broker goes on serving clients.
+    package enum Trouble: Int, Sendable, CaseIterable {
+        case metadataUnavailable, metadataNearlyFull, metadataFull, metadataStopped
+
+        /// The name in metrics, and for `martlet doctor`.
+        package var name: String {
+            switch self {
+            case .metadataUnavailable: "unavailable"
+            case .metadataNearlyFull: "nearly_full"
+            case .metadataFull: "full"
+            case .metadataStopped: "not_followed"
+            }
+        }
+
+        /// Has no character that JSON would escape.
+        package var description: String {
+            switch self {
+            case .metadataUnavailable: "etcd does not answer: changes of the metadata wait for it"
+            case .metadataNearlyFull: "etcd is nearly full: most changes of the metadata are refused"
+            case .metadataFull: "etcd has no space left: the metadata cannot change, and there is no failover"
+            case .metadataStopped: "the broker does not follow the metadata in etcd any more: its log says why"
+            }
+        }
+    }
+
+    private let phaseNumber = Atomic<Int>(Phase.starting.rawValue)
+    /// A bit for each trouble that there is.
+    private let troubleBits = Atomic<Int>(0)
+    private let startNanoseconds = Atomic<Int64>(0)
+    package let progress = OpeningProgress()
+    private let beginning = MonotonicTime.current()
+    private let failed: @Sendable (StartupError) -> Void
+    private let firstFailure = Mutex<StartupError?>(nil)
+    private let metricsSource = Mutex<MetricsSource?>(nil)
+
+    /// - Parameter failed: is called if the running broker cannot go on. It has to be stopped then.
+    package init(failed: @escaping @Sendable (StartupError) -> Void = { _ in }) { self.failed = failed }
+
+    /// Why the broker cannot go on; nil as long as it can.
+    package var failure: StartupError? { firstFailure.withLock { $0 } }
+
+    package func fail(_ error: StartupError) {
+        let isFirst = firstFailure.withLock { known in
+            defer { known = known ?? error }
+            return known == nil
+        }
+        if isFirst { failed(error) }
+    }
+
+    package var phase: Phase { Phase(rawValue: phaseNumber.load(ordering: .acquiring)) ?? .starting }
+
+    /// Moves the broker to a later phase.
+    package func enter(_ phase: Phase) {
+        if phase == .running {
+            startNanoseconds.store((MonotonicTime.current() - beginning).nanoseconds, ordering: .relaxed)
+        }
+        phaseNumber.store(phase.rawValue, ordering: .releasing)
+    }
+
+    /// The problems that there are now.
+    package var troubles: [Trouble] {
+        let bits = troubleBits.load(ordering: .relaxed)
+        return Trouble.allCases.filter { bits & 1 << $0.rawValue != 0 }
+    }
+
+    /// Notes that a problem has begun or ended.
+    package func set(_ trouble: Trouble, _ isThere: Bool) {
+        if isThere {
+            troubleBits.bitwiseOr(1 << trouble.rawValue, ordering: .relaxed)
+        } else {
+            troubleBits.bitwiseAnd(~(1 << trouble.rawValue), ordering: .relaxed)
+        }
+    }
+
+    /// How long the start took. While the broker is still starting: the time since the start began.
+    package var startDuration: Interval {
+        let settled = startNanoseconds.load(ordering: .relaxed)
+        return settled > 0 ? .nanoseconds(settled) : MonotonicTime.current() - beginning
+    }
+
+    /// Requests the text of the metrics. `reply` is called later, on another thread; its error says why there is no
+    /// text.
+    package typealias MetricsSource =
+        @Sendable (_ reply: @escaping @Sendable (Result<[UInt8], MetricsUnavailable>) -> Void) -> Void
+
+    /// Set once the control plane runs; nil before.
+    package var metrics: MetricsSource? {
+        get { metricsSource.withLock { $0 } }
+        set { metricsSource.withLock { $0 = newValue } }
+    }
+}
+
+/// Why the metrics cannot be read now.
+package struct MetricsUnavailable: Error, Sendable {
+    package let reason: String
+
+    package init(reason: String) {
+        self.reason = reason
+    }
+}

@@ -1,0 +1,16 @@
+import Synchronization
+
+/// The id of the cluster. It is set when the metadata has been read, and does not change after that.
+package final class ClusterIdentity: Sendable {
+    private let known = Mutex<String?>(nil)
+
+    package var id: String {
+        get { known.withLock { $0 } ?? "" }
+        set {
+            known.withLock { known in
+                precondition(known == nil || known == newValue, "a broker does not change its cluster")
+                known = newValue
+            }
+        }
+    }
+}

@@ -1,0 +1,60 @@
+import EtcdGateway
+import EtcdStore
+import Files
+import HTTPClient
+import LogStorage
+import MartletConfiguration
+import Runtime
+
+/// Makes the client through which the control plane talks to etcd. It runs on the control plane's thread.
+package typealias EtcdClientMaker = @Sendable (_ loop: EventLoop) throws -> any EtcdClient
+
+/// Where a broker of a cluster finds the metadata.
+package struct ClusterSettings: Sendable {
+    package let address: EtcdAddress
+    /// The address as it was written.
+    package let store: String
+    package let compactsHistory: Bool
+    package let makeClient: EtcdClientMaker
+
+    /// - Parameters:
+    ///   - makeClient: nil for a client that talks to etcd's HTTP gateway.
+    ///   - fileSystem: has the files that the settings name.
+    package init(
+        _ store: BrokerConfiguration.MetadataStore, makeClient: EtcdClientMaker?, _ fileSystem: any FileSystem
+    ) throws(StartupError) {
+        do throws(EtcdAddressError) {
+            address = try EtcdAddress(store.address)
+        } catch {
+            throw StartupError(.configuration, "martlet.metadata.store: \(error)")
+        }
+        self.store = store.address
+        compactsHistory = store.compactsHistory
+        var settings = EtcdGateway.Settings(address: address)
+        if let user = store.user, let file = store.passwordFile {
+            let text = try ClusterSettings.read(file, of: "password.file", fileSystem)
+            let password = text.prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
+            settings.user = EtcdUser(name: user, password: String(decoding: password, as: UTF8.self))
+        }
+        for (name, file) in [
+            ("ca.file", store.authoritiesFile), ("certificate.file", store.certificateFile),
+            ("key.file", store.keyFile),
+        ] {
+            if let file { _ = try ClusterSettings.read(file, of: name, fileSystem) }
+        }
+        settings.tls = TLSFiles(
+            authorities: store.authoritiesFile, certificate: store.certificateFile, key: store.keyFile)
+        self.makeClient = makeClient ?? { [settings] loop in EtcdGateway(try HTTPClient(on: loop), settings: settings) }
+    }
+
+    private static func read(
+        _ file: String, of key: String, _ fileSystem: any FileSystem
+    ) throws(StartupError) -> [UInt8] {
+        do throws(FileError) {
+            if let bytes = try fileSystem.readAll(file) { return bytes }
+        } catch {
+            throw StartupError(.configuration, "martlet.metadata.store.\(key): \(error)")
+        }
+        throw StartupError(.configuration, "martlet.metadata.store.\(key): there is no file \(file)")
+    }
+}

@@ -1,0 +1,36 @@
+import Bytes
+import MartletConfiguration
+import Metadata
+import Partitions
+
+/// The cluster as one shard sees it: the newest metadata that the shard has applied, and this broker's current
+/// configuration.
+package final class ClusterView {
+    package let context: BrokerContext
+    package private(set) var image = ClusterImage.empty
+    let configuration: LiveConfiguration
+    /// Read for the first time by a request, when the id is known.
+    package private(set) lazy var clusterID = context.identity.id
+    /// Whether the cluster has a mirrored topic that is not promoted yet.
+    private(set) var hasMirroredTopics = false
+
+    init(_ context: BrokerContext) {
+        self.context = context
+        configuration = LiveConfiguration(context.configuration)
+    }
+
+    package var nodeID: NodeID { context.nodeID }
+
+    /// The broker's settings from its start, overridden by those that were changed at run time.
+    package var liveSettings: LiveSettings { image.liveSettings(context.configuration.settings, brokerId: nodeID) }
+
+    /// - Returns: whether this broker's settings have changed.
+    func update(_ delta: ClusterDelta) -> Bool {
+        image = delta.image
+        if delta.mirrorsChanged { hasMirroredTopics = image.mirrors.topics.contains { !$0.value.isPromoted } }
+        let changed = delta.changedConfigurations
+        guard changed.contains(.allBrokers) || changed.contains(.broker(nodeID)) else { return false }
+        configuration.update(image, nodeID: nodeID)
+        return true
+    }
+}

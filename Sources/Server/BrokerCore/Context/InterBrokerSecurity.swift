@@ -1,0 +1,38 @@
+import KafkaConnections
+import MartletConfiguration
+import Runtime
+import TLS
+
+/// How this broker connects to the others: by the protocol, the certificates and the login of its listener for them.
+package struct InterBrokerSecurity: Sendable {
+    package private(set) var links = LinkSecurity.plaintext
+    package private(set) var tls: Renewable<TLSContext>?
+    /// Why the settings give no links. A broker that is alone needs none, but cannot join or found a cluster then.
+    package private(set) var problem: StartupError?
+
+    /// Reads files.
+    init(_ configuration: BrokerConfiguration) {
+        guard let listener = configuration.listeners.first(where: { $0.name == configuration.interBrokerListener })
+        else { return }
+        let key = "sasl.mechanism.inter.broker.protocol"
+        let mechanism = configuration.settings.value(of: key)?.text
+        let settings = ListenerSettings(configuration.settings, listener: listener.name, mechanism: mechanism)
+        do {
+            let login = listener.securityProtocol.usesSASL ? try LoginMethod(mechanism, setBy: key, settings.text) : nil
+            if listener.securityProtocol.usesTLS {
+                tls = try Renewable(TLSSettings(settings.text)) { try TLSContext(client: $0) }
+            }
+            links = LinkSecurity(tls: tls.map { tls in { @Sendable in tls.current } }, login: login)
+        } catch {
+            problem = StartupError(
+                .configuration, "other brokers cannot be reached by the listener \(listener.name): \(error)")
+        }
+    }
+}
+
+extension SocketClientLoop {
+    /// For connections to the other brokers.
+    package convenience init(_ loop: EventLoop, _ context: BrokerContext) {
+        self.init(eventLoop: loop, resolvers: context.resolvers, security: context.interBroker.links)
+    }
+}

@@ -1,0 +1,144 @@
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import Runtime
+
+/// Decides on changes of metadata, one after another.
+package protocol DecisionMaker: AnyObject {
+    /// Makes a decision, and replies when all shards have applied it. The decision is made again if another change of
+    /// the metadata is stored first. With a limit, the decision asks its last argument before it creates or removes
+    /// that many partitions, and the reply tells the client how long to pause.
+    func decide<Response: ChangeResponse>(
+        within limit: MutationLimit?,
+        _ decision:
+            @escaping (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) -> ControllerResult<Response>,
+        reply: @escaping @Sendable (Response, ProposedChange) -> Void)
+
+    /// The same for a decision whose reply is no response of Kafka's protocol. The reply is nil if the change was not stored.
+    func decide<Reply>(
+        _ decision: @escaping (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
+        reply: @escaping @Sendable (Reply?, ProposedChange) -> Void)
+}
+
+/// What a decision has made of the metadata.
+package struct ProposedChange: Sendable {
+    /// The metadata before the change.
+    let base: ClusterImage
+    let records: [MetadataRecord]
+    /// If false, the records may have been stored all the same, as when etcd's response was lost.
+    package let isConfirmed: Bool
+
+    package init(base: ClusterImage, records: [MetadataRecord], isConfirmed: Bool) {
+        self.base = base
+        self.records = records
+        self.isConfirmed = isConfirmed
+    }
+
+    package var auditTexts: [String] { records.compactMap { $0.auditText(over: base) } }
+}
+
+/// A response to a request that changes metadata.
+package protocol ChangeResponse: ThrottledResponse {
+    /// Replaces each success by an error, because the change could not be stored.
+    ///
+    /// - Parameter reason: what clients are told.
+    mutating func notStored(because reason: String)
+}
+
+private let storageError = ErrorCode.kafkaStorageError.rawValue
+
+extension Array where Element: Outcome {
+    fileprivate mutating func failWhatWasToBeDone(_ reason: String) {
+        for index in indices where self[index].errorCode == 0 {
+            self[index].errorCode = storageError
+            self[index].errorMessage = reason
+        }
+    }
+}
+
+extension CreateAclsResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) { results.failWhatWasToBeDone(reason) }
+}
+
+extension DeleteAclsResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) { filterResults.failWhatWasToBeDone(reason) }
+}
+
+extension CreateTopicsResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) {
+        for index in topics.indices where topics[index].errorCode == 0 {
+            var row = CreatableTopicResult()
+            row.name = topics[index].name
+            row.errorCode = storageError
+            row.errorMessage = reason
+            topics[index] = row
+        }
+    }
+}
+
+extension DeleteTopicsResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) { responses.failWhatWasToBeDone(reason) }
+}
+
+extension CreatePartitionsResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) { results.failWhatWasToBeDone(reason) }
+}
+
+extension AlterConfigsResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) { responses.failWhatWasToBeDone(reason) }
+}
+
+extension IncrementalAlterConfigsResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) { responses.failWhatWasToBeDone(reason) }
+}
+
+extension ElectLeadersResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) {
+        for topic in replicaElectionResults.indices {
+            replicaElectionResults[topic].partitionResult.failWhatWasToBeDone(reason)
+        }
+    }
+}
+
+extension AlterPartitionReassignmentsResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) {
+        errorCode = storageError
+        errorMessage = reason
+    }
+}
+
+extension AlterClientQuotasResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) { entries.failWhatWasToBeDone(reason) }
+}
+
+extension UpdateFeaturesResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) {
+        errorCode = storageError
+        errorMessage = reason
+        results = []
+    }
+}
+
+extension UnregisterBrokerResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) {
+        errorCode = storageError
+        errorMessage = reason
+    }
+}
+
+extension AlterUserScramCredentialsResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) { results.failWhatWasToBeDone(reason) }
+}
+
+extension CreateDelegationTokenResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) { (errorCode, hmac) = (storageError, []) }
+}
+
+extension RenewDelegationTokenResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) { errorCode = storageError }
+}
+
+extension ExpireDelegationTokenResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) { errorCode = storageError }
+}

@@ -1,0 +1,70 @@
+import Bytes
+import Controller
+import KafkaProtocol
+import Metadata
+import Partitions
+import Replication
+import Runtime
+
+/// A message to the control plane, from a shard or from the code that starts and stops the broker.
+package enum ControlMessage: Sendable {
+    /// The shards, which are sent each change of the metadata. This is the first message.
+    case meet([MetadataSubscriber])
+    /// The shards as sources of the metrics.
+    case measure([Mailbox<ShardMessage>])
+    /// The shards, which know what followers fetch.
+    case watch([ShardContacts])
+    /// Send the metadata to the shards for the first time. `done` is called when they have opened their partitions.
+    case publishStart(done: @Sendable () -> Void)
+    /// Register the broker with these addresses, so that it may lead partitions. `done` is called when all shards know it,
+    /// or with the reason if the broker cannot be registered.
+    case register([BrokerEndpoint], done: @Sendable (StartupError?) -> Void)
+    /// Let other brokers of the cluster lead, as far as they can.
+    case beginLeaving(done: @Sendable () -> Void)
+    /// Leave the cluster, until the next start.
+    case leave(done: @Sendable () -> Void)
+    /// Close the metadata log. `done` is told whether the next start will find it closed cleanly.
+    case close(done: @Sendable (Bool) -> Void)
+    /// Decide on a change. The function asks for the decision and sends its reply back.
+    case decide(@Sendable (any DecisionMaker) -> Void)
+    /// Creates topics that a client named and that do not exist, with the broker's defaults.
+    case autoCreate([String], reply: @Sendable ([String: ErrorCode]) -> Void)
+    /// Change the in-sync replicas of partitions that this broker leads. The reply has the partitions that were refused.
+    case changeInSyncReplicas([InSyncProposal], reply: @Sendable (Set<PartitionKey>) -> Void)
+    /// Take this broker out of the in-sync replicas of partitions whose disk it cannot use.
+    case leaveInSyncReplicas([PartitionKey])
+    /// Allocate a block of producer IDs to a shard. The reply is nil if it could not be stored.
+    case producerIDs(reply: @Sendable (Range<Int64>?) -> Void)
+    /// Move the metadata into the etcd with this address, or with nil into a log directory of this broker. The reply has the
+    /// reason if it is not there.
+    case move(to: String?, isTrial: Bool, reply: @Sendable (ControllerError?) -> Void)
+    /// Store this broker's metadata in an etcd that has lost it. The reply has the reason if that is not done.
+    case recover(isTrial: Bool, reply: @Sendable (ControllerError?) -> Void)
+    /// A shard has applied the metadata update with this number, and has opened its partitions.
+    case applied(update: UInt64)
+    /// Reply with the metrics, in Prometheus' text format.
+    case metrics(reply: MetricsGatherer.Reply)
+}
+
+/// A shard, as the control plane talks with it about other brokers.
+package struct ShardContacts: Sendable {
+    /// Replies with when each follower has fetched last, in milliseconds of the monotonic clock.
+    package let followers: @Sendable (_ reply: @escaping @Sendable ([NodeID: Int64]) -> Void) -> Void
+    /// Tells the shard which followers this broker has heard from, while etcd does not answer; nil when it answers again.
+    package let tell: @Sendable (Set<NodeID>?) -> Void
+    /// Tells the shard which brokers may have died a moment ago.
+    package let doubt: @Sendable (Set<NodeID>) -> Void
+    /// Tells the shard whether it takes connections. If not, it closes those that it has.
+    package let admit: @Sendable (Bool) -> Void
+
+    package init(
+        followers: @escaping @Sendable (_ reply: @escaping @Sendable ([NodeID: Int64]) -> Void) -> Void,
+        tell: @escaping @Sendable (Set<NodeID>?) -> Void, doubt: @escaping @Sendable (Set<NodeID>) -> Void,
+        admit: @escaping @Sendable (Bool) -> Void
+    ) {
+        self.followers = followers
+        self.tell = tell
+        self.doubt = doubt
+        self.admit = admit
+    }
+}

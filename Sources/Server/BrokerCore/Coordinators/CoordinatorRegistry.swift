@@ -1,0 +1,115 @@
+import Bytes
+import Coordination
+import Partitions
+import Runtime
+
+/// The coordinators of one kind on one shard: one for each partition of their topic that this broker leads.
+package final class CoordinatorRegistry<Machine: CoordinatorMachine> {
+    package typealias Found = Result<LocalCoordinator<Machine>, CoordinatorFailure>
+
+    /// By partition.
+    package private(set) var running: [Int32: LocalCoordinator<Machine>] = [:]
+    private let topic: CoordinatorTopic
+    private let host: PartitionHost
+    private let writer: PartitionWriter
+    private var load = CoordinatorLoad()
+    /// Runs when a coordinator has loaded its state, or has ended before that.
+    package var loadEnded: () -> Void = {}
+
+    package init(_ topic: CoordinatorTopic, _ host: PartitionHost, _ writer: PartitionWriter) {
+        self.topic = topic
+        self.host = host
+        self.writer = writer
+    }
+
+    /// - Parameters:
+    ///   - machine: the state machine of a new coordinator, without any state.
+    ///   - count: how many groups or transactional ids a machine has.
+    package func becameLeader(
+        _ hosted: HostedPartition, _ machine: @autoclosure () -> Machine, count: @escaping (Machine) -> Int
+    ) {
+        guard hosted.id.topic == topic.name else { return }
+        load.begin(at: writer.loop.now)
+        let coordinator = LocalCoordinator(machine(), hosted, writer) { [unowned self] in
+            load.ended(keys: $0.map(count))
+            loadEnded()
+        }
+        running[hosted.id.partition] = coordinator
+        coordinator.load()
+    }
+
+    package func closed(_ hosted: HostedPartition) {
+        if hosted.id.topic == topic.name { running.removeValue(forKey: hosted.id.partition)?.end() }
+    }
+
+    /// The shard with the coordinator of a group or a transactional id; this shard if the broker has no such coordinator.
+    package func shard(of key: String) -> ShardIndex { ledHere(key)?.route.shard ?? host.peers.index }
+
+    /// The coordinator of a key, on `shard(of:)`.
+    package func coordinator(of key: String) -> Found {
+        guard let partition = ledHere(key)?.partition else { return .failure(.notHere) }
+        // Without a coordinator the partition's log is still being opened.
+        return running[partition].map(Found.success) ?? .failure(.loading)
+    }
+
+    /// Has the coordinator of a key handle a command, on `shard(of:)`.
+    package func ask(
+        _ key: String, _ command: Machine.Command, then: @escaping (LocalCoordinator<Machine>.Answer) -> Void
+    ) {
+        switch coordinator(of: key) {
+        case .success(let coordinator): coordinator.ask(command, then)
+        case .failure(let failure): then(.failure(failure))
+        }
+    }
+
+    private func ledHere(_ key: String) -> (partition: Int32, route: PartitionRoute)? {
+        topic.locate(key, in: host.topics).flatMap { $0.route.leader == host.topics.nodeID ? $0 : nil }
+    }
+
+    /// The machines of all coordinators; nil if one of them is still loading.
+    package var machines: [Machine]? {
+        let loaded = running.values.compactMap(\.machine)
+        return loaded.count == running.count ? loaded : nil
+    }
+
+    /// What was loaded since the last call; nil while a partition is being opened or a coordinator is loading, or if
+    /// none has loaded.
+    package func takeFinishedLoad() -> CoordinatorLoad? { host.isSettled ? load.takeFinished() : nil }
+
+    /// Ends all coordinators. Waiting requests are answered that the coordinator is not here.
+    package func end() {
+        let ended = running
+        running.removeAll()
+        for coordinator in ended.values { coordinator.end() }
+    }
+
+    package func tell(_ command: Machine.Command) { for coordinator in running.values { coordinator.tell(command) } }
+}
+
+/// Counts the coordinators of one shard that are loaded at the same time.
+package struct CoordinatorLoad: Sendable {
+    private(set) var began = MonotonicTime.distantFuture
+    private(set) var partitions = 0
+    private(set) var keys = 0
+    private var underWay = 0
+
+    mutating func begin(at now: MonotonicTime) {
+        began = min(began, now)
+        underWay += 1
+    }
+
+    /// - Parameter found: how many groups or transactional ids were loaded; nil if the coordinator ended before its state was loaded.
+    mutating func ended(keys found: Int?) {
+        underWay -= 1
+        if let found {
+            partitions += 1
+            keys += found
+        }
+    }
+
+    mutating func takeFinished() -> CoordinatorLoad? {
+        guard underWay == 0, partitions > 0 else { return nil }
+        defer { self = CoordinatorLoad() }
+        return self
+    }
+}

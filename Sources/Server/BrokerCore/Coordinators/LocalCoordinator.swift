@@ -1,0 +1,245 @@
+import Bytes
+import Coordination
+import Files
+import KafkaProtocol
+import LogStorage
+import MartletLogging
+import Partitions
+import Records
+import Replication
+import Runtime
+
+/// A coordinator with the partition in which its state is stored. Both belong to the same shard.
+///
+/// States: *loading*, while the partition is read, and until all that was read is committed; *running*; *ended*, when this
+/// broker does not lead the partition any more. While it is loading, and after it has ended, commands are answered with a
+/// `CoordinatorFailure`.
+package final class LocalCoordinator<Machine: CoordinatorMachine> {
+    package typealias Answer = Result<Machine.Reply, CoordinatorFailure>
+
+    private enum Phase {
+        case loading
+        case running
+        case ended
+    }
+
+    /// Those who wait for a response, by the numbers of their tokens.
+    private struct Askers {
+        var waiting: [UInt64: (Answer) -> Void] = [:]
+        private var newest: UInt64 = 0
+
+        mutating func add(_ then: @escaping (Answer) -> Void) -> ReplyToken {
+            newest += 1
+            waiting[newest] = then
+            return ReplyToken(newest)
+        }
+    }
+
+    package let hosted: HostedPartition
+    private let writer: PartitionWriter
+    private let coordinator: Coordinator<Machine>
+    private var phase = Phase.loading
+    private let beginning: MonotonicTime
+    private var askers = Askers()
+    private var isAppendDue = false
+    /// Commands without a response that arrived while the state was loading, such as changes of the metadata.
+    private var untold: [Machine.Command] = []
+    /// Failed writes are logged at most every ten seconds.
+    private var failures = LogLimiter(interval: 10_000)
+    /// Runs once: with the state machine when it is loaded, or with nil if the coordinator ended before that.
+    private let loadEnded: (Machine?) -> Void
+    private var alarm: (deadline: Int64, token: DeadlineToken)?
+
+    init(
+        _ machine: Machine, _ hosted: HostedPartition, _ writer: PartitionWriter,
+        loadEnded: @escaping (Machine?) -> Void
+    ) {
+        self.loadEnded = loadEnded
+        self.hosted = hosted
+        self.writer = writer
+        beginning = writer.loop.now
+        var random = ProcessRandomNumberGenerator()
+        coordinator = Coordinator(
+            machine,
+            limits: {
+                // 128 bytes are left for the batch's header and the record's own fields.
+                CoordinatorLimits(
+                    record: Machine.boundsItsRecords ? .max : hosted.appender.maximumBatchSize - 128,
+                    decision: min(hosted.log.configuration.segmentBytes, BatchBuilder.maximumSize)
+                        - RecordBatchHeader.size)
+            },
+            ids: { UUID.random(using: &random) })
+    }
+
+    package var isRunning: Bool { phase == .running }
+
+    /// The present state, including decisions that are not committed yet. nil unless the coordinator is running.
+    package var machine: Machine? { phase == .running ? coordinator.machine : nil }
+
+    private var now: CoordinatorTime {
+        CoordinatorTime(clock: writer.loop.nowMs, wall: writer.loop.expiryClockMs)
+    }
+
+    // MARK: Questions
+
+    /// Has the state machine handle a command. `then` runs once, when the decisions that the response depends on are
+    /// committed.
+    package func ask(_ command: Machine.Command, _ then: @escaping (Answer) -> Void) {
+        switch phase {
+        case .loading: then(.failure(.loading))
+        case .ended: then(.failure(.notHere))
+        case .running:
+            coordinator.handle(command, from: askers.add(then), at: now)
+            settle()
+        }
+    }
+
+    /// Has the state machine handle a command that needs no response. While the state is loading, the command waits.
+    package func tell(_ command: Machine.Command) {
+        guard phase == .running else {
+            if phase == .loading { untold.append(command) }
+            return
+        }
+        coordinator.handle(command, from: ReplyToken(0), at: now)
+        settle()
+    }
+
+    /// Called after each decision: sends the responses that are ready, has new records appended in this tick, and sets
+    /// the timer for the next deadline.
+    private func settle() {
+        if coordinator.hasRecords, !isAppendDue {
+            isAppendDue = true
+            writer.beforeWrites(appendDecisions)
+        }
+        for answer in coordinator.takeAnswers() {
+            askers.waiting.removeValue(forKey: answer.token.number)?(answer.outcome)
+        }
+        guard phase == .running, let deadline = coordinator.nextDeadline else { return }
+        if let alarm {
+            guard deadline < alarm.deadline else { return }
+            writer.loop.cancel(alarm.token)
+        }
+        let (nanoseconds, overflow) = deadline.multipliedReportingOverflow(by: 1_000_000)
+        let moment = MonotonicTime(nanoseconds: overflow ? .max : nanoseconds)
+        alarm = (deadline, writer.loop.schedule(at: moment) { [weak self] in self?.wake() })
+    }
+
+    private func wake() {
+        alarm = nil
+        guard phase == .running else { return }
+        coordinator.wake(at: now)
+        settle()
+    }
+
+    /// Called when the partition leaves this shard.
+    func end() {
+        if phase == .loading { loadEnded(nil) }
+        phase = .ended
+        if let alarm { writer.loop.cancel(alarm.token) }
+        let waiting = askers.waiting
+        askers.waiting.removeAll()
+        if PlantedBug.waiterForgottenAtStop.isOn { return }
+        for then in waiting.values { then(.failure(.notHere)) }
+    }
+
+    // MARK: Writing
+
+    /// Stages the records of the decisions so far. Only where `PartitionWriter.beforeWrites` allows that.
+    package func appendDecisions() {
+        isAppendDue = false
+        // The records of one decision are always one batch, even if it is larger than the topic accepts from clients.
+        let size = hosted.appender.maximumBatchSize - RecordBatchHeader.size
+        while phase == .running, coordinator.hasRecords {
+            let decided = coordinator.takeRecords(upTo: size)
+            let version = decided.version
+            guard let batch = decided.batch(at: writer.loop.wallClockMs),
+                writer.append(batch, to: hosted, then: { [self] in acknowledged(version, $0) })
+            else { return fail(version) }
+            if PlantedBug.decisionAnsweredBeforeSync.isOn { acknowledged(version, .committed) }
+        }
+    }
+
+    private func acknowledged(_ version: StateVersion, _ outcome: Acknowledgement.Outcome) {
+        guard phase == .running else { return }
+        switch outcome {
+        case .committed:
+            coordinator.committed(version, at: now)
+            settle()
+        case .failed: fail(version)
+        }
+    }
+
+    private func fail(_ version: StateVersion) {
+        if let suppressed = failures.admit(at: now.clock) {
+            writer.log.warning(
+                "a coordinator's records could not be stored: its decisions are undone",
+                metadata: ["partition": "\(hosted.id)", "suppressed": .init(suppressed)])
+        }
+        coordinator.failed(version, because: .notStored, at: now)
+        settle()
+    }
+
+    // MARK: Loading
+
+    /// Reads the partition from its start. The coordinator runs when all of it is committed.
+    func load() {
+        hosted.log.forgetVerification()
+        load(from: hosted.log.logStartOffset)
+    }
+
+    private func load(from offset: Int64) {
+        guard phase == .loading else { return }
+        let end = hosted.log.writtenOffset
+        let read = hosted.log.read(from: offset, maximumBytes: LoadedRecords<Machine.Record>.windowBytes, upTo: end)
+        hosted.consult(read) { [weak self] outcome in
+            guard let self, phase == .loading else { return }
+            switch outcome {
+            case .success(.bytes(let read)): decode(read)
+            case .success(.empty): runWhenCommitted(upTo: offset)
+            case .success(.offsetOutOfRange): load(from: hosted.log.logStartOffset)
+            case .success(.corrupt(let offsets)):
+                guard hosted.repair.report(offsets) else { return load(from: offsets.upperBound) }
+                writer.loop.schedule(after: .milliseconds(100)) { [weak self] in self?.load(from: offset) }
+            case .failure(let error):
+                writer.log.error(
+                    "a coordinator's partition cannot be read",
+                    metadata: ["partition": "\(hosted.id)", "error": "\(error)"])
+                writer.loop.schedule(after: .seconds(5)) { [weak self] in self?.load(from: offset) }
+            }
+        }
+    }
+
+    private func decode(_ read: LogRead) {
+        writer.loop.run(patientlyOn: writer.pool, job: { LoadedRecords<Machine.Record>(read) }) { [weak self] loaded in
+            guard let self, phase == .loading else { return }
+            if let problem = loaded.problem {
+                writer.log.error(
+                    "unreadable records of a coordinator were skipped",
+                    metadata: ["partition": "\(hosted.id)", "problem": "\(problem)"])
+            }
+            for batch in loaded.batches { coordinator.load(batch.records, as: batch.transaction) }
+            load(from: read.nextOffset)
+        }
+    }
+
+    private func runWhenCommitted(upTo offset: Int64) {
+        if hosted.replica.highWatermark >= offset { return run() }
+        let token = writer.token { [self] outcome in if phase == .loading, case .committed = outcome { run() } }
+        hosted.replica.wait(for: offset, token: token)
+    }
+
+    private func run() {
+        phase = .running
+        coordinator.finishLoading(at: now)
+        writer.log.debug(
+            "loaded a coordinator",
+            metadata: [
+                "partition": "\(hosted.id)", "records": .init(hosted.replica.highWatermark),
+                "milliseconds": .init((writer.loop.now - beginning).milliseconds),
+            ])
+        loadEnded(coordinator.machine)
+        settle()
+        for command in untold { tell(command) }
+        untold.removeAll()
+    }
+}

@@ -1,0 +1,37 @@
+import Bytes
+import Coordination
+import Records
+
+extension DecidedBatch {
+    /// The batch for the log; nil if the records are too large for one.
+    func batch(at timestamp: Int64) -> Buffer? {
+        var options = BatchBuilder.Options()
+        switch transaction {
+        case nil: break
+        case .marker(let marker): return marker.batch(at: timestamp)
+        case .records(let producer):
+            (options.producerId, options.producerEpoch) = (producer.id, producer.epoch)
+            (options.baseSequence, options.isTransactional) = (0, true)
+        }
+        return BatchBuilder.batch(of: records, timestamp: timestamp, options)
+    }
+}
+
+extension TransactionMarker {
+    /// nil for a batch that has no marker.
+    init?(_ batch: RecordBatchView) {
+        guard let marker = EndTransactionMarker(controlBatch: batch) else { return nil }
+        self.init(
+            producer: batch.header.producer, isCommit: marker.outcome == .commit,
+            coordinatorEpoch: marker.coordinatorEpoch)
+    }
+
+    package func batch(at timestamp: Int64) -> Buffer {
+        EndTransactionMarker(isCommit ? .commit : .abort, coordinatorEpoch: coordinatorEpoch)
+            .batch(producerId: producer.id, producerEpoch: producer.epoch, timestamp: timestamp)
+    }
+}
+
+extension RecordBatchHeader {
+    package var producer: ProducerIDAndEpoch { ProducerIDAndEpoch(id: producerId, epoch: producerEpoch) }
+}

@@ -1,0 +1,73 @@
+import Controller
+import KafkaProtocol
+import Metadata
+
+/// ApiVersions, versions 0 to 4; the response's header always has version 0. Version 3 added flexible encoding, the
+/// client's software and the features; 4 features whose lowest level is 0, which older clients cannot read.
+enum ApiVersionsHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(ApiVersionsRequest.self)
+        var response = ApiVersionsResponse()
+        if context.version >= 3,
+            !isValidSoftware(body.clientSoftwareName) || !isValidSoftware(body.clientSoftwareVersion)
+        {
+            response.errorCode = ErrorCode.invalidRequest.rawValue
+            context.answer(response)
+            return
+        }
+        context.session.usage.software =
+            context.version >= 3 ? "\(body.clientSoftwareName) \(body.clientSoftwareVersion)" : nil
+        response.apiKeys = table(context.shard.dispatch)
+        if context.version >= 3 { addFeatures(&response, version: context.version, context.image) }
+        context.answer(response)
+    }
+
+    /// Answers a request of a version that is not served. The response has version 0, which every client can read, and
+    /// names the versions that are served.
+    static func refuse(_ head: RequestHead, _ session: ClientSession, _ dispatch: DispatchTable) {
+        var response = ApiVersionsResponse()
+        response.errorCode = ErrorCode.unsupportedVersion.rawValue
+        response.apiKeys = table(dispatch).filter { $0.apiKey == ApiKey.apiVersions.rawValue }
+        session.answer(Reply(key: .apiVersions, version: 0, correlationID: head.correlationID), response)
+    }
+
+    private static func table(_ dispatch: DispatchTable) -> [ApiVersionsResponse.ApiVersion] {
+        dispatch.apis.filter { $0.key != .envelope }.map { api in
+            var row = ApiVersionsResponse.ApiVersion()
+            row.apiKey = api.key.rawValue
+            row.minVersion = api.advertised.lowerBound
+            row.maxVersion = api.advertised.upperBound
+            return row
+        }
+    }
+
+    private static func addFeatures(_ response: inout ApiVersionsResponse, version: Int16, _ image: ClusterImage) {
+        for feature in FinalizedFeatures.supported where version >= 4 || feature.minimum > 0 {
+            var row = ApiVersionsResponse.SupportedFeatureKey()
+            row.name = feature.name
+            row.minVersion = feature.minimum
+            row.maxVersion = feature.maximum
+            response.supportedFeatures.append(row)
+        }
+        response.finalizedFeaturesEpoch = image.position.offset
+        for (name, level) in image.features.sorted(by: { $0.key < $1.key }) where level > 0 {
+            var row = ApiVersionsResponse.FinalizedFeatureKey()
+            row.name = name
+            row.minVersionLevel = level
+            row.maxVersionLevel = level
+            response.finalizedFeatures.append(row)
+        }
+    }
+
+    /// `[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?` (KIP-511).
+    private static func isValidSoftware(_ text: String) -> Bool {
+        let bytes = Array(text.utf8)
+        func isAlphanumeric(_ byte: UInt8) -> Bool {
+            (0x30...0x39).contains(byte) || (0x41...0x5A).contains(byte) || (0x61...0x7A).contains(byte)
+        }
+        guard let first = bytes.first, let last = bytes.last, isAlphanumeric(first), isAlphanumeric(last) else {
+            return false
+        }
+        return bytes.allSatisfy { isAlphanumeric($0) || $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: ".") }
+    }
+}

@@ -1,0 +1,39 @@
+import Bytes
+import KafkaProtocol
+import Metadata
+
+/// What the clients of one listener see of brokers and leaders.
+package struct ClientsView {
+    let brokers: [AdvertisedBroker]
+    private let reachable: Set<NodeID>
+    private let image: ClusterImage
+    private let nodeID: NodeID
+
+    package init(_ context: RequestContext) {
+        self.init(context.image, listener: context.listener.name, nodeID: context.view.nodeID)
+    }
+
+    /// - Parameter nodeID: this broker.
+    init(_ image: ClusterImage, listener: String, nodeID: NodeID) {
+        self.image = image
+        self.nodeID = nodeID
+        brokers = image.brokers(on: listener)
+        reachable = Set(brokers.map(\.id))
+    }
+
+    /// Every broker can make the changes that clients ask a controller for. In a cluster all brokers name the same one.
+    package var controller: NodeID { image.isShared ? image.controllerID : nodeID }
+
+    /// `none` if the partition has no leader, or the clients cannot reach it.
+    func leader(of state: PartitionState) -> NodeID { reachable.contains(state.leader) ? state.leader : .none }
+
+    /// The error for a partition whose leader the clients do not see.
+    func error(of state: PartitionState, knowsListeners: Bool) -> ErrorCode {
+        if leader(of: state) != .none { return .none }
+        return knowsListeners && image.brokers[state.leader] != nil ? .listenerNotFound : .leaderNotAvailable
+    }
+
+    func offlineReplicas(of state: PartitionState) -> [Int32] {
+        state.replicas.filter { !reachable.contains($0) }.map(\.rawValue)
+    }
+}

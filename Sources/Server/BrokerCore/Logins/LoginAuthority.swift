@@ -1,0 +1,71 @@
+import Bytes
+import Cryptography
+import MartletCollections
+import MartletConfiguration
+import Metadata
+import SASL
+import TextFormats
+
+/// Who may log in at one place and one moment. A value, so that any thread can check with it.
+struct LoginAuthority: SaslAuthority, Sendable {
+    let accounts: Accounts
+    let realm: SaslSettings.Realm
+    /// `delegation.token.secret.key`.
+    let tokenKey: [UInt8]?
+    let signingKeys: JSONWebKeySet
+    let nowMs: Int64
+
+    func salting(for claim: ScramClaim) -> ScramSalting {
+        guard claim.isDelegationToken else { return credential(for: claim).salting }
+        // Not from the secret key, at which the salt would let everybody guess. The password is too long to need a salt.
+        return ScramSalting(randomBytes: claim.mechanism.hash.digest(of: Array(claim.name.utf8)))
+    }
+
+    func credential(for claim: ScramClaim) -> ScramCredential {
+        guard claim.isDelegationToken else { return accounts.credentialOrDecoy(of: Name(claim.name), claim.mechanism) }
+        let hmac = DelegationToken.hmac(id: Name(claim.name), secretKey: tokenKey ?? [])
+        return ScramCredential(claim.mechanism, salting(for: claim), password: Base64.encode(hmac))
+    }
+
+    func identity(for claim: ScramClaim) throws(SaslError) -> SaslIdentity {
+        guard claim.isDelegationToken else {
+            guard let credentials = accounts.users[Name(claim.name)] else { throw .unknownUser }
+            guard credentials[claim.mechanism] != nil else {
+                throw SaslError("the user has no password for this mechanism")
+            }
+            return SaslIdentity(user: claim.name)
+        }
+        guard let tokenKey, let token = accounts.tokens[Name(claim.name)], token.hmac(secretKey: tokenKey) != nil else {
+            throw SaslError("unknown delegation token")
+        }
+        guard !token.hasExpired(at: nowMs) else { throw SaslError("the delegation token has expired") }
+        return SaslIdentity(user: token.owner.name.text, expiryMs: token.expiryMs, isByDelegationToken: true)
+    }
+
+    /// Any password of the user will do. A refusal takes the same steps whether the user exists or not.
+    func identity(user: String, password: String) throws(SaslError) -> SaslIdentity {
+        let configured = realm.passwordDigests[Array(user.utf8)]
+        let isRight =
+            SaslSettings.Realm.digest(password).equalsInConstantTime(configured ?? [])
+            || ScramMechanism.allCases.contains {
+                accounts.credentialOrDecoy(of: Name(user), $0).matches(password: password)
+            }
+        guard isRight else {
+            throw configured == nil && accounts.users[Name(user)] == nil ? .unknownUser : .wrongPassword
+        }
+        return SaslIdentity(user: user)
+    }
+
+    func identity(bearerToken: String) throws(SaslError) -> SaslIdentity {
+        guard let provider = realm.provider else { throw SaslError("no OAuth provider is configured") }
+        return try provider.rules.identity(token: bearerToken, keys: signingKeys, nowMs: nowMs)
+    }
+}
+
+extension Login {
+    package convenience init(_ identity: SaslIdentity, _ mechanism: SaslMechanism) {
+        self.init(
+            .user(identity.user), groups: identity.groups.map { Principal(type: "Group", name: Name($0)) },
+            mechanism: mechanism.rawValue, isByDelegationToken: identity.isByDelegationToken)
+    }
+}

@@ -1,0 +1,7 @@
+import MartletLogging
+import Runtime
+
+extension LogValue {
+    /// Seconds, with milliseconds after the point.
+    package static func seconds(_ interval: Interval) -> LogValue { .double(Double(interval.milliseconds) / 1_000) }
+}

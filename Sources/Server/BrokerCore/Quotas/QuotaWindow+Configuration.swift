@@ -1,0 +1,8 @@
+import MartletConfiguration
+import Quotas
+
+extension QuotaWindow {
+    package init(_ window: BrokerConfiguration.Quotas.Window) {
+        self.init(samples: window.samples, sampleMs: window.sampleSeconds * 1_000)
+    }
+}

@@ -1,0 +1,65 @@
+import Bytes
+import KafkaConnections
+import KafkaProtocol
+import Partitions
+import Runtime
+
+/// What a follower asks its leader in one Fetch request.
+package struct FetchQuery: Equatable {
+    /// Every broker of a cluster knows these.
+    package static let versions: ClosedRange<Int16> = 17...FetchRequestView.versions.upperBound
+
+    var parameters = FetchParameters()
+    /// Sorted, so that the partitions of a topic follow one another.
+    var partitions: [(key: PartitionKey, wanted: FetchPartition)] = []
+    /// Partitions that leave the session; sorted too.
+    var forgotten: [PartitionKey] = []
+
+    package static func == (left: FetchQuery, right: FetchQuery) -> Bool {
+        left.parameters == right.parameters && left.forgotten == right.forgotten
+            && left.partitions.elementsEqual(right.partitions) { $0.key == $1.key && $0.wanted == $1.wanted }
+    }
+
+    /// Outside of any session and without partitions, so that it is answered at once.
+    static var empty: FetchQuery { FetchQuery() }
+
+    func request(
+        deadline: MonotonicTime, complete: @escaping (Result<ReceivedResponse, RequestError>) -> Void
+    ) -> OutgoingRequest {
+        OutgoingRequest(
+            apiKey: .fetch, versions: FetchQuery.versions, deadline: deadline,
+            encode: { (writer, version) throws(EncodeError) in try encode(into: &writer, version: version) },
+            complete: complete)
+    }
+
+    func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        let topics = FetchQuery.runs(partitions) { $0.key.topicID }
+        var request = try FetchRequestWriter(
+            version: version, parameters: parameters, topicCount: topics.count, into: &writer)
+        for topic in topics {
+            let id = topic.first?.key.topicID ?? .zero
+            try request.beginTopic(name: "", topicId: id, partitionCount: topic.count, into: &writer)
+            for partition in topic { request.partition(partition.wanted, into: &writer) }
+            request.endTopic(into: &writer)
+        }
+        let forgottenTopics = FetchQuery.runs(forgotten, by: \.topicID)
+        try request.beginForgottenTopics(count: forgottenTopics.count, into: &writer)
+        for topic in forgottenTopics {
+            try request.forgottenTopic(
+                name: "", topicId: topic.first?.topicID ?? .zero, partitions: topic.map(\.partition), into: &writer)
+        }
+        try request.end(into: &writer)
+    }
+
+    /// Groups neighbours of the same topic.
+    private static func runs<Element>(_ elements: [Element], by topic: (Element) -> UUID) -> [ArraySlice<Element>] {
+        var runs: [ArraySlice<Element>] = []
+        var start = 0
+        for index in elements.indices
+        where index + 1 == elements.count || topic(elements[index]) != topic(elements[index + 1]) {
+            runs.append(elements[start...index])
+            start = index + 1
+        }
+        return runs
+    }
+}

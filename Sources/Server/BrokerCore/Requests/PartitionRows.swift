@@ -1,0 +1,84 @@
+import Bytes
+import KafkaMessages
+import KafkaProtocol
+import Partitions
+
+/// A topic with some of its partitions, in a request or in a response.
+package protocol PartitionRows {
+    associatedtype Partition
+    var name: String { get }
+    var topicId: UUID { get }
+    var partitions: [Partition] { get set }
+}
+
+extension PartitionRows {
+    /// For messages that name topics only by their names.
+    package var topicId: UUID { .zero }
+
+    fileprivate var key: TopicReference { TopicReference(id: topicId, name: Name(name)) }
+}
+
+private struct TopicReference: Hashable {
+    let id: UUID
+    let name: Name
+}
+
+package protocol PartitionIndexed {
+    var partitionIndex: Int32 { get }
+}
+
+extension Array {
+    /// Of elements with the same key only the last one, as when Kafka reads a request into a map.
+    package func lastOfEach<Key: Hashable>(_ key: (Element) -> Key) -> [Element] {
+        var seen: Set<Key> = []
+        return reversed().filter { seen.insert(key($0)).inserted }.reversed()
+    }
+}
+
+extension Array where Element: PartitionRows {
+    /// Each topic once, with the partitions of all its elements.
+    var merged: [Element] {
+        var topics: [Element] = []
+        topics.merge(self)
+        return topics
+    }
+
+    /// Appends the topics of `others`. Partitions of a topic that is already here are added to that topic.
+    package mutating func merge(_ others: [Element]) {
+        var places = Dictionary(enumerated().map { ($1.key, $0) }, uniquingKeysWith: { first, _ in first })
+        for topic in others {
+            if let place = places[topic.key] {
+                self[place].partitions += topic.partitions
+            } else {
+                places[topic.key] = count
+                append(topic)
+            }
+        }
+    }
+}
+
+extension Array where Element: PartitionRows, Element.Partition: PartitionIndexed {
+    /// Splits the partitions that a request names into those that exist and those that do not. A topic without
+    /// partitions is in neither result.
+    package func split(by topics: TopicTable) -> (known: [Element], missing: [Element]) {
+        var (known, missing): ([Element], [Element]) = ([], [])
+        for topic in self {
+            let entry = topics[topic.name]
+            var (present, absent) = (topic, topic)
+            present.partitions.removeAll { entry?.route($0.partitionIndex) == nil }
+            absent.partitions.removeAll { entry?.route($0.partitionIndex) != nil }
+            if !present.partitions.isEmpty { known.append(present) }
+            if !absent.partitions.isEmpty { missing.append(absent) }
+        }
+        return (known, missing)
+    }
+}
+
+extension DeleteRecordsRequest.DeleteRecordsTopic: PartitionRows {}
+extension ListOffsetsRequest.ListOffsetsTopic: PartitionRows {}
+extension OffsetCommitRequest.OffsetCommitRequestTopic: PartitionRows {}
+extension OffsetCommitRequest.OffsetCommitRequestPartition: PartitionIndexed {}
+extension OffsetCommitResponse.OffsetCommitResponseTopic: PartitionRows {}
+extension OffsetDeleteRequest.OffsetDeleteRequestTopic: PartitionRows {}
+extension OffsetDeleteRequest.OffsetDeleteRequestPartition: PartitionIndexed {}
+extension OffsetDeleteResponse.OffsetDeleteResponseTopic: PartitionRows {}

@@ -1,0 +1,61 @@
+import Authorization
+import Controller
+import KafkaProtocol
+import Metadata
+
+extension RequestContext {
+    package var access: Access { session.identity.access }
+
+    /// Whether the client may do what it asks for. A refusal is audited.
+    package func may(_ operation: AclOperation, _ resource: Resource) -> Bool {
+        access.may(operation, resource, in: request.key, request: request.number)
+    }
+
+    /// The same where a right to the cluster does instead.
+    package func may(_ operation: AclOperation, _ resource: Resource, orOnCluster general: AclOperation) -> Bool {
+        access.has(general, .cluster) ? may(general, .cluster) : may(operation, resource)
+    }
+
+    /// Whether a list may show something that the client has not asked for by name.
+    package func sees(_ operation: AclOperation, _ resource: Resource) -> Bool { access.sees(operation, resource) }
+
+    /// nil if the client may do what it asks for.
+    package func denial(_ operation: AclOperation, _ resource: Resource) -> ControllerError? {
+        may(operation, resource) ? nil : .denied(operation, resource)
+    }
+
+    /// The same for a request about the ACLs themselves.
+    package func denialOfAcls(_ operation: AclOperation) -> ControllerError? {
+        session.identity.isRestricted
+            ? denial(operation, .cluster) : ControllerError(.securityDisabled, "No Authorizer is configured.")
+    }
+}
+
+extension ControllerError {
+    /// The message does not name the resource: the client may know only its id.
+    package static func denied(_ operation: AclOperation, _ resource: Resource) -> ControllerError {
+        ControllerError(
+            resource.refusal,
+            "Authorization failed: this needs the right \(operation.name) on the \(resource.type.name).")
+    }
+}
+
+extension Resource {
+    /// The resource whose rights guard settings, by Kafka's number for the type of their owner.
+    package init(configured type: Int8, _ name: String) {
+        switch ConfigurationResource.Kind(rawValue: type) {
+        case .topic: self = .topic(name)
+        case .group: self = .group(name)
+        case .broker, .clientMetrics, nil: self = .cluster
+        }
+    }
+}
+
+extension Array {
+    /// Removes the rows of a request for which `refusal` makes a row of the response, and returns those.
+    package mutating func removeRefused<Row>(_ refusal: (Element) -> Row?) -> [Row] {
+        let rows = map(refusal)
+        self = zip(self, rows).compactMap { $1 == nil ? $0 : nil }
+        return rows.compactMap { $0 }
+    }
+}

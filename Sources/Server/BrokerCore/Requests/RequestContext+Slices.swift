@@ -1,0 +1,46 @@
+import KafkaProtocol
+import Runtime
+
+extension RequestContext {
+    /// Works on the rows of a busy request, for `EventLoop.timeSlice` in each tick, so that other clients are served in
+    /// between. The time counts for the client's quota. If the connection closes, the remaining rows are dropped.
+    ///
+    /// - Parameter body: may run in a later tick, so it must not read the request's frame.
+    package func forEachInSlices<Row>(_ rows: [Row], from first: Int = 0, _ body: @escaping (_ place: Int, Row) -> Void)
+    {
+        let sliceEnd = MonotonicTime.current() + EventLoop.timeSlice
+        for place in first..<rows.count {
+            guard place == first || MonotonicTime.current() < sliceEnd else {
+                // What `perform` is given during input would still run in this tick.
+                shard.loop.schedule(after: .nanoseconds(1)) {
+                    guard !session.isClosed else { return }
+                    session.usage.run()
+                    forEachInSlices(rows, from: place, body)
+                    session.usage.rest()
+                }
+                return
+            }
+            body(place, rows[place])
+        }
+    }
+
+    /// As `Array.removeRefused`, in slices. The request is busy from now on, and `then` has to lead to its response.
+    package func removeRefusedInSlices<Row, Answer>(
+        _ rows: [Row], refusal: @escaping (Row) -> Answer?, then: @escaping (_ kept: [Row], _ refused: [Answer]) -> Void
+    ) {
+        session.beginBusy()
+        let gathered = ResultCollector<Answer?>(count: rows.count) { refusals in
+            then(zip(rows, refusals).compactMap { $1 == nil ? $0 : nil }, refusals.compactMap { $0 })
+        }
+        forEachInSlices(rows) { gathered.put(refusal($1), at: $0) }
+    }
+
+    /// Answers with a row for each of `rows`, which are made as by `forEachInSlices`.
+    package func answerInSlices<Row, Answer, Response: KafkaResponse>(
+        _ rows: [Row], row: @escaping (Row) -> Answer, response: @escaping ([Answer]) -> Response
+    ) {
+        let answer: (Response) -> Void = answerLater()
+        let gathered = ResultCollector<Answer>(count: rows.count) { answer(response($0)) }
+        forEachInSlices(rows) { gathered.put(row($1), at: $0) }
+    }
+}

@@ -1,0 +1,49 @@
+import Bytes
+import KafkaProtocol
+import Runtime
+
+/// Passes each request to the handler of its API.
+final class RequestDispatcher: RequestServer {
+    private let shard: ShardContext
+    private let dispatch: DispatchTable
+
+    init(_ shard: ShardContext) { (self.shard, dispatch) = (shard, shard.dispatch) }
+
+    func serve(
+        _ head: RequestHead, _ cursor: inout ByteCursor, _ frame: UnsafeMutableRawBufferPointer,
+        _ session: ClientSession
+    ) {
+        serve(head, &cursor, frame, session, isMeasured: true)
+    }
+
+    /// - Parameter isMeasured: whether the request counts for the client's quotas.
+    @inline(__always)
+    func serve(
+        _ head: RequestHead, _ cursor: inout ByteCursor, _ frame: UnsafeMutableRawBufferPointer,
+        _ session: ClientSession, isMeasured: Bool
+    ) {
+        guard let api = dispatch[head.apiKey] else {
+            session.warn(of: .api(head.apiKey), clientID: head.clientID)
+            return session.close("api \(head.apiKey) is not served")
+        }
+        if isMeasured { session.measure(head, bytes: frame.count) } else { session.usage.exempt() }
+        guard api.versions.contains(head.version) else {
+            guard let refuse = api.refuse else {
+                session.warn(of: .version(api.key, head.version, served: api.versions), clientID: head.clientID)
+                return session.close("\(api.key) version \(head.version) is not served")
+            }
+            return refuse(head, session, dispatch)
+        }
+        do {
+            if api.key.requestHeaderVersion(head.version) >= 2 { try cursor.skipTaggedFields() }
+            let body = UnsafeMutableRawBufferPointer(rebasing: frame[(frame.count - cursor.remaining)...])
+            let request = Request(head: head, key: api.key, body: body, number: session.takeRequestNumber())
+            session.requests.began(api.key, version: head.version, session.usage.times)
+            try api.handle(RequestContext(request: request, session: session, shard: shard))
+        } catch {
+            let reason = "\(api.key) version \(head.version): \(error)"
+            session.warn(of: .unreadable(reason), clientID: head.clientID)
+            session.close(reason)
+        }
+    }
+}

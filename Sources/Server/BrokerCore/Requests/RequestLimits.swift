@@ -1,0 +1,77 @@
+import Bytes
+import Partitions
+
+/// How many array elements and bytes a request may have. Larger requests are refused before anything is allocated for them: their connection
+/// is closed.
+package struct RequestLimits {
+    package struct Exceeded: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    /// For requests about existing partitions: as many as there are topics and partitions, and some more for those that
+    /// were deleted since the client last read the metadata.
+    package let partitions: Int
+    /// For requests that name topics, which need not exist.
+    package let topics: Int
+
+    /// For the topics, groups and brokers whose settings one request changes.
+    package var alteredResources: Int { partitions + 3_000 }
+
+    /// For all requests without records: room for every topic and partition there is, and several megabytes more.
+    package var bytes: Int { (8 << 20) + 256 * partitions }
+
+    /// For the requests in which another broker collects the partitions of many transactions.
+    package var transactions: Int { 2 * partitions + 20_000 }
+
+    /// For requests that name transactional ids.
+    package static let transactionalIDs = 25_000
+
+    /// For requests that name producer ids.
+    package static let producerIDs = 200_000
+
+    /// For the states and types by which a list is filtered.
+    package static let filters = 100
+
+    /// For requests that create topics, with their settings and assignments. `Controller.maximumPartitionsPerRequest`
+    /// is a much lower limit.
+    package static let newTopics = 100_000
+
+    /// For requests about settings, quotas, features or users.
+    package static let settings = 20_000
+
+    /// How many settings one response may describe.
+    package static let describedSettings = 35_000
+
+    package init(_ table: TopicTable) {
+        partitions = table.count + table.partitionCount + 1_000
+        topics = table.count + 20_000
+    }
+
+    /// Refuses a request in which long names have many partitions. A request has a name once, but the broker hashes or
+    /// copies it for each partition. Names that a topic can have always pass.
+    ///
+    /// - Parameter nameBytes: the sum over all names of the length times the number of partitions.
+    @inline(__always)
+    func check(nameBytes: Int) throws(Exceeded) {
+        guard nameBytes > bytes + 256 * partitions else { return }
+        throw Exceeded(description: "its names are too long for so many partitions")
+    }
+
+    package func check<Rows: Sequence>(_ rows: Rows, _ size: (Rows.Element) -> (name: String, partitions: Int))
+        throws(Exceeded)
+    {
+        try check(nameBytes: rows.map(size).reduce(0) { $0 + $1.name.utf8.count * $1.partitions })
+    }
+}
+
+extension Array where Element == String {
+    /// The names, each at most eight times. A group is described as often as it is named, so a request of some
+    /// kilobytes could otherwise ask for a response of gigabytes.
+    package var withFewRepeats: [String] {
+        var counts: [Name: Int] = [:]
+        return filter { name in
+            counts[Name(name), default: 0] += 1
+            return counts[Name(name), default: 0] <= 8
+        }
+    }
+}

@@ -1,0 +1,95 @@
+import KafkaProtocol
+import Partitions
+
+/// Collects one row of a response for each partition, by topic. Some rows come from other shards or from the disk;
+/// `then` is called when all have arrived.
+final class ResponseCollector<Row: Sendable> {
+    private var topics: [[Row?]] = []
+    private var outstanding = 0
+    private var isFinished = false
+    private let host: PartitionHost
+    private let then: ([[Row]]) -> Void
+
+    fileprivate init(_ host: PartitionHost, then: @escaping ([[Row]]) -> Void) {
+        self.host = host
+        self.then = then
+    }
+
+    /// Adds a row to the current topic.
+    func add(_ row: Row) { topics[topics.count - 1].append(row) }
+
+    func add(all rows: [Row]) { for row in rows { add(row) } }
+
+    /// Adds a row to the current topic. `question` runs on the shard that has the partition, and replies with the row,
+    /// exactly once. If the partition is not available, `failed` makes the row from the error.
+    ///
+    /// - Parameter mustLead: false if `question` also runs at a follower.
+    func ask(
+        _ topic: String, _ partition: Int32, mustLead: Bool = true, failed: @escaping @Sendable (ErrorCode) -> Row,
+        _ question: @escaping @Sendable (HostedPartition, _ reply: @escaping (Row) -> Void) -> Void
+    ) {
+        guard let entry = host.topics[topic], let route = entry.route(partition) else {
+            return add(failed(.unknownTopicOrPartition))
+        }
+        let slot = reserve()
+        host.ask(
+            route.shard, entry.id, partition, mustLead: mustLead,
+            { served, reply in
+                switch served {
+                case .success(let hosted): question(hosted, reply)
+                case .failure(let refused): reply(failed(refused.error))
+                }
+            }, then: { self.fill(slot, $0) })
+    }
+
+    fileprivate func beginTopic() { topics.append([]) }
+
+    /// Called when all rows are added or asked for.
+    fileprivate func finish() {
+        isFinished = true
+        goOnWhenComplete()
+    }
+
+    private struct Slot {
+        let topic: Int
+        let row: Int
+    }
+
+    private func reserve() -> Slot {
+        outstanding += 1
+        topics[topics.count - 1].append(nil)
+        return Slot(topic: topics.count - 1, row: topics[topics.count - 1].count - 1)
+    }
+
+    private func fill(_ slot: Slot, _ row: Row) {
+        precondition(topics[slot.topic][slot.row] == nil, "each row is filled once")
+        topics[slot.topic][slot.row] = row
+        outstanding -= 1
+        goOnWhenComplete()
+    }
+
+    private func goOnWhenComplete() {
+        if isFinished, outstanding == 0 { then(topics.map { $0.compactMap { $0 } }) }
+    }
+}
+
+extension RequestContext {
+    /// Answers with a row per partition of the topics that a request names.
+    ///
+    /// - Parameters:
+    ///   - ask: adds the rows of one topic to the gathering, or asks for them.
+    ///   - response: makes the response from the topics and their rows. The rows are in the order in which they were
+    ///     added or asked for.
+    func gather<Topic, Row: Sendable, Response: KafkaResponse>(
+        _ topics: [Topic], ask: (Topic, ResponseCollector<Row>) -> Void,
+        response: @escaping (Zip2Sequence<[Topic], [[Row]]>) -> Response
+    ) {
+        let answer: (Response) -> Void = answerLater()
+        let gathering = ResponseCollector<Row>(shard.partitions) { rows in answer(response(zip(topics, rows))) }
+        for topic in topics {
+            gathering.beginTopic()
+            ask(topic, gathering)
+        }
+        gathering.finish()
+    }
+}

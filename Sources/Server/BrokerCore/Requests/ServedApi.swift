@@ -1,0 +1,53 @@
+import KafkaProtocol
+
+/// An API that this broker serves. A shard's `DispatchTable` determines both the dispatch of requests and the response to
+/// ApiVersions.
+package final class ServedApi {
+    let key: ApiKey
+    let versions: ClosedRange<Int16>
+    let advertised: ClosedRange<Int16>
+    let handle: (RequestContext) throws -> Void
+    /// Answers requests of versions that are not served. If nil, the connection is closed instead.
+    let refuse: ((RequestHead, ClientSession, DispatchTable) -> Void)?
+
+    /// Serves all versions that Apache Kafka 4.3 serves.
+    package init(
+        _ key: ApiKey, _ handle: @escaping (RequestContext) throws -> Void,
+        refuse: ((RequestHead, ClientSession, DispatchTable) -> Void)? = nil
+    ) {
+        self.key = key
+        versions = key.row.versions
+        advertised = key.row.advertisedVersions
+        self.handle = handle
+        self.refuse = refuse
+    }
+
+    /// For a handler that is given its service.
+    package convenience init<Service: ShardService>(
+        _ key: ApiKey, _ service: Service, _ handle: @escaping (RequestContext, Service) throws -> Void
+    ) {
+        self.init(key) { try handle($0, service) }
+    }
+}
+
+/// The served APIs by key, for the dispatch.
+package struct DispatchTable {
+    /// Ordered by key.
+    let apis: [ServedApi]
+    private let byKey: [ServedApi?]
+
+    init(_ apis: [ServedApi]) {
+        var byKey = [ServedApi?](repeating: nil, count: Int(apis.map(\.key.rawValue).max() ?? 0) + 1)
+        for api in apis {
+            precondition(byKey[Int(api.key.rawValue)] == nil, "an API has one handler")
+            byKey[Int(api.key.rawValue)] = api
+        }
+        self.byKey = byKey
+        self.apis = apis.sorted { $0.key.rawValue < $1.key.rawValue }
+    }
+
+    subscript(key: Int16) -> ServedApi? {
+        guard key >= 0, Int(key) < byKey.count else { return nil }
+        return byKey[Int(key)]
+    }
+}

@@ -1,0 +1,16 @@
+import Metadata
+
+/// What the broker knows about a connection.
+package struct SessionIdentity {
+    /// The session's number on its shard. Numbers are not reused.
+    package let number: UInt64
+    /// From 1, in the order in which the broker has accepted the connections of all shards.
+    package let ordinal: UInt64
+    let listener: ListenerInfo
+    let access: Access
+    /// Whether the broker has an authorizer. Without one, produce and fetch requests do not touch `access`.
+    package let isRestricted: Bool
+
+    package var login: Login { access.login }
+    var principal: Principal { login.principal }
+}

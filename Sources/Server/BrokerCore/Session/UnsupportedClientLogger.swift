@@ -1,0 +1,69 @@
+import MartletLogging
+import Runtime
+
+/// Logs a warning when a client asks for something that this broker does not serve. Such clients retry again and again,
+/// so the same line about the same client is logged only once in `interval`.
+struct UnsupportedClientLogger {
+    struct Client: Sendable {
+        let wish: UnsupportedFeature
+        let host: String
+        /// The client ID; empty if the client sent none.
+        let id: String
+        /// The client's library and its version, as sent in ApiVersions; nil if the client did not send them.
+        let software: String?
+    }
+
+    private struct Key: Hashable {
+        let message: String
+        let host: String
+        let id: String
+    }
+
+    /// Milliseconds after which the same line about the same client may be logged again.
+    private static let interval: Int64 = 600_000
+    /// How many clients are remembered.
+    static let capacity = 1_000
+
+    private var log: LimitedLogger
+    /// When each line was last logged.
+    private var told: [Key: Int64] = [:]
+
+    init(_ logger: Logger) { log = LimitedLogger(logger, limit: 1) }
+
+    /// - Parameter now: milliseconds of a monotonic clock.
+    mutating func warn(of client: Client, at now: Int64) {
+        let key = Key(message: client.wish.message, host: client.host, id: client.id)
+        if let last = told[key], now - last < UnsupportedClientLogger.interval { return }
+        if told.count >= UnsupportedClientLogger.capacity {
+            told = told.filter { now - $0.value < UnsupportedClientLogger.interval }
+        }
+        if told.count >= UnsupportedClientLogger.capacity { told.removeAll() }
+        told[key] = now
+        log.warning(key.message, at: now, metadata: UnsupportedClientLogger.metadata(of: client))
+    }
+
+    /// Logs how many lines the rate limit dropped. To be called at regular intervals.
+    mutating func settle(at now: Int64) { log.settle(at: now) }
+
+    private static func metadata(of client: Client) -> LogMetadata {
+        var metadata: LogMetadata = ["address": "\(client.host)"]
+        if !client.id.isEmpty { metadata["client"] = "\(client.id)" }
+        if let software = client.software { metadata["software"] = "\(software)" }
+        for (key, value) in client.wish.details.elements { metadata[key] = value }
+        metadata["advice"] = "\(client.wish.advice)"
+        return metadata
+    }
+}
+
+extension ClientSession {
+    /// How many characters of a client ID are logged. A client ID may be as long as a request.
+    private static let longestClientID = 100
+
+    /// Logs that this client asked for something that is not served, and what can be done about it.
+    func warn(of wish: UnsupportedFeature, clientID: String = "") {
+        let client = UnsupportedClientLogger.Client(
+            wish: wish, host: connection.peer.hostText, id: String(clientID.prefix(ClientSession.longestClientID)),
+            software: usage.software)
+        environment.warn(client)
+    }
+}

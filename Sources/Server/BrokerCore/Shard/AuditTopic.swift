@@ -1,0 +1,92 @@
+import Bytes
+import KafkaConnections
+import KafkaProtocol
+import Metadata
+import Partitions
+import Records
+import Replication
+import Runtime
+
+/// Stores the audit in a topic, which it creates. All lines of a broker go to one partition, with its id as their key.
+final class AuditTopic: AuditSink {
+    private let name: String
+    private unowned let shard: BrokerShard
+    private let topics: TopicTable
+    private lazy var links = SocketClientLoop(shard.loop, shard.view.context)
+    /// To the partition's leader, if that is another broker.
+    private var connection: BrokerConnection?
+
+    init(_ name: String, _ shard: BrokerShard) {
+        (self.name, self.shard, topics) = (name, shard, shard.partitions.topics)
+    }
+
+    func store(_ lines: [[UInt8]], then: @escaping (String?) -> Void) {
+        let done = { [name] (error: ErrorCode) in then(error == .none ? nil : "topic \(name): \(error)") }
+        let index = topics.nodeID.rawValue % Int32(max(topics[name]?.partitions.count ?? 1, 1))
+        guard let entry = topics[name], let route = entry.route(index) else {
+            shard.proposals.create(name)
+            return done(.unknownTopicOrPartition)
+        }
+        let key = Array("\(topics.nodeID)".utf8)
+        guard let batch = BatchBuilder.batch(of: lines.map { (key, $0.dropLast()) }, timestamp: shard.loop.wallClockMs)
+        else {
+            preconditionFailure("the queue keeps its batches small")
+        }
+        let partition = PartitionKey(topicID: entry.id, partition: index)
+        if route.leader == topics.nodeID {
+            append(batch, to: partition, on: route.shard, then: done)
+        } else {
+            send(batch, to: partition, on: route.leader, then: done)
+        }
+    }
+
+    private func append(
+        _ batch: Buffer, to partition: PartitionKey, on owner: ShardIndex, then: @escaping (ErrorCode) -> Void
+    ) {
+        shard.mesh.peers { $0 }.ask(
+            owner,
+            { shard, reply in
+                shard.writer.beforeWrites {
+                    switch shard.partitions.topics.served(partition.topicID, partition.partition) {
+                    case .success(let hosted): shard.writer.commit(batch, to: hosted, then: reply)
+                    case .failure(let refused): reply(refused.error)
+                    }
+                }
+            }, then: then)
+    }
+
+    private func send(
+        _ batch: Buffer, to partition: PartitionKey, on leader: NodeID, then: @escaping (ErrorCode) -> Void
+    ) {
+        guard let connection = connection(to: leader) else { return then(.leaderNotAvailable) }
+        let request = OutgoingRequest(
+            apiKey: .produce, versions: 13...13, deadline: shard.loop.now + .seconds(10),
+            encode: { (output, version) throws(EncodeError) in
+                var writer = try ProduceRequestWriter(
+                    version: version, acks: -1, timeoutMs: 5_000, topicCount: 1, into: &output)
+                try writer.beginTopic(name: "", topicId: partition.topicID, partitionCount: 1, into: &output)
+                batch.withUnsafeBytes { writer.partition(partition.partition, records: $0, into: &output) }
+                writer.endTopic(into: &output)
+                writer.end(into: &output)
+            },
+            complete: { result in
+                let response = (try? result.get()).flatMap { try? ProduceResponseView($0.body, version: $0.version) }
+                then(response?.topics.flatMap { $0.partitions.map(\.errorCode) }.first ?? .networkException)
+            })
+        connection.send(request)
+    }
+
+    private func connection(to broker: NodeID) -> BrokerConnection? {
+        let context = shard.view.context
+        let listeners = InterBrokerListeners(context.configuration)
+        let address = shard.view.image.brokers[broker].flatMap(listeners.address)
+        guard address != connection?.endpoint else { return connection }
+        connection?.shut()
+        connection = address.map { address in
+            BrokerConnection(
+                endpoint: address, loop: links,
+                configuration: .init(clientId: "broker-\(context.nodeID)-audit"), seed: 0)
+        }
+        return connection
+    }
+}

@@ -1,0 +1,185 @@
+import Bytes
+import KafkaProtocol
+import MartletConfiguration
+import MartletLogging
+import Metadata
+import Partitions
+import Quotas
+import Replication
+import Runtime
+
+/// The root of everything that one shard owns. It creates the parts, has each do its work at the end of a tick in a
+/// fixed order, and handles the messages of the broker's other threads. Created on the shard's thread, and used only
+/// there.
+package final class BrokerShard {
+    let mesh: ShardMesh<BrokerShard>
+    package let view: ClusterView
+    package let partitions: PartitionHost
+    let writer: PartitionWriter
+    package let fetches: FetchManager
+    let followers: ReplicaFetcherManager
+    package let connections: ConnectionManager
+    package let proposals: ControllerChannel
+    package let context: ShardContext
+    package let environment: SessionEnvironment
+
+    package var loop: EventLoop { environment.loop }
+
+    package init(
+        index: ShardIndex, loop: EventLoop, context: BrokerContext, directoryManagers: [LogDirectoryManager],
+        services: [StartedService]
+    ) {
+        let configuration = context.configuration
+        mesh = ShardMesh(index: index, loop: loop)
+        view = ClusterView(context)
+        environment = SessionEnvironment(
+            loop: loop, requests: RequestMetrics(),
+            quotas: ShardQuotas(
+                loop: loop, window: QuotaWindow(configuration.quotas.clients),
+                peers: mesh.peers { $0.environment.quotas },
+                shardCount: context.shardCount),
+            access: AccessManager(view, loop, mesh.peers { $0.environment.access }),
+            memory: MemoryReleaser(loop: loop, pool: context.pool))
+        partitions = PartitionHost(
+            loop: loop, environment: context.partitions, configuration: view.configuration,
+            directoryManagers: directoryManagers,
+            peers: mesh.peers { $0.partitions }, series: TopicSeries(configuration.observability))
+        writer = PartitionWriter(loop: loop, pool: context.pool, shard: index)
+        fetches = FetchManager(
+            loop: loop, host: partitions, relays: PartitionRelays(partitions, mesh.peers { $0.fetches.relays }),
+            sessionSlots: configuration.network.fetchSessionSlots)
+        followers = ReplicaFetcherManager(loop: loop, context: context)
+        proposals = ControllerChannel(loop: loop, autoCreatesTopics: configuration.topics.autoCreates)
+        self.context = ShardContext(
+            view: view, partitions: partitions, fetches: fetches, writer: writer, proposals: proposals,
+            environment: environment)
+        self.context.createServices(services, mesh)
+        let dispatcher = RequestDispatcher(self.context)
+        connections = ConnectionManager(view, environment, dispatcher, mesh.peers { $0.connections })
+        partitions.events = self
+        environment.endpoint = { [view] id, listener in
+            guard let broker = view.image.brokers[id], let endpoint = broker.endpoint(listener.name) else { return nil }
+            return NodeEndpoint(
+                nodeId: id.rawValue, host: endpoint.host, port: Int32(endpoint.port), rack: broker.registration.rack)
+        }
+        loop.onEndOfTick { [unowned self] in finishTick() }
+    }
+
+    /// Receives the mailboxes of the other threads. This is the first message that a shard gets.
+    package func meet(peers: [Mailbox<ShardMessage>], control: Mailbox<ControlMessage>) {
+        mesh.connect(self, peers.map { mailbox in { mailbox.post(.call($0)) } })
+        proposals.control = control
+        partitions.startMaintenance()
+        if mesh.index == 0 {
+            loop.logClockJumps()
+            environment.access.audit.queues = auditSinks.map { AuditQueue($0, loop) }
+        }
+        loop.repeat(every: .seconds(600)) { [unowned self] in environment.quotas.expire() }
+        environment.memory.start(trimsAllHeaps: mesh.index == 0)
+    }
+
+    /// Called on shard 0, before the listeners open.
+    package func startServices() {
+        for service in context.services { service.brokerStarted(logins: connections.logins) }
+    }
+
+    private var auditSinks: [any AuditSink] {
+        let (context, settings) = (view.context, view.context.configuration.settings)
+        let file = settings.auditFile.map {
+            AuditFile(path: $0, fileSystem: context.partitions.fileSystem, loop: loop, pool: context.pool)
+        }
+        let topic = settings.auditTopic.map { AuditTopic($0, self) }
+        return ([file, topic] as [(any AuditSink)?]).compactMap { $0 }
+    }
+
+    /// Handles the messages of other threads from now on. The inbox owns the shard.
+package func open(_ inbox: Inbox<ShardMessage>) { inbox.open { self.receive($0) } }
+
+private func receive(_ message: ShardMessage) {
+        switch message {
+        case .metadata(let update): apply(update)
+        case .call(let body): body(self)
+        }
+    }
+
+    private func finishTick() {
+        writer.appendDecisions()
+        partitions.finishTick()
+        fetches.finishTick()
+        environment.requests.endOfTick(beginning: loop.now)
+        partitions.freeTickMemory()
+    }
+
+    // MARK: Metadata
+
+    /// Applies new metadata, and tells the control plane when the partitions are in line with it.
+    private func apply(_ update: MetadataUpdate) {
+        let delta = update.delta
+        environment.lostBrokers.update(from: view.image, to: delta.image, changed: delta.changedBrokers)
+        if view.update(delta) { connections.reconfigure() }
+        environment.access.update(delta)
+        if delta.clientQuotasChanged {
+            environment.quotas.update(delta.image)
+            connections.reconfigure()
+        }
+        if !delta.changedBrokers.isEmpty { followers.update(delta.image) }
+        let own = delta.image.brokers[view.context.nodeID]?.registration
+        proposals.reservesProducerIDs = delta.image.isShared && own?.incarnationId == view.context.incarnationID
+        followers.repairs.image = delta.image
+        partitions.apply(delta) { [unowned self] in
+            proposals.control?.post(.applied(update: update.number))
+            partitions.resumeMoves()
+            for service in context.services { service.partitionsOpened() }
+        }
+        for service in context.services { service.metadataChanged(delta) }
+    }
+
+    // MARK: The end
+
+    /// Ends this shard's connections. `then` is called when none is left.
+    package func endConnections(within timeout: Interval, then: @escaping @Sendable () -> Void) {
+        // First, so that no request that a service releases waits for a worker thread.
+        context.batches.end()
+        for service in context.services.reversed() { service.stop() }
+        followers.end()
+        loop.drain(deadline: loop.now + timeout, then: then)
+    }
+}
+
+extension BrokerShard: PartitionEvents {
+    package func becameLeader(_ partition: HostedPartition) {
+        // A replica stops fetching before a service appends to it, and starts only when the services have resigned.
+        followers.becameLeader(partition.follower)
+        for service in context.services { service.becameLeader(partition) }
+    }
+
+    package func becameFollower(_ partition: HostedPartition, of leader: NodeID) {
+        for service in context.services { service.resigned(partition) }
+        followers.becameFollower(partition.follower, of: leader)
+    }
+
+    package func logStartMoved(_ partition: HostedPartition) { followers.logStartMoved(partition.follower) }
+
+    package func foundDamage(in partition: HostedPartition) { followers.repairs.add(partition) }
+
+    package func closed(_ partition: HostedPartition) {
+        for service in context.services { service.resigned(partition) }
+        followers.closed(partition.follower)
+    }
+
+    package func propose(_ changes: [InSyncProposal]) {
+        proposals.changeInSyncReplicas(changes) { [unowned self] refused in
+            partitions.roles.proposalsEnded(changes, refused: refused)
+        }
+    }
+
+    package func leave(_ partitions: [PartitionKey]) { proposals.leaveInSyncReplicas(partitions) }
+
+    package func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, isAnswered: Bool) {
+        connections.appended(token, outcome, isAnswered: isAnswered)
+    }
+
+    package func acknowledged(_ acknowledgement: Acknowledgement) {
+        if !writer.take(acknowledgement) { connections.acknowledged(acknowledgement) }
+    }
+}

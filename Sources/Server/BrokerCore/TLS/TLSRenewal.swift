@@ -1,0 +1,58 @@
+import MartletConfiguration
+import MartletLogging
+import Runtime
+import TLS
+
+/// Reads the settings and files of one listener every second, and hands on what they give. Runs on the first shard.
+package final class TLSRenewal {
+    /// A new context has new keys for session tickets, so this limits what a stolen one opens.
+    private static let longestUse = Interval.seconds(3_600)
+
+    private let listener: MartletConfiguration.Listener
+    private let view: ClusterView
+    private let loop: EventLoop
+    private let publish: (ListenerTLS) -> Void
+    private let log = Logger(label: "broker")
+    private var current: ListenerTLS
+    private var since: MonotonicTime
+    private var loggedProblem: TLSError?
+
+    /// The first reading blocks the shard, which has no clients yet. The timers keep the object.
+    @discardableResult
+    package init(
+        _ listener: MartletConfiguration.Listener, _ view: ClusterView, _ loop: EventLoop,
+        publish: @escaping (ListenerTLS) -> Void
+    ) throws(TLSError) {
+        (self.listener, self.view, self.loop, self.publish) = (listener, view, loop, publish)
+        (current, since) = (try ListenerTLS(listener, view.liveSettings.inForce), loop.now)
+        publish(current)
+        loop.schedule(after: .seconds(1), read)
+    }
+
+    private func read() {
+        let (listener, settings) = (listener, view.liveSettings)
+        let earlier = loop.now - since < TLSRenewal.longestUse ? current : nil
+        loop.run(
+            patientlyOn: view.context.pool,
+            job: { [current] () -> (ListenerTLS, TLSError?) in
+                do throws(TLSError) {
+                    return (try ListenerTLS(listener, settings.inForce, earlier: earlier), nil)
+                } catch {
+                    // A key store that cannot be read must not keep a certificate from being revoked.
+                    return ((try? current.renewingRevocationLists()) ?? current, error)
+                }
+            }, then: take)
+    }
+
+    private func take(_ new: ListenerTLS, problem: TLSError?) {
+        loop.schedule(after: .seconds(1), read)
+        if let problem, problem != loggedProblem {
+            log.error("TLS is not renewed, and goes on as before", metadata: ["error": "\(problem)"])
+        }
+        loggedProblem = problem
+        guard new.context !== current.context else { return }
+        publish(new)
+        if new.settings != current.settings { log.info("TLS is renewed", metadata: ["listener": "\(listener.name)"]) }
+        (current, since) = (new, loop.now)
+    }
+}
