@@ -21,7 +21,7 @@ struct BannedWordTests {
     /// A simulation repeats what they do.
     @Test func brokersHaveTheRandomnessOfTheirProcess() {
         for file in Repository.sources
-        where ["Broker", "Partitions", "DiskScheduler", "EmbeddedStore"].contains(file.module) {
+        where (Repository.brokerModules + ["Partitions", "DiskScheduler", "EmbeddedStore"]).contains(file.module) {
             for use in file.uses(of: ["SystemRandomNumberGenerator"]) {
                 Issue.record("\(file):\(use.line) \(use.word): use ProcessRandomNumberGenerator")
             }

@@ -21,11 +21,14 @@ enum Exceptions {
     static let locks: [Place] = [
         ("Sources/Support/Runtime/", "mailboxes and the blocking pool: where threads meet"),
         ("Sources/Support/HTTPServer/", "where the library's thread meets those that answer"),
-        ("Sources/Server/Broker/Context/BrokerStatus.swift", "health is told while every other thread is busy"),
-        ("Sources/Server/Broker/Startup/StartInterruption.swift", "a signal ends a start, on a thread of its own"),
-        ("Sources/Server/Broker/Context/ClusterIdentity.swift", "an id that the control plane finds out at the start"),
+        ("Sources/Server/BrokerCore/Context/BrokerStatus.swift", "health is told while every other thread is busy"),
+        ("Sources/Server/Broker/StartInterruption.swift", "a signal ends a start, on a thread of its own"),
         (
-            "Sources/Server/Broker/Registry/RegistryHTTP.swift",
+            "Sources/Server/BrokerCore/Context/ClusterIdentity.swift",
+            "an id that the control plane finds out at the start"
+        ),
+        (
+            "Sources/Features/Registry/RegistryService/RegistryHTTP.swift",
             "the HTTP thread takes the newest image that shard 0 has left"
         ),
         (
@@ -33,7 +36,7 @@ enum Exceptions {
             "parsed schemas that the registry's pools share; no shard does"
         ),
         (
-            "Sources/Server/Broker/Context/Renewable.swift",
+            "Sources/Server/BrokerCore/Context/Renewable.swift",
             "any thread takes the newest certificate, once for a connection"
         ),
         ("Sources/Support/MartletLogging/", "levels that can be changed while the program runs"),

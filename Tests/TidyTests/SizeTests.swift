@@ -25,12 +25,13 @@ struct SizeTests {
 
     /// Each new feature is tempted to add something to these.
     @Test(arguments: [
-        "BrokerShard", "ClientSession", "ConnectionManager", "CoordinatorHost", "FetchManager", "HostedPartition",
+        "BrokerShard", "ClientSession", "ConnectionManager", "FetchManager", "GroupManager", "HostedPartition",
         "LocalCoordinator", "Partition", "PartitionHost", "PartitionResources", "RequestContext",
     ])
     func typesOnThePathOfARequestStaySmall(name: String) {
         var (stored, members) = (0, 0)
-        for file in Repository.swiftFiles where ["Broker", "Partitions", "Replication"].contains(file.module) {
+        for file in Repository.swiftFiles
+        where (Repository.brokerModules + ["Partitions", "Replication"]).contains(file.module) {
             guard file.tokens.contains(where: { $0.text == name }) else { continue }
             var isInside = false
             for line in Repository.text(of: file.path).split(separator: "\n") {

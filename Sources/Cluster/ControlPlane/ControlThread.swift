@@ -19,13 +19,13 @@ package final class ControlThread {
     /// nil for a broker that is alone.
     private var cluster: ClusterMember?
     /// Moves the metadata to etcd, and back.
-    private var (growth, shrinkage): (MigrationToEtcd?, MigrationFromEtcd?)
+    private var (migrationToEtcd, migrationFromEtcd): (MigrationToEtcd?, MigrationFromEtcd?)
     private var contacts: [ShardContacts] = []
     private var isolation: IsolationWatch?
-    private let publications = MetadataPublisher()
-    private let decider: ControllerEventManager
+    private let publisher = MetadataPublisher()
+    private let controllerEvents: ControllerEventManager
     private let metrics: MetricsGatherer
-    private var news = MetadataChangeLogger(Logger(label: "controller"))
+    private var changeLog = MetadataChangeLogger(Logger(label: "controller"))
     private var replicaEvents = ReplicaEvents()
 
     /// Opens the metadata, and stores the first records of a new cluster.
@@ -44,12 +44,12 @@ package final class ControlThread {
         self.loop = loop
         self.context = context
         proposals = metadata.proposals
-        let decider = ControllerEventManager(context, proposals, publications, loop: loop)
-        self.decider = decider
+        let controllerEvents = ControllerEventManager(context, proposals, publisher, loop: loop)
+        self.controllerEvents = controllerEvents
         home = metadata.home
         metrics = MetricsGatherer(loop: loop, context: context)
         switch metadata.place {
-        case .journal(let journal): prepareToGrow(from: journal)
+        case .journal(let journal): prepareMigrationToEtcd(from: journal)
         case .etcd(let store):
             makeMember(store, kept: metadata.kept)
         }
@@ -57,30 +57,31 @@ package final class ControlThread {
 
     @discardableResult
     private func makeMember(_ store: ClusterStore, kept: KeptReplicas) -> ClusterMember {
-        let member = ClusterMember(context, loop, store, decider, kept: kept) { [unowned self] brokers in
+        let member = ClusterMember(context, loop, store, controllerEvents, kept: kept) { [unowned self] brokers in
             for shard in contacts { shard.doubt(brokers) }
         }
         cluster = member
-        prepareToShrink(from: store)
+        prepareMigrationFromEtcd(from: store)
         return member
     }
 
-    private func prepareToGrow(from journal: EmbeddedLog) {
-        growth = MigrationToEtcd(context, loop, home, journal, proposals.follower) { [unowned self] in join($0) }
+    private func prepareMigrationToEtcd(from journal: EmbeddedLog) {
+        migrationToEtcd = MigrationToEtcd(context, loop, home, journal, proposals.follower) { [unowned self] in join($0)
+        }
     }
 
-    private func prepareToShrink(from store: ClusterStore) {
-        shrinkage = MigrationFromEtcd(context, loop, home, store, proposals) { [unowned self] journal in
+    private func prepareMigrationFromEtcd(from store: ClusterStore) {
+        migrationFromEtcd = MigrationFromEtcd(context, loop, home, store, proposals) { [unowned self] journal in
             cluster?.dissolve()
             cluster = nil
-            shrinkage = nil
-            prepareToGrow(from: journal)
+            migrationFromEtcd = nil
+            prepareMigrationToEtcd(from: journal)
         }
     }
 
     /// Stores the first records of a new cluster. A broker of a cluster goes on trying until etcd answers.
     private func bootstrap(_ then: @escaping (Result<ControlThread, StartupError>) -> Void) {
-        decider.bootstrap(isShared: cluster != nil) { [self] isStored in
+        controllerEvents.bootstrap(isShared: cluster != nil) { [self] isStored in
             if isStored {
                 followChanges()
                 then(.success(self))
@@ -96,14 +97,14 @@ package final class ControlThread {
     /// are not logged.
     private func followChanges() {
         proposals.follower.subscribe { [unowned self] delta in
-            news.tell(delta, at: loop.nowMs)
-            replicaEvents.take(delta, nodeID: context.nodeID)
-            publications.publish(delta)
+            changeLog.record(delta, at: loop.nowMs)
+            replicaEvents.apply(delta, nodeID: context.nodeID)
+            publisher.publish(delta)
             isolation?.openIfCaughtUp()
             cluster?.followChange()
         }
         scheduleUpkeep()
-        decider.keepRemovingExpiredTokens()
+        controllerEvents.keepRemovingExpiredTokens()
     }
 
     /// Makes a broker that was alone a member of its cluster. It goes on serving, with the registration that it has.
@@ -115,29 +116,29 @@ package final class ControlThread {
 
     /// Stores this broker's values of the settings that all brokers of a cluster need to have in common.
     private func shareSettings() {
-        decider.bootstrap(isShared: true) { [self] isStored in
+        controllerEvents.bootstrap(isShared: true) { [self] isStored in
             if !isStored { loop.schedule(after: .seconds(1)) { [self] in shareSettings() } }
         }
     }
 
     private func move(to store: String?, isTrial: Bool, _ reply: @escaping @Sendable (ControllerError?) -> Void) {
         // Where the metadata is now says nothing about where it will be.
-        if (store == nil ? growth?.isUnderWay : shrinkage?.isUnderWay) == true {
+        if (store == nil ? migrationToEtcd?.isUnderWay : migrationFromEtcd?.isUnderWay) == true {
             return reply(
                 ControllerError(.invalidRequest, "the metadata is moving the other way: try again when that has ended"))
         }
         if let store {
-            if let growth { return growth.begin(store, isTrial: isTrial, reply: reply) }
+            if let migrationToEtcd { return migrationToEtcd.begin(store, isTrial: isTrial, reply: reply) }
             reply(ControllerError(.invalidRequest, "this broker is a member of a cluster already"))
         } else {
-            if let shrinkage { return shrinkage.begin(isTrial: isTrial, reply: reply) }
+            if let migrationFromEtcd { return migrationFromEtcd.begin(isTrial: isTrial, reply: reply) }
             reply(nil)
         }
     }
 
     package func receive(_ message: ControlMessage) {
         switch message {
-        case .meet(let shards): publications.shards = shards
+        case .meet(let shards): publisher.shards = shards
         case .measure(let shards): metrics.start(shards)
         case .watch(let shards):
             contacts = shards
@@ -147,35 +148,35 @@ package final class ControlThread {
         case .publishStart(let done): publishStart(done)
         case .register(let endpoints, let done): register(endpoints, done)
         case .beginLeaving(let done):
-            growth?.stop()
-            shrinkage?.stop()
+            migrationToEtcd?.stop()
+            migrationFromEtcd?.stop()
             if let cluster { cluster.beginLeaving(then: done) } else { done() }
         case .leave(let done): if let cluster { cluster.leave(then: done) } else { done() }
         case .close(let done): proposals.close(then: done)
-        case .decide(let body): body(decider)
-        case .autoCreate(let names, let reply): decider.autoCreate(names, reply)
-        case .changeInSyncReplicas(let changes, let reply): decider.changeInSyncReplicas(changes, reply)
-        case .leaveInSyncReplicas(let partitions): decider.leaveInSyncReplicas(partitions)
-        case .producerIDs(let reply): decider.allocateProducerIDs(reply)
+        case .decide(let body): body(controllerEvents)
+        case .autoCreate(let names, let reply): controllerEvents.autoCreate(names, reply)
+        case .changeInSyncReplicas(let changes, let reply): controllerEvents.changeInSyncReplicas(changes, reply)
+        case .leaveInSyncReplicas(let partitions): controllerEvents.leaveInSyncReplicas(partitions)
+        case .producerIDs(let reply): controllerEvents.allocateProducerIDs(reply)
         case .move(let store, let isTrial, let reply): move(to: store, isTrial: isTrial, reply)
         case .recover(let isTrial, let reply):
             if let cluster { return cluster.recover(isTrial: isTrial, reply: reply) }
             reply(
                 ControllerError(.invalidRequest, "there is nothing to recover: this broker is alone, and uses no etcd"))
-        case .applied(let update): publications.applied(update)
-        case .metrics(let reply): answerMetrics(reply)
+        case .applied(let update): publisher.applied(update)
+        case .metrics(let reply): collectMetrics(reply)
         }
     }
 
     private func register(_ endpoints: [BrokerEndpoint], _ done: @escaping @Sendable (StartupError?) -> Void) {
         if let cluster { return cluster.join(endpoints, then: done) }
-        decider.registerAlone(endpoints, context) { isStored in
+        controllerEvents.registerAlone(endpoints, context) { isStored in
             done(isStored ? nil : StartupError(.environment, "the broker could not be registered"))
         }
     }
 
-    private func answerMetrics(_ reply: @escaping MetricsGatherer.Reply) {
-        metrics.answer(
+    private func collectMetrics(_ reply: @escaping MetricsGatherer.Reply) {
+        metrics.gather(
             { [unowned self] in
                 let report = ClusterReport(
                     nodeID: context.nodeID, image: image, hasStoreFailed: proposals.hasFailed,
@@ -191,15 +192,15 @@ package final class ControlThread {
     }
 
     private func publishStart(_ done: @escaping @Sendable () -> Void) {
-        publications.begin(proposals.follower.changeFromNothing)
-        publications.whenNewestIsApplied(done)
+        publisher.begin(proposals.follower.changeFromNothing)
+        publisher.whenNewestIsApplied(done)
     }
 
     /// Writes a snapshot when one is due, even if no messages arrive.
     private func scheduleUpkeep() {
         loop.schedule(after: .seconds(1)) { [self] in
             proposals.writeSnapshotIfDue()
-            news.settle(at: loop.nowMs)
+            changeLog.settle(at: loop.nowMs)
             scheduleUpkeep()
         }
     }

@@ -15,15 +15,15 @@ final class ControllerEventManager {
     let nodeID: NodeID
     let configuration: BrokerConfiguration
     private let proposals: ProposalQueue
-    private let publications: MetadataPublisher
+    private let publisher: MetadataPublisher
     private var controller: Controller
     private var random = ProcessRandomNumberGenerator()
     private var mutations: MutationQuotas
 
-    init(_ context: BrokerContext, _ proposals: ProposalQueue, _ publications: MetadataPublisher, loop: EventLoop) {
+    init(_ context: BrokerContext, _ proposals: ProposalQueue, _ publisher: MetadataPublisher, loop: EventLoop) {
         self.loop = loop
         self.proposals = proposals
-        self.publications = publications
+        self.publisher = publisher
         nodeID = context.nodeID
         configuration = context.configuration
         controller = Controller(configuration: context.configuration)
@@ -97,9 +97,9 @@ final class ControllerEventManager {
     func decision<Reply>(
         _ result: ControllerResult<Reply>, _ reply: @escaping (Reply?) -> Void
     ) -> Decision {
-        Decision(records: result.records) { [publications] isStored in
+        Decision(records: result.records) { [publisher] isStored in
             if isStored, !result.records.isEmpty {
-                publications.whenNewestIsApplied { reply(result.reply) }
+                publisher.whenNewestIsApplied { reply(result.reply) }
             } else {
                 reply(isStored ? result.reply : nil)
             }
@@ -130,9 +130,9 @@ extension ControllerEventManager: DecisionMaker {
             var budget = limit.map { mutations.budget($0.quota, isStrict: $0.isStrict, now: now) }
             var result = body(controller, &random) { budget?.permits($0) ?? true }
             if let budget { result.reply.throttleTimeMs = Int32(clamping: budget.throttleMs) }
-            let (answer, settled) = (result.reply, budget)
+            let (response, settled) = (result.reply, budget)
             let decision = decision(result) { [proposals, base = controller.image, records = result.records] stored in
-                var refusal = answer
+                var refusal = response
                 refusal.notStored(because: proposals.problem)
                 reply(stored ?? refusal, ProposedChange(base: base, records: records, isConfirmed: stored != nil))
             }

@@ -15,8 +15,8 @@ struct MetadataChangeLogger {
     init(_ logger: Logger) { log = LimitedLogger(logger) }
 
     /// - Parameter now: milliseconds of a monotonic clock.
-    mutating func tell(_ delta: ClusterDelta, at now: Int64) {
-        tellUncleanElections(delta, at: now)
+    mutating func record(_ delta: ClusterDelta, at now: Int64) {
+        logUncleanElections(delta, at: now)
         guard log.logger.isEnabled(.info) else { return }
         for (id, name) in delta.removedTopics.sorted(by: { $0.value < $1.value }) {
             log.info(
@@ -27,16 +27,16 @@ struct MetadataChangeLogger {
         }
         for id in delta.changedTopics {
             guard let topic = delta.image.topics[id] else { continue }
-            tell(topic, before: delta.base.topics[id], delta, at: now)
+            record(topic, before: delta.base.topics[id], delta, at: now)
         }
-        for resource in delta.changedConfigurations { tell(resource, delta, at: now) }
-        if delta.clientQuotasChanged { tellQuotas(delta, at: now) }
+        for resource in delta.changedConfigurations { record(resource, delta, at: now) }
+        if delta.clientQuotasChanged { logQuotas(delta, at: now) }
     }
 
     /// Logs how many lines the rate limit dropped in the last second. To be called at regular intervals.
     mutating func settle(at now: Int64) { log.settle(at: now) }
 
-    private mutating func tellUncleanElections(_ delta: ClusterDelta, at now: Int64) {
+    private mutating func logUncleanElections(_ delta: ClusterDelta, at now: Int64) {
         var names: [String] = []
         for id in delta.changedTopics {
             guard let old = delta.base.topics[id], let new = delta.image.topics[id] else { continue }
@@ -52,7 +52,7 @@ struct MetadataChangeLogger {
             metadata: ["count": LogValue(names.count), "partitions": "\(shown)"])
     }
 
-    private mutating func tell(_ topic: TopicImage, before: TopicImage?, _ delta: ClusterDelta, at now: Int64) {
+    private mutating func record(_ topic: TopicImage, before: TopicImage?, _ delta: ClusterDelta, at now: Int64) {
         let count = topic.partitions.count
         guard let before else {
             return log.info(
@@ -76,7 +76,7 @@ struct MetadataChangeLogger {
     }
 
     /// Settings that were created or deleted together with their topic are not logged again.
-    private mutating func tell(_ resource: ConfigurationResource, _ delta: ClusterDelta, at now: Int64) {
+    private mutating func record(_ resource: ConfigurationResource, _ delta: ClusterDelta, at now: Int64) {
         if resource.kind == .topic {
             let name = resource.name.text
             guard let id = delta.image.topics[name]?.id, delta.base.topics[id] != nil else { return }
@@ -103,7 +103,7 @@ struct MetadataChangeLogger {
         }.joined(separator: ", ")
     }
 
-    private mutating func tellQuotas(_ delta: ClusterDelta, at now: Int64) {
+    private mutating func logQuotas(_ delta: ClusterDelta, at now: Int64) {
         let (old, new) = (delta.base, delta.image)
         let entities = Set(old.allClientQuotas.map(\.entity)).union(new.allClientQuotas.map(\.entity))
         for entity in entities where old.quotas(of: entity) != new.quotas(of: entity) {

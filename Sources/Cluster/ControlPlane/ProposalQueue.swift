@@ -17,7 +17,7 @@ struct Decision {
 /// producer IDs.
 final class ProposalQueue {
     /// How long a decision waits for earlier ones while changes cannot be stored, in milliseconds.
-    private static let patience: Int64 = 10_000
+    private static let timeoutMs: Int64 = 10_000
 
     private enum Step {
         case decide((ClusterImage) -> Decision, since: Int64)
@@ -93,7 +93,7 @@ final class ProposalQueue {
         while !isProposing, let step = waiting.popFirst() {
             switch step {
             case .decide(let decide, let since):
-                if hasFailed, wallClock() - since >= ProposalQueue.patience {
+                if hasFailed, wallClock() - since >= ProposalQueue.timeoutMs {
                     // Each attempt may take as long again, and its client has waited long enough.
                     let decision = decide(follower.image)
                     decision.conclude(decision.records.isEmpty)

@@ -95,7 +95,7 @@ struct BrokerStartup {
         introduce(shards, control)
         control.post(
             .publishStart {
-                BrokerStartup.tellRecovery(context)
+                BrokerStartup.logRecovery(context)
                 guard interruption.enter(.joining) else { return }
                 shards[0].post(
                     .call { shard in
@@ -244,7 +244,7 @@ struct BrokerStartup {
     }
 
     /// Logs how much of the logs was checked after a stop that was not clean.
-    private static func tellRecovery(_ context: BrokerContext) {
+    private static func logRecovery(_ context: BrokerContext) {
         guard !context.startsClean else { return }
         Logger(label: "broker").info(
             "recovered after a stop that was not clean",

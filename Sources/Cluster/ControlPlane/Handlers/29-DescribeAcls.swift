@@ -12,18 +12,18 @@ import Runtime
 enum DescribeAclsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(DescribeAclsRequest.self)
-        if let denial = context.denialOfAcls(.describe) { return context.answer(DescribeAclsResponse(denial)) }
+        if let denial = context.denialOfAcls(.describe) { return context.respond(DescribeAclsResponse(denial)) }
         let (environment, pool) = (context.shard.environment, context.view.context.searches)
         if body.suggested, !environment.access.isObserving {
             let message = "Broker \(context.view.nodeID) observes nothing without martlet.authorizer.mode=observe."
-            return context.answer(DescribeAclsResponse(ControllerError(.invalidRequest, message)))
+            return context.respond(DescribeAclsResponse(ControllerError(.invalidRequest, message)))
         }
-        let answer: (DescribeAclsResponse) -> Void = context.answerLater()
+        let respond: (DescribeAclsResponse) -> Void = context.respondLater()
         let mirrors = body.asksForOrigins ? context.image.mirrors : nil
         func describe(_ acls: @escaping @Sendable () -> AclsImage) {
             environment.loop.run(
                 patientlyOn: pool, job: { DescribeAclsResponse(body.select(from: acls()), origins: mirrors) },
-                then: answer)
+                then: respond)
         }
         guard body.suggested else { return describe { [acls = context.image.acls] in acls } }
         environment.access.suggest { rules in describe { AclsImage(rules) } }

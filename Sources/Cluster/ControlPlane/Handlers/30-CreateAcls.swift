@@ -11,7 +11,7 @@ enum CreateAclsHandler {
         if let denial = context.denialOfAcls(.alter) {
             var response = CreateAclsResponse()
             response.results = body.creations.map { _ in .init(denial) }
-            return context.answer(response)
+            return context.respond(response)
         }
         context.decide { controller, _ in controller.createAcls(body) }
     }

@@ -11,7 +11,7 @@ enum DeleteAclsHandler {
         if let denial = context.denialOfAcls(.alter) {
             var response = DeleteAclsResponse()
             response.filterResults = body.filters.map { _ in .init(denial) }
-            return context.answer(response)
+            return context.respond(response)
         }
         context.decide { controller, _ in controller.deleteAcls(body) }
     }

@@ -18,7 +18,7 @@ enum DescribeConfigsHandler {
         let body = try context.decode(DescribeConfigsRequest.self, maximumElements: RequestLimits.settings)
         let live = context.view.liveSettings
         var rowsLeft = RequestLimits.describedSettings
-        context.answerInSlices(body.resources) { resource in
+        context.respondInSlices(body.resources) { resource in
             var result = DescribeConfigsResponse.DescribeConfigsResult()
             result.resourceType = resource.resourceType
             result.resourceName = resource.resourceName

@@ -21,7 +21,7 @@ enum CreateDelegationTokenHandler {
             var response = CreateDelegationTokenResponse(error, owner: owner, requester: requester)
             (response.issueTimestampMs, response.expiryTimestampMs, response.maxTimestampMs) = (-1, -1, -1)
             fitToVersion(&response)
-            context.answer(response)
+            context.respond(response)
         }
         // A token has no groups, so it would escape what is denied to them.
         guard context.access.login.mayManageTokens, context.access.login.groups.isEmpty else {

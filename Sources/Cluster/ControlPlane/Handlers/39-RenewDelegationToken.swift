@@ -9,7 +9,7 @@ enum RenewDelegationTokenHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(RenewDelegationTokenRequest.self)
         guard context.session.identity.login.mayManageTokens else {
-            return context.answer(RenewDelegationTokenResponse(.delegationTokenRequestNotAllowed, expiryMs: -1))
+            return context.respond(RenewDelegationTokenResponse(.delegationTokenRequestNotAllowed, expiryMs: -1))
         }
         let (principal, nowMs) = (context.principal, context.shard.loop.wallClockMs)
         context.decide { controller, _ in controller.renewDelegationToken(body, by: principal, nowMs: nowMs) }

@@ -9,7 +9,7 @@ enum ExpireDelegationTokenHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(ExpireDelegationTokenRequest.self)
         guard context.session.identity.login.mayManageTokens else {
-            return context.answer(ExpireDelegationTokenResponse(.delegationTokenRequestNotAllowed, expiryMs: -1))
+            return context.respond(ExpireDelegationTokenResponse(.delegationTokenRequestNotAllowed, expiryMs: -1))
         }
         let (principal, nowMs) = (context.principal, context.shard.loop.wallClockMs)
         context.decide { controller, _ in controller.expireDelegationToken(body, by: principal, nowMs: nowMs) }

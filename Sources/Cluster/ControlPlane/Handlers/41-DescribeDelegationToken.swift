@@ -27,7 +27,7 @@ enum DescribeDelegationTokenHandler {
         } else {
             response.errorCode = ErrorCode.delegationTokenAuthDisabled.rawValue
         }
-        context.answer(response)
+        context.respond(response)
     }
 
     /// Also while the rules are only observed, since the token would outlast that.

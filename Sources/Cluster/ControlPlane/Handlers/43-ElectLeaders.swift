@@ -19,7 +19,7 @@ enum ElectLeadersHandler {
                 row.partitionResult = topic.partitions.map { index in .init(denial) { $0.partitionId = index } }
                 return row
             }
-            return context.answer(response)
+            return context.respond(response)
         }
         context.decide { controller, _ in controller.electLeaders(body) }
     }

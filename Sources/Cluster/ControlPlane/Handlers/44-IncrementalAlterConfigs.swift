@@ -27,12 +27,12 @@ enum IncrementalAlterConfigsHandler {
         if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.store", body, context) {
             let store = change.configOperation == 0 ? change.value : nil
             return proposals.moveMetadata(
-                to: store, isTrial: body.validateOnly, then: answerLater(change.name, body, context))
+                to: store, isTrial: body.validateOnly, then: respondLater(change.name, body, context))
         }
         if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.recover", body, context),
             change.value == "true"
         {
-            return proposals.recoverMetadata(isTrial: body.validateOnly, then: answerLater(change.name, body, context))
+            return proposals.recoverMetadata(isTrial: body.validateOnly, then: respondLater(change.name, body, context))
         }
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
         context.decide { [body] controller, _ in
@@ -72,16 +72,16 @@ enum IncrementalAlterConfigsHandler {
     }
 
     /// Lets the session wait until the returned function is given the outcome.
-    private static func answerLater(
+    private static func respondLater(
         _ key: String, _ body: IncrementalAlterConfigsRequest, _ context: RequestContext
     ) -> (ControllerError?) -> Void {
-        let answer: (IncrementalAlterConfigsResponse) -> Void = context.answerLater()
+        let respond: (IncrementalAlterConfigsResponse) -> Void = context.respondLater()
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
         return { error in
             if !body.validateOnly { audit({ ["change \(key)"] }, error == nil) }
             var response = IncrementalAlterConfigsResponse()
             response.responses = body.resources.map { .init(error, for: $0) }
-            answer(response)
+            respond(response)
         }
     }
 }

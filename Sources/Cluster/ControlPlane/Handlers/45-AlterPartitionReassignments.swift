@@ -20,7 +20,7 @@ enum AlterPartitionReassignmentsHandler {
                 }
                 return row
             }
-            return context.answer(response)
+            return context.respond(response)
         }
         context.decide { controller, _ in controller.alterPartitionReassignments(body) }
     }

@@ -14,7 +14,7 @@ enum ListPartitionReassignmentsHandler {
         let body = try context.decode(
             ListPartitionReassignmentsRequest.self, maximumElements: context.limits.partitions)
         if let denial = context.denial(.describe, .cluster) {
-            return context.answer(ListPartitionReassignmentsResponse(denial))
+            return context.respond(ListPartitionReassignmentsResponse(denial))
         }
         var response = ListPartitionReassignmentsResponse()
         response.errorMessage = nil
@@ -27,7 +27,7 @@ enum ListPartitionReassignmentsHandler {
             let all = topics.all.compactMap { describe($0, Array($0.partitions.indices)) }
             response.topics = all.sorted { $0.name < $1.name }
         }
-        context.answer(response)
+        context.respond(response)
     }
 
     /// nil if none of the partitions moves.

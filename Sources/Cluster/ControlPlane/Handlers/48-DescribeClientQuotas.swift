@@ -38,6 +38,6 @@ enum DescribeClientQuotasHandler {
             response.errorMessage = error.message
             response.entries = nil
         }
-        context.answer(response)
+        context.respond(response)
     }
 }

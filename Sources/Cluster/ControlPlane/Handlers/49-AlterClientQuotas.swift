@@ -20,7 +20,7 @@ enum AlterClientQuotasHandler {
                 }
                 return row
             }
-            return context.answer(response)
+            return context.respond(response)
         }
         context.decide { controller, _ in controller.alterClientQuotas(body) }
     }

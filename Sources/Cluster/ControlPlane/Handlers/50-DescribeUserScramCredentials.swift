@@ -16,7 +16,7 @@ enum DescribeUserScramCredentialsHandler {
         let body = try context.decode(DescribeUserScramCredentialsRequest.self, maximumElements: RequestLimits.settings)
         let named = (body.users ?? []).map { Name($0.name) }
         if let denial = context.denial(.describe, .cluster) {
-            return context.answer(Response(denial) { $0.results = named.map { _ in .init(denial) } })
+            return context.respond(Response(denial) { $0.results = named.map { _ in .init(denial) } })
         }
         var response = Response()
         let users = context.image.accounts.users
@@ -39,7 +39,7 @@ enum DescribeUserScramCredentialsHandler {
             }
             return row
         }
-        context.answer(response)
+        context.respond(response)
     }
 
     private static func row(_ user: Name, _ error: ErrorCode, _ message: String?)

@@ -14,7 +14,7 @@ enum AlterUserScramCredentialsHandler {
             let users = Set(body.deletions.map { Name($0.name) } + body.upsertions.map { Name($0.name) })
             var response = AlterUserScramCredentialsResponse()
             response.results = users.sorted().map { user in .init(denial) { $0.user = user.text } }
-            return context.answer(response)
+            return context.respond(response)
         }
         context.decide { controller, random in controller.alterUserScramCredentials(body, using: &random) }
     }

@@ -20,7 +20,7 @@ enum DescribeQuorumHandler {
 
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(DescribeQuorumRequest.self, maximumElements: RequestLimits.settings)
-        if let denial = context.denial(.describe, .cluster) { return context.answer(DescribeQuorumResponse(denial)) }
+        if let denial = context.denial(.describe, .cluster) { return context.respond(DescribeQuorumResponse(denial)) }
         var response = DescribeQuorumResponse()
         response.errorMessage = context.view.context.status.troubles.map { "etcd:\($0.name)" }.joined(separator: " ")
         response.topics = body.topics.map { topic in
@@ -35,7 +35,7 @@ enum DescribeQuorumHandler {
         if context.version >= 2, response.topics.contains(where: { $0.partitions.contains { $0.errorCode == 0 } }) {
             response.nodes = [node(context)]
         }
-        context.answer(response)
+        context.respond(response)
     }
 
     private static func describe(_ context: RequestContext, _ version: Int16) -> Row {

@@ -30,7 +30,7 @@ enum ListConfigResourcesHandler {
         } else {
             response.errorCode = ErrorCode.unsupportedVersion.rawValue
         }
-        context.answer(response)
+        context.respond(response)
     }
 
     private static func names(of type: Int8, _ context: RequestContext) -> [String] {

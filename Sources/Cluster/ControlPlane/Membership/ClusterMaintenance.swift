@@ -16,7 +16,7 @@ final class ClusterMaintenance {
     private let loop: EventLoop
     private let etcd: any EtcdClient
     private let keys: LivenessKeys
-    private let decider: ControllerEventManager
+    private let controllerEvents: ControllerEventManager
     private let image: () -> ClusterImage
     private let log = Logger(label: "cluster")
     private var judge: LeaseExpiryMonitor
@@ -34,14 +34,14 @@ final class ClusterMaintenance {
     /// - Parameter image: the metadata as it is now.
     init(
         _ context: BrokerContext, _ loop: EventLoop, _ etcd: any EtcdClient, _ keys: LivenessKeys,
-        _ decider: ControllerEventManager,
+        _ controllerEvents: ControllerEventManager,
         image: @escaping () -> ClusterImage
     ) {
         self.context = context
         self.loop = loop
         self.etcd = etcd
         self.keys = keys
-        self.decider = decider
+        self.controllerEvents = controllerEvents
         self.image = image
         judge = LeaseExpiryMonitor(nodeID: context.nodeID, lease: Int64(OwnLease.seconds) * 1_000)
         scheduler = MaintenanceScheduler(nodeID: context.nodeID)
@@ -66,7 +66,7 @@ final class ClusterMaintenance {
             guard let self, !isEnded else { return }
             if let alive {
                 etcdAnsweredAt = loop.nowMs
-                take(alive)
+                expireLeases(alive)
             }
             loop.schedule(after: ClusterMaintenance.lookInterval) { [weak self] in self?.look() }
         }
@@ -80,10 +80,10 @@ final class ClusterMaintenance {
         }
     }
 
-    private func take(_ alive: Set<NodeID>) {
+    private func expireLeases(_ alive: Set<NodeID>) {
         announced = announced.filter { isUnfenced($0.key, $0.value) }
         let unfenced = image().brokers.values.filter { !$0.isFenced }
-        let late = judge.take(
+        let late = judge.update(
             alive: alive, unfenced: Dictionary(uniqueKeysWithValues: unfenced.map { ($0.id, $0.epoch) }),
             now: loop.nowMs)
         if !late.isEmpty { confirm(late) }
@@ -118,7 +118,7 @@ final class ClusterMaintenance {
 
     private func proposeFence() {
         var decided: [NodeID: BrokerEpoch] = [:]
-        decider.fence({ [self] in
+        controllerEvents.fence({ [self] in
             decided = dead
             return dead
         }) { [self] _ in
@@ -143,7 +143,7 @@ final class ClusterMaintenance {
         // A broker that follows others, but that nobody can reach, is no use as a leader.
         let balances = now - lastBalance >= context.configuration.leaderBalanceInterval && reachesAll()
         if balances { lastBalance = now }
-        decider.upkeep(of: image, balancesLeaders: balances) { isUndone in
+        controllerEvents.upkeep(of: image, balancesLeaders: balances) { isUndone in
             scheduler.isDue(
                 isUndone: isUndone, active: image.brokers.values.lazy.filter(\.isActive).map(\.id), now: now)
         }

@@ -11,7 +11,7 @@ import Runtime
 /// The parts that make a broker a member of a cluster.
 final class ClusterMember {
     /// How long a stop waits for each of its steps. Others notice the end of this broker anyway.
-    private static let patience = Interval.seconds(3)
+    private static let stepTimeout = Interval.seconds(3)
 
     private let context: BrokerContext
     private let loop: EventLoop
@@ -28,7 +28,7 @@ final class ClusterMember {
     ///   - kept: what the log directories still have of the last run.
     ///   - doubted: gets the brokers whose processes may have ended a moment ago, whenever these are others.
     init(
-        _ context: BrokerContext, _ loop: EventLoop, _ store: ClusterStore, _ decider: ControllerEventManager,
+        _ context: BrokerContext, _ loop: EventLoop, _ store: ClusterStore, _ controllerEvents: ControllerEventManager,
         kept: KeptReplicas,
         doubted: @escaping (Set<NodeID>) -> Void
     ) {
@@ -39,8 +39,10 @@ final class ClusterMember {
         let lease = OwnLease(
             etcd, EventLoopTimers(loop), key: keys.alive(context.nodeID),
             value: Array(context.incarnationID.description.utf8))
-        membership = Membership(context, loop, etcd, keys, lease, decider, kept: kept)
-        let care = ClusterMaintenance(context, loop, etcd, keys, decider) { [unowned store] in store.follower.image }
+        membership = Membership(context, loop, etcd, keys, lease, controllerEvents, kept: kept)
+        let care = ClusterMaintenance(context, loop, etcd, keys, controllerEvents) { [unowned store] in
+            store.follower.image
+        }
         self.care = care
         neighbours = FailureDetector(
             context, loop, etcd, keys, lease,
@@ -87,7 +89,7 @@ final class ClusterMember {
         loop.perform { [self] in
             let image = store.follower.image
             store.copies.update()
-            membership.take(image)
+            membership.handle(image)
             if membership.isServing { neighbours.update(image) }
         }
     }
@@ -138,6 +140,6 @@ final class ClusterMember {
             isDone = true
         }
         step(finish)
-        loop.schedule(after: ClusterMember.patience, finish)
+        loop.schedule(after: ClusterMember.stepTimeout, finish)
     }
 }

@@ -56,11 +56,12 @@ final class FailureDetector {
         for (id, peer) in peers where links[id] == nil {
             let link = PeerLink(
                 to: peer, from: context.nodeID, on: loop, resolvers: context.pool, securer,
-                judged: { [weak self] in self?.take($0, of: peer) }, doubted: { [weak self] in self?.tellDoubts() })
+                judged: { [weak self] in self?.handle($0, of: peer) }, doubted: { [weak self] in self?.publishDoubts() }
+            )
             links[id] = link
             link.open()
         }
-        tellDoubts()
+        publishDoubts()
     }
 
     /// Whether there is a connection to every active broker.
@@ -74,7 +75,7 @@ final class FailureDetector {
         }
     }
 
-    private func tellDoubts() {
+    private func publishDoubts() {
         let now = Set(links.filter(\.value.isInDoubt).keys)
         if now != inDoubt { doubted(now) }
         inDoubt = now
@@ -83,10 +84,10 @@ final class FailureDetector {
     func close() {
         for link in links.values { link.close() }
         links = [:]
-        tellDoubts()
+        publishDoubts()
     }
 
-    private func take(_ judgement: PeerHealth.Judgement, of peer: PeerLink.Peer) {
+    private func handle(_ judgement: PeerHealth.Judgement, of peer: PeerLink.Peer) {
         let key = keys.suspicion(of: peer.id, peer.epoch, by: context.nodeID)
         switch judgement {
         case .cleared: etcd.run(EtcdTransaction([.delete(EtcdKeys(key))])) { _ in }

@@ -34,7 +34,7 @@ struct LeaseExpiryMonitor {
     ///   - unfenced: the brokers that are expected to have one.
     ///   - now: when etcd has answered, in milliseconds.
     /// - Returns: the brokers that this one has to fence now.
-    mutating func take(alive: Set<NodeID>, unfenced: [NodeID: BrokerEpoch], now: Int64) -> [NodeID: BrokerEpoch] {
+    mutating func update(alive: Set<NodeID>, unfenced: [NodeID: BrokerEpoch], now: Int64) -> [NodeID: BrokerEpoch] {
         if lastAnswer.map({ now - $0 > lease / 3 }) ?? true { trustedFrom = now + lease }
         lastAnswer = now
         absences = unfenced.reduce(into: [:]) { found, broker in
@@ -44,7 +44,7 @@ struct LeaseExpiryMonitor {
             found[id] = earlier ?? Absence(epoch: epoch, since: now)
         }
         guard now >= trustedFrom, unfenced[nodeID] != nil else { return [:] }
-        let patience = LeaseExpiryMonitor.step * Int64(unfenced.keys.count { $0 < nodeID && alive.contains($0) })
-        return absences.filter { $0.key != nodeID && now - $0.value.since >= patience }.mapValues(\.epoch)
+        let delay = LeaseExpiryMonitor.step * Int64(unfenced.keys.count { $0 < nodeID && alive.contains($0) })
+        return absences.filter { $0.key != nodeID && now - $0.value.since >= delay }.mapValues(\.epoch)
     }
 }

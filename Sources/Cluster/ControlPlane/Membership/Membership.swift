@@ -25,14 +25,14 @@ final class Membership {
 
     /// Another process with this broker's id may be one that was killed a moment ago. Its lease ends within this time, in
     /// milliseconds.
-    private static let patience = Int64(OwnLease.seconds) * 3_000
+    private static let registrationTimeoutMs = Int64(OwnLease.seconds) * 3_000
     private static let pause = Interval.milliseconds(500)
 
     private let context: BrokerContext
     private let loop: EventLoop
     private let etcd: any EtcdClient
     private let keys: LivenessKeys
-    private let decider: ControllerEventManager
+    private let controllerEvents: ControllerEventManager
     private let lease: OwnLease
     private let kept: KeptReplicas
     private let log = Logger(label: "cluster")
@@ -51,14 +51,14 @@ final class Membership {
     /// - Parameter kept: what the log directories still have of the last run.
     init(
         _ context: BrokerContext, _ loop: EventLoop, _ etcd: any EtcdClient, _ keys: LivenessKeys, _ lease: OwnLease,
-        _ decider: ControllerEventManager, kept: KeptReplicas
+        _ controllerEvents: ControllerEventManager, kept: KeptReplicas
     ) {
         self.context = context
         self.loop = loop
         self.etcd = etcd
         self.keys = keys
         self.lease = lease
-        self.decider = decider
+        self.controllerEvents = controllerEvents
         self.kept = kept
     }
 
@@ -114,21 +114,21 @@ final class Membership {
             (registration.keepsReplicas, registration.keepsSyncedReplicas) = (kept.complete, kept.synced)
             registration.lostReplicas = kept.lost
         }
-        decider.register(registration) { [self] result in
+        controllerEvents.register(registration) { [self] result in
             guard state == .joining else { return }
             switch result {
             case .success(let epoch):
                 self.epoch = epoch
                 lease.keep { [self] in unfence() }
-            case .failure(let error): take(error)
+            case .failure(let error): handle(error)
             case nil: again()
             }
         }
     }
 
-    private func take(_ refusal: ControllerError) {
+    private func handle(_ refusal: ControllerError) {
         let reason = refusal.message ?? "\(refusal.code)"
-        if refusal.code == .duplicateBrokerRegistration, loop.nowMs - joiningSince < Membership.patience {
+        if refusal.code == .duplicateBrokerRegistration, loop.nowMs - joiningSince < Membership.registrationTimeoutMs {
             log.warning("waiting for the end of another broker with this id", metadata: ["reason": "\(reason)"])
             return again()
         }
@@ -137,7 +137,7 @@ final class Membership {
 
     private func unfence() {
         guard state == .joining else { return }
-        decider.unfence(context.nodeID, epoch) { [self] isRegistered in
+        controllerEvents.unfence(context.nodeID, epoch) { [self] isRegistered in
             guard state == .joining else { return }
             // The registration may have been replaced.
             guard isRegistered == true else { return again() }
@@ -151,7 +151,7 @@ final class Membership {
     }
 
     /// Follows what others decide about this broker.
-    func take(_ image: ClusterImage) {
+    func handle(_ image: ClusterImage) {
         guard state == .serving || state == .joining && hasServed else { return }
         let own = image.brokers[context.nodeID]
         if let own, own.registration.incarnationId != context.incarnationID {
@@ -184,7 +184,7 @@ final class Membership {
     func beginLeaving(then: @escaping () -> Void) {
         guard state == .serving else { return then() }
         state = .leaving
-        decider.beginStop(of: context.nodeID, epoch) { _ in then() }
+        controllerEvents.beginStop(of: context.nodeID, epoch) { _ in then() }
     }
 
     func leave(then: @escaping () -> Void) {
@@ -194,7 +194,7 @@ final class Membership {
             return then()
         }
         state = .ended
-        decider.fence({ [self] in [context.nodeID: epoch] }) { [self] _ in
+        controllerEvents.fence({ [self] in [context.nodeID: epoch] }) { [self] _ in
             lease.end()
             then()
         }

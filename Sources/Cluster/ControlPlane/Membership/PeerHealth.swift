@@ -47,7 +47,7 @@ struct PeerHealth {
     var isInDoubt: Bool { state == .lost || state == .suspected || state == .unreachable }
     private var wait = PeerHealth.shortestWait
 
-    mutating func take(_ event: Event) -> Reaction {
+    mutating func handle(_ event: Event) -> Reaction {
         let before = state
         switch event {
         case .opened:

@@ -75,7 +75,7 @@ final class PeerLink {
         let host = peer.address
         loop.run(patientlyOn: resolvers, job: { (try? host.resolve())?.first }) { [self] found in
             address = found
-            if let found { connect(to: found) } else { take(.failed) }
+            if let found { connect(to: found) } else { handle(.failed) }
         }
     }
 
@@ -98,11 +98,11 @@ final class PeerLink {
             case .success(let connection):
                 let link = SecuredLink(connection, securer, handler: self)
                 self.connection = link
-                take(.opened)
+                handle(.opened)
                 return link
             case .failure(let error):
                 if !error.isRefused { self.address = nil }
-                take(error.isRefused ? .refused : .failed)
+                handle(error.isRefused ? .refused : .failed)
                 return nil
             }
         }
@@ -118,9 +118,9 @@ final class PeerLink {
         }
     }
 
-    private func take(_ event: PeerHealth.Event) {
+    private func handle(_ event: PeerHealth.Event) {
         let wasInDoubt = isInDoubt
-        let reaction = health.take(event)
+        let reaction = health.handle(event)
         if isInDoubt != wasInDoubt { doubted() }
         if var wait = reaction.connectAfter {
             if losses > PeerLink.hastyAttempts { wait = max(wait, PeerHealth.shortestWait) }
@@ -135,13 +135,15 @@ extension PeerLink: ClientLinkHandler {
     func linkOpened() { if let connection { keepAsking(connection) } }
 
     func linkReceived(_ frame: UnsafeMutableRawBufferPointer) {
-        if let answer = PeerView(answer: UnsafeRawBufferPointer(frame)) { (view, losses, refusal) = (answer, 0, nil) }
+        if let response = PeerView(response: UnsafeRawBufferPointer(frame)) {
+            (view, losses, refusal) = (response, 0, nil)
+        }
     }
 
     func linkClosed(_ reason: String) {
         connection = nil
         losses += 1
-        take(.closed)
+        handle(.closed)
     }
 
     func linkRefused(_ reason: String) {
@@ -151,6 +153,6 @@ extension PeerLink: ClientLinkHandler {
                 metadata: ["broker": .init(peer.id.rawValue), "address": "\(peer.address)", "reason": "\(reason)"])
         }
         (connection, refusal) = (nil, reason)
-        take(.failed)
+        handle(.failed)
     }
 }

@@ -32,8 +32,8 @@ struct PeerView {
     }
 
     /// Returns nil if the response cannot be read, or is an error.
-    init?(answer: UnsafeRawBufferPointer) {
-        var cursor = ByteCursor(answer)
+    init?(response: UnsafeRawBufferPointer) {
+        var cursor = ByteCursor(response)
         let headerVersion = ApiKey.describeQuorum.responseHeaderVersion(PeerView.version)
         guard (try? ResponseHeader(from: &cursor, headerVersion: headerVersion)) != nil,
             let response = try? DescribeQuorumResponse(from: &cursor, version: PeerView.version),

@@ -10,14 +10,14 @@ struct ReplicaEvents: Sendable, Equatable {
     /// Elections of leaders that may lack acknowledged records, in the whole cluster.
     private(set) var uncleanElections = 0
 
-    mutating func take(_ delta: ClusterDelta, nodeID: NodeID) {
+    mutating func apply(_ delta: ClusterDelta, nodeID: NodeID) {
         for id in delta.changedTopics {
             guard let old = delta.base.topics[id], let new = delta.image.topics[id] else { continue }
-            for (before, after) in zip(old.partitions, new.partitions) { take(from: before, to: after, nodeID) }
+            for (before, after) in zip(old.partitions, new.partitions) { apply(from: before, to: after, nodeID) }
         }
     }
 
-    private mutating func take(from before: PartitionState, to after: PartitionState, _ nodeID: NodeID) {
+    private mutating func apply(from before: PartitionState, to after: PartitionState, _ nodeID: NodeID) {
         if after.leader == nodeID {
             if before.inSyncReplicas.contains(where: { !after.inSyncReplicas.contains($0) }) { shrinks += 1 }
             if after.inSyncReplicas.contains(where: { !before.inSyncReplicas.contains($0) }) { expansions += 1 }

@@ -41,7 +41,7 @@ final class ClusterStore {
         logSettings.remembered = remembered
         let metadataLog = EtcdMetadataLog(
             etcd, timers: EventLoopTimers(loop), random: ProcessRandomNumberGenerator(), settings: logSettings,
-            notify: notices.take)
+            notify: notices.handle)
         self.metadataLog = metadataLog
         copies = MetadataCopyWriter(context, loop, jobs) {
             let copy = metadataLog.copy(of: follower.image, clusterID: context.identity.id, time: loop.wallClockMs)
@@ -69,7 +69,7 @@ final class ClusterNotices {
         cluster = address
     }
 
-    func take(_ notice: EtcdLogNotice) {
+    func handle(_ notice: EtcdLogNotice) {
         switch notice {
         case .unavailable(let error):
             status.set(.metadataUnavailable, true)

@@ -25,7 +25,7 @@ struct InterruptedMigrationFromEtcd {
                 try settings.makeClient(loop), timers: EventLoopTimers(loop), random: ProcessRandomNumberGenerator(),
                 prefix: settings.address.prefix, clusterID: context.formattedClusterID ?? "")
             let notices = ClusterNotices(context.status, address: "\(settings.address.name)")
-            removal.onAvailability = { notices.take($0.map { .unavailable($0) } ?? .availableAgain) }
+            removal.onAvailability = { notices.handle($0.map { .unavailable($0) } ?? .availableAgain) }
             removal.hasLog { settle(returning, isGone: !$0, then) }
         } catch {
             then(failure(error))

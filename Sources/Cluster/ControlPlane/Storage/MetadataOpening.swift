@@ -68,7 +68,7 @@ struct MetadataOpening {
             if let cluster = context.cluster, try !hasJournal() { return try openCluster(cluster) }
             try EmbeddedOpening(context, loop, jobs).run { opened in
                 switch opened {
-                case .success(let (journal, follower)): take(journal, follower)
+                case .success(let (journal, follower)): adopt(journal, follower)
                 case .failure(let error): then(.failure(error))
                 }
             }
@@ -88,14 +88,14 @@ struct MetadataOpening {
     private func openCluster(_ settings: ClusterSettings) throws(StartupError) {
         try ClusterOpening(context, settings, loop, jobs).run { opened in
             switch opened {
-            case .success(let store): take(store.metadataLog, store.follower, .etcd(store))
+            case .success(let store): adopt(store.metadataLog, store.follower, .etcd(store))
             case .failure(let error): then(.failure(error))
             }
         }
     }
 
     /// Uses the journal of a broker that is alone, or follows it to where the log went.
-    private func take(_ journal: EmbeddedLog, _ follower: MetadataFollower) {
+    private func adopt(_ journal: EmbeddedLog, _ follower: MetadataFollower) {
         do throws(StartupError) {
             if let successor = journal.successor {
                 return try InterruptedMigrationToEtcd(context, loop, jobs, successor).finish(follower.image, journal) {
@@ -111,7 +111,7 @@ struct MetadataOpening {
                         + "it into the first broker of a cluster by 'martlet cluster grow'; or choose an empty directory"
                 )
             }
-            take(journal, follower, .journal(journal))
+            adopt(journal, follower, .journal(journal))
         } catch {
             then(.failure(error))
         }
@@ -136,7 +136,7 @@ struct MetadataOpening {
         }
     }
 
-    private func take(_ metadataLog: any MetadataLog, _ follower: MetadataFollower, _ place: Place) {
+    private func adopt(_ metadataLog: any MetadataLog, _ follower: MetadataFollower, _ place: Place) {
         do throws(StartupError) {
             let controller = Controller(configuration: context.configuration, image: follower.image)
             if let refusal = controller.refusalOfOpenStart(isAlone: place.isAlone) {

@@ -4,7 +4,7 @@ import Runtime
 /// The metadata log of this broker, which may move between the broker's own journal and etcd while the broker serves.
 final class MovableLog: MetadataLog {
     /// How long a proposal waits while the log moves.
-    private static let patience = Interval.seconds(10)
+    private static let timeout = Interval.seconds(10)
 
     private let loop: EventLoop
     private var log: any MetadataLog
@@ -36,7 +36,7 @@ final class MovableLog: MetadataLog {
         count += 1
         let number = count
         held = (number, then)
-        loop.schedule(after: MovableLog.patience) { [weak self] in
+        loop.schedule(after: MovableLog.timeout) { [weak self] in
             guard let self, held?.number == number else { return }
             held = nil
             then(.failed("the metadata is moving between etcd and this broker, which takes too long"))

@@ -7,7 +7,7 @@ final class MoveReplies {
     typealias Reply = (ControllerError?) -> Void
 
     /// How long a client waits for a response.
-    private static let patience = Interval.seconds(20)
+    private static let timeout = Interval.seconds(20)
 
     private let loop: EventLoop
     private var waiting: [Int: Reply] = [:]
@@ -19,7 +19,7 @@ final class MoveReplies {
         count += 1
         let number = count
         waiting[number] = reply
-        loop.schedule(after: MoveReplies.patience) { [weak self] in
+        loop.schedule(after: MoveReplies.timeout) { [weak self] in
             let error = ControllerError(
                 .invalidRequest, "etcd does not answer any more: the move goes on as soon as it does")
             self?.waiting.removeValue(forKey: number)?(error)

@@ -23,9 +23,9 @@ package final class GroupManager: ShardService {
     private var series: GroupSeries
     /// Only shard 0 uses it.
     private lazy var metrics = GroupMetricsCollector(loop, view.context.pool, peers)
-    private let news = GroupNoticeLogger()
-    private lazy var loads = CoordinatorLoadLog(on: loop) { [news] partitions, groups, duration in
-        news.log.logger.info(
+    private let notices = GroupNoticeLogger()
+    private lazy var loads = CoordinatorLoadLog(on: loop) { [notices] partitions, groups, duration in
+        notices.log.logger.info(
             "loaded coordinators",
             metadata: ["partitions": .init(partitions), "groups": .init(groups), "seconds": .seconds(duration)])
     }
@@ -40,7 +40,7 @@ package final class GroupManager: ShardService {
         groups = CoordinatorRegistry(.groups, shard.partitions, writer)
         series = GroupSeries(view.context.configuration.observability, shardCount: view.context.shardCount)
         groups.loadEnded = { [unowned self] in logLoaded() }
-        loop.repeat(every: .milliseconds(200)) { [unowned self] in self.news.settle(at: self.loop.nowMs) }
+        loop.repeat(every: .milliseconds(200)) { [unowned self] in self.notices.settle(at: self.loop.nowMs) }
     }
 
     package var apis: [ServedApi] {
@@ -69,7 +69,7 @@ package final class GroupManager: ShardService {
     private func makeMachine() -> GroupMachine {
         GroupMachine(
             image: view.image, rules: view.groupRules, patterns: Re2Patterns(),
-            observer: { [unowned loop, news] in news.tell($0, at: loop.nowMs) })
+            observer: { [unowned loop, notices] in notices.record($0, at: loop.nowMs) })
     }
 
     package func resigned(_ hosted: HostedPartition) { groups.closed(hosted) }

@@ -8,14 +8,14 @@ final class GroupNoticeLogger {
     private(set) var log = LimitedLogger(Logger(label: "group"))
 
     /// - Parameter now: milliseconds of a monotonic clock.
-    func tell(_ news: GroupNotice, at now: Int64) {
-        let event = news.event
+    func record(_ notice: GroupNotice, at now: Int64) {
+        let event = notice.event
         switch event.kind {
-        case .rebalanceEnded: log.info("rebalanced", at: now, metadata: news.described(by: "because", news.cause))
+        case .rebalanceEnded: log.info("rebalanced", at: now, metadata: notice.described(by: "because", notice.cause))
         case .converted, .deleted:
-            log.info("\(event.kind.rawValue)", at: now, metadata: news.described(by: "how", event.reason))
+            log.info("\(event.kind.rawValue)", at: now, metadata: notice.described(by: "how", event.reason))
         case .joined, .refused, .left, .evicted, .fenced, .rebalanceStarted, .assigned:
-            log.logger.debug("\(event.kind.rawValue)", metadata: news.described(by: "because", event.reason))
+            log.logger.debug("\(event.kind.rawValue)", metadata: notice.described(by: "because", event.reason))
         }
     }
 

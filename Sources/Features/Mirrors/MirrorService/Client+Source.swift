@@ -19,14 +19,15 @@ extension MirrorSettings {
 extension Client {
     /// A client of a mirror's source.
     ///
-    /// - Parameter patience: for how long a call is repeated.
+    /// - Parameter callTimeout: for how long a call is repeated.
     convenience init(
-        source settings: MirrorSettings, of mirror: String, node: NodeID, patience: Interval, on loop: SocketClientLoop
+        source settings: MirrorSettings, of mirror: String, node: NodeID, callTimeout: Interval,
+        on loop: SocketClientLoop
     ) throws(InvalidMirror) {
         let (addresses, security) = try settings.links()
         var configuration = ClientConfiguration(bootstrapServers: addresses, clientId: "martlet-mirror-\(mirror)")
         configuration.allowAutoTopicCreation = false
-        configuration.callTimeout = patience
+        configuration.callTimeout = callTimeout
         self.init(loop: loop.secured(by: security), configuration: configuration, seed: UInt64(node.rawValue.magnitude))
     }
 }

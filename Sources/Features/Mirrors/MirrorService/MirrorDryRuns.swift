@@ -16,20 +16,20 @@ final class MirrorDryRuns {
     /// Each has the source's schemas in memory.
     private static let maximumRunning = 4
 
-    private unowned let service: MirrorSupervisor
+    private unowned let supervisor: MirrorSupervisor
     private var running: [Int: MirrorReconciler] = [:]
     private var count = 0
 
-    init(_ service: MirrorSupervisor) { self.service = service }
+    init(_ supervisor: MirrorSupervisor) { self.supervisor = supervisor }
 
     /// The response has the mirror's status, with a `problem` if the mirror would be refused or could not begin.
     func begin(_ command: MirrorCommand, then: @escaping (EnvelopeResponse) -> Void) {
         var creation = command
         creation.action = MirrorAction.create.rawValue
-        service.manager.proposals.decide { [creation] controller, _ in
+        supervisor.manager.proposals.decide { [creation] controller, _ in
             ControllerResult(reply: controller.changeMirror(creation).reply)
         } then: { [weak self] refusal, _ in
-            guard let self, !service.manager.hasEnded else { return }
+            guard let self, !supervisor.manager.hasEnded else { return }
             guard case let refusal?? = refusal else { return run(command, over: [:], then: then) }
             var status = MirrorStatus()
             status.problem = refusal.message ?? "\(refusal.code)"
@@ -61,7 +61,7 @@ final class MirrorDryRuns {
             running.removeValue(forKey: number)?.end()
             then(MirrorDryRuns.response(status))
         }
-        running[number] = MirrorReconciler(command.name, settings, service, dryRun: dryRun)
+        running[number] = MirrorReconciler(command.name, settings, supervisor, dryRun: dryRun)
     }
 
     func end() {

@@ -20,8 +20,8 @@ final class MirrorFetcher {
     struct Environment {
         let links: SocketClientLoop
         let writer: PartitionWriter
-        let notebook: MirrorCheckpoints
-        let readBack: MirrorVerifier
+        let checkpoints: MirrorCheckpoints
+        let verifier: MirrorVerifier
         let scratch = CodecScratch()
     }
 
@@ -50,12 +50,12 @@ final class MirrorFetcher {
     {
         (self.settings, self.environment) = (settings, environment)
         hasSourceRetention = settings.topicOverrides[TopicKey.deleteRetentionMs.name] == nil
-        client = try Client(source: settings, of: mirror, node: node, patience: .seconds(2), on: environment.links)
+        client = try Client(source: settings, of: mirror, node: node, callTimeout: .seconds(2), on: environment.links)
         client.observeMetadata { [weak self] in self?.scheduleStep() }
     }
 
     private var loop: EventLoop { environment.writer.loop }
-    private var notebook: MirrorCheckpoints { environment.notebook }
+    private var checkpoints: MirrorCheckpoints { environment.checkpoints }
 
     private func position(of partition: MirroredPartition) -> PartitionMirror.Position {
         let log = partition.hosted.log
@@ -116,11 +116,11 @@ final class MirrorFetcher {
     private func need(of partition: MirroredPartition) -> PartitionMirror.Need? {
         let (source, known) = (partition.source, partition.topic.sourceID)
         if let id = client.metadata.topics[source.topic]?.id, !id.isZero, !known.isZero, id != known {
-            notebook.halt(partition, "the source's topic was deleted and made anew")
+            checkpoints.halt(partition, "the source's topic was deleted and made anew")
             return nil
         }
         if let obstacle = partition.hosted.copier.obstacle {
-            notebook.failed(partition, "this cluster takes no records: \(obstacle)")
+            checkpoints.failed(partition, "this cluster takes no records: \(obstacle)")
             return nil
         }
         if client.metadata.leader(of: source) == nil
@@ -144,19 +144,19 @@ final class MirrorFetcher {
                     partition.isAsking = false
                     guard partition.isCopying, let start = starts[partition.source], let end = ends[partition.source]
                     else { continue }
-                    take(start.flatMap { start in end.map { (start.offset, $0.offset) } }, of: partition)
+                    handle(start.flatMap { start in end.map { (start.offset, $0.offset) } }, of: partition)
                 }
                 scheduleStep()
             }
         }
     }
 
-    private func take(_ bounds: Result<(start: Int64, end: Int64), ClientError>, of partition: MirroredPartition) {
+    private func handle(_ bounds: Result<(start: Int64, end: Int64), ClientError>, of partition: MirroredPartition) {
         switch bounds {
         case .failure(let error):
             // The client would not believe lower leader epochs, as a source has them after it was restored from a backup.
             if error.code == .broker(.unknownLeaderEpoch) { client.forget(topic: partition.source.topic) }
-            notebook.failed(partition, "\(error)")
+            checkpoints.failed(partition, "\(error)")
         case .success(let (start, end)):
             partition.sourceEpoch = client.metadata.partition(partition.source)?.leaderEpoch ?? -1
             partition.progress.sourceAnswered(end: end, now: loop.nowMs)
@@ -180,7 +180,7 @@ final class MirrorFetcher {
                 }
             }
             guard let batch, hosted.log.logEndOffset == end else {
-                return notebook.failed(partition, "the last batch of the copy cannot be read")
+                return checkpoints.failed(partition, "the last batch of the copy cannot be read")
             }
             partition.copy.take(lastBatch: batch)
         }
@@ -217,9 +217,9 @@ final class MirrorFetcher {
                 // After a failed write the log ends earlier than when it was asked for.
                 guard partition.isCopying, partition.hosted.log.logEndOffset == end else { continue }
                 switch result.map({ $0[partition.source] }) {
-                case .success(let answer?): take(answer, partition)
-                case .success(nil): notebook.failed(partition, "the source's response leaves the partition out")
-                case .failure(let error): notebook.failed(partition, "\(error)")
+                case .success(let row?): handle(row, partition)
+                case .success(nil): checkpoints.failed(partition, "the source's response leaves the partition out")
+                case .failure(let error): checkpoints.failed(partition, "\(error)")
                 }
                 if partition.hosted.log.logEndOffset > end { served.insert(partition.source) }
             }
@@ -238,15 +238,15 @@ final class MirrorFetcher {
 
     // MARK: Answers
 
-    private func take(_ answer: FetchResponseView.Partition, _ partition: MirroredPartition) {
-        let header = answer.header
+    private func handle(_ row: FetchResponseView.Partition, _ partition: MirroredPartition) {
+        let header = row.header
         guard header.errorCode == .none else {
             client.findLeader(of: partition.source, after: header)
-            return notebook.failed(
+            return checkpoints.failed(
                 partition, "\(ClientError(header.errorCode.rawValue, doing: "fetching \(partition.source)"))")
         }
         var records = UnsafeMutableRawBufferPointer(
-            mutating: answer.records ?? UnsafeRawBufferPointer(start: nil, count: 0))
+            mutating: row.records ?? UnsafeRawBufferPointer(start: nil, count: 0))
         if let bytesPerSecond {
             let cost = Interval.nanoseconds(Int64(records.count) * 1_000_000_000 / bytesPerSecond)
             pausedUntil = max(pausedUntil, MonotonicTime(nanoseconds: loop.now.nanoseconds - 100_000_000)) + cost
@@ -257,7 +257,7 @@ final class MirrorFetcher {
                 limit: BatchFingerprint.maximumUnpackedBytes)
             if let upgraded { records = partition.hosted.copier.keep(upgraded) }
         } catch {
-            return notebook.failed(partition, "the source sends a damaged message at offset \(error.offset)")
+            return checkpoints.failed(partition, "the source sends a damaged message at offset \(error.offset)")
         }
         partition.progress.sourceAnswered(end: header.highWatermark, now: loop.nowMs)
         let verdict = partition.copy.judge(
@@ -289,15 +289,15 @@ final class MirrorFetcher {
                 }
             case .skip(let gap) where partition.notes.gaps.last?.upperBound == gap.upperBound:
                 try copier.skip(to: gap.upperBound)
-            case .skip(let gap): notebook.note(gap: gap, of: partition)
-            case .retry(let reason): notebook.failed(partition, reason)
-            case .halt(let reason): notebook.halt(partition, reason)
+            case .skip(let gap): checkpoints.note(gap: gap, of: partition)
+            case .retry(let reason): checkpoints.failed(partition, reason)
+            case .halt(let reason): checkpoints.halt(partition, reason)
             }
         } catch .corrupt {
-            notebook.failed(
+            checkpoints.failed(
                 partition, "the source sends a damaged batch at offset \(partition.hosted.log.logEndOffset)")
         } catch {
-            notebook.failed(partition, "this cluster takes no records: \(copier.obstacle ?? .kafkaStorageError)")
+            checkpoints.failed(partition, "this cluster takes no records: \(copier.obstacle ?? .kafkaStorageError)")
         }
     }
 
@@ -312,11 +312,11 @@ final class MirrorFetcher {
             if unstoredBytes >= MirrorFetcher.unstoredLimit { scheduleStep() }
             unstoredBytes -= bytes
             if case .failed(let failure) = outcome, partition.isCopying {
-                notebook.failed(partition, "this cluster takes no records: \(failure.errorCode)")
+                checkpoints.failed(partition, "this cluster takes no records: \(failure.errorCode)")
             }
         }
-        let committed = environment.writer.token { [readBack = environment.readBack] _ in
-            if partition.unverifiedBytes >= MirrorVerifier.readBytes / 2 { readBack.verify(partition) }
+        let committed = environment.writer.token { [verifier = environment.verifier] _ in
+            if partition.unverifiedBytes >= MirrorVerifier.readBytes / 2 { verifier.verify(partition) }
         }
         return [(stored, .leader), (committed, .allInSync)]
     }

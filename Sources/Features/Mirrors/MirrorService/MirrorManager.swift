@@ -31,7 +31,7 @@ package final class MirrorManager: ShardService {
     private var isLookDue = false
     private(set) var hasEnded = false
     /// Only shard 0 has one, from its first use on.
-    var service: MirrorSupervisor?
+    var supervisor: MirrorSupervisor?
     /// Made when the first mirror needs it, because its loop takes part in every tick.
     private(set) lazy var environment = makeEnvironment()
 
@@ -46,15 +46,15 @@ package final class MirrorManager: ShardService {
     var loop: EventLoop { writer.loop }
 
     private func makeEnvironment() -> MirrorFetcher.Environment {
-        let notebook = MirrorCheckpoints(loop, proposals)
-        let readBack = MirrorVerifier(loop, view.context.pool, notebook)
-        readBack.advanced = { [unowned self, unowned readBack] partition in
-            if partition.unverifiedBytes >= MirrorVerifier.readBytes / 2 { readBack.verify(partition) }
+        let checkpoints = MirrorCheckpoints(loop, proposals)
+        let verifier = MirrorVerifier(loop, view.context.pool, checkpoints)
+        verifier.advanced = { [unowned self, unowned verifier] partition in
+            if partition.unverifiedBytes >= MirrorVerifier.readBytes / 2 { verifier.verify(partition) }
             fetchers[partition.topic.mirror]?.scheduleStep()
         }
         return .init(
-            links: SocketClientLoop(loop, view.context), writer: writer, notebook: notebook,
-            readBack: readBack)
+            links: SocketClientLoop(loop, view.context), writer: writer, checkpoints: checkpoints,
+            verifier: verifier)
     }
 
     // MARK: Partitions
@@ -76,7 +76,7 @@ package final class MirrorManager: ShardService {
 
     package func metadataChanged(_ delta: ClusterDelta) {
         let mirrors = delta.image.mirrors
-        if peers.index == 0, !hasEnded, service != nil || !mirrors.settings.isEmpty { ownService.update() }
+        if peers.index == 0, !hasEnded, supervisor != nil || !mirrors.settings.isEmpty { ownSupervisor.update() }
         guard delta.mirrorsChanged else { return }
         for (key, partition) in partitions {
             partition.topic = mirrors.topics[key.topicID] ?? partition.topic
@@ -90,7 +90,7 @@ package final class MirrorManager: ShardService {
     }
 
     private func report() -> MirrorsReport {
-        var report = MirrorsReport(isFailing: service?.reconcilers.mapValues { $0.status.problem != nil } ?? [:])
+        var report = MirrorsReport(isFailing: supervisor?.reconcilers.mapValues { $0.status.problem != nil } ?? [:])
         for (key, partition) in partitions {
             report.partitions[partition.topic.mirror, default: []].append(
                 MirroredPartitionStatus(key, reported: partition.status(on: loop), partition.topic, in: view.image))
@@ -103,7 +103,7 @@ package final class MirrorManager: ShardService {
         for partition in partitions.values { partition.hasEnded = true }
         partitions = [:]
         regroup()
-        service?.end()
+        supervisor?.end()
     }
 
     // MARK: Fetchers
@@ -169,7 +169,7 @@ package final class MirrorManager: ShardService {
         for partition in partitions.values {
             promote(partition)
             guard partition.isCopying else { continue }
-            environment.readBack.verify(partition)
+            environment.verifier.verify(partition)
             partition.hosted.copier.deleteRecords(before: min(partition.wantedStart, partition.progress.verified ?? 0))
         }
         for fetcher in fetchers.values { fetcher.scheduleStep() }
@@ -181,7 +181,7 @@ package final class MirrorManager: ShardService {
         let hosted = partition.hosted
         guard let end = partition.notes.end else {
             // Every broker that can become the leader must have the same end.
-            if hosted.replica.isFullyReplicated { environment.notebook.noteEnd(of: partition) }
+            if hosted.replica.isFullyReplicated { environment.checkpoints.noteEnd(of: partition) }
             return
         }
         // A write that fails takes the markers back, so this is repeated until they are committed.

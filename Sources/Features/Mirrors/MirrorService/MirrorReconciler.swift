@@ -16,7 +16,7 @@ import Runtime
 final class MirrorReconciler {
     private static let interval = Interval.seconds(3)
     /// An attended mirror is paused when its command has been silent for this long.
-    private static let patience = Interval.seconds(15)
+    private static let attendanceTimeout = Interval.seconds(15)
 
     /// What one round has found so far.
     private final class Round {
@@ -33,7 +33,7 @@ final class MirrorReconciler {
 
     let settings: MirrorSettings
     private let name: String
-    private unowned let service: MirrorSupervisor
+    private unowned let supervisor: MirrorSupervisor
     private let client: Result<Client, InvalidMirror>
     private let log = Logger(label: "mirror")
     private var schemas: SchemaMirror?
@@ -51,12 +51,12 @@ final class MirrorReconciler {
     /// Set if the mirror does not exist: there is one round then, which stores nothing.
     private let dryRun: MirrorDryRun?
 
-    init(_ name: String, _ settings: MirrorSettings, _ service: MirrorSupervisor, dryRun: MirrorDryRun? = nil) {
-        (self.name, self.settings, self.service, self.dryRun) = (name, settings, service, dryRun)
-        let manager = service.manager
+    init(_ name: String, _ settings: MirrorSettings, _ supervisor: MirrorSupervisor, dryRun: MirrorDryRun? = nil) {
+        (self.name, self.settings, self.supervisor, self.dryRun) = (name, settings, supervisor, dryRun)
+        let manager = supervisor.manager
         client = Result { () throws(InvalidMirror) in
             try Client(
-                source: settings, of: name, node: manager.view.nodeID, patience: .seconds(8),
+                source: settings, of: name, node: manager.view.nodeID, callTimeout: .seconds(8),
                 on: manager.environment.links)
         }
         attendedAt = manager.loop.now
@@ -66,7 +66,7 @@ final class MirrorReconciler {
         schedule(after: .zero)
     }
 
-    private var manager: MirrorManager { service.manager }
+    private var manager: MirrorManager { supervisor.manager }
     private var loop: EventLoop { manager.loop }
 
     /// What the last round has found.
@@ -105,7 +105,7 @@ final class MirrorReconciler {
     private func begin() {
         let round = Round(began: loop.now, targetCluster: manager.view.clusterID)
         (round.isAwaited, isAwaited) = (isAwaited, false)
-        if settings.isAttended, dryRun == nil, loop.now - attendedAt > MirrorReconciler.patience {
+        if settings.isAttended, dryRun == nil, loop.now - attendedAt > MirrorReconciler.attendanceTimeout {
             log.warning("a mirror is paused, because the command that ran it is gone", metadata: ["mirror": "\(name)"])
             let pause = MirrorCommand(name, becomes: .paused)
             manager.proposals.decide { controller, _ in
@@ -231,7 +231,7 @@ final class MirrorReconciler {
             guard let remarks else { return finish(round, problem: "the metadata of this cluster cannot be changed") }
             round.status.remarks += remarks
             guard !round.offsets.isEmpty else { return finish(round) }
-            service.describe(name) { [self] in if !hasEnded { storeOffsets(round, copies: $0.first?.topics ?? []) } }
+            supervisor.describe(name) { [self] in if !hasEnded { storeOffsets(round, copies: $0.first?.topics ?? []) } }
         }
     }
 
@@ -278,7 +278,7 @@ final class MirrorReconciler {
                 round, problem: failure.map { "offsets cannot be committed here: \($0)" }, retriesSoon: failure != nil)
         }
         for (place, (broker, command)) in commands.enumerated() {
-            service.ask(broker, command, within: .seconds(10)) { gathered.put($0, at: place) }
+            supervisor.ask(broker, command, within: .seconds(10)) { gathered.put($0, at: place) }
         }
     }
 

@@ -12,14 +12,14 @@ import Runtime
 extension MirrorManager {
     /// Has shard 0 answer a command that changes no metadata.
     func serve(_ command: MirrorCommand, then: @escaping (EnvelopeResponse) -> Void) {
-        peers.ask(0, { $0.ownService.serve(command, then: $1) }, then: then)
+        peers.ask(0, { $0.ownSupervisor.serve(command, then: $1) }, then: then)
     }
 
-    var ownService: MirrorSupervisor {
-        if let service { return service }
+    var ownSupervisor: MirrorSupervisor {
+        if let supervisor { return supervisor }
         precondition(peers.index == 0, "the supervisor belongs to shard 0")
         let started = MirrorSupervisor(self)
-        service = started
+        supervisor = started
         return started
     }
 }

@@ -18,14 +18,14 @@ final class MirrorVerifier {
 
     private let loop: EventLoop
     private let pool: BlockingPool
-    private let notebook: MirrorCheckpoints
+    private let checkpoints: MirrorCheckpoints
     private var queue: Deque<MirroredPartition> = []
     private var running = 0
     /// Is told when a partition has come further.
     var advanced: (MirroredPartition) -> Void = { _ in }
 
-    init(_ loop: EventLoop, _ pool: BlockingPool, _ notebook: MirrorCheckpoints) {
-        (self.loop, self.pool, self.notebook) = (loop, pool, notebook)
+    init(_ loop: EventLoop, _ pool: BlockingPool, _ checkpoints: MirrorCheckpoints) {
+        (self.loop, self.pool, self.checkpoints) = (loop, pool, checkpoints)
     }
 
     func verify(_ partition: MirroredPartition) {
@@ -68,11 +68,11 @@ final class MirrorVerifier {
                 then(true)
             // Damage that a read has met is repaired from another replica, if there is one.
             case .success(.corrupt(let offsets)):
-                notebook.failed(partition, "offset \(offsets.lowerBound) is damaged on this broker's disk")
+                checkpoints.failed(partition, "offset \(offsets.lowerBound) is damaged on this broker's disk")
                 then(false)
             case .success(.offsetOutOfRange): then(false)
             case .failure(let error):
-                notebook.failed(partition, "\(error)")
+                checkpoints.failed(partition, "\(error)")
                 then(false)
             }
         }
@@ -90,10 +90,10 @@ final class MirrorVerifier {
                 partition.unverifiedBytes = max(partition.unverifiedBytes - Int64(read.count), 0)
                 return then(true)
             case .success(let position?):
-                notebook.halt(
+                checkpoints.halt(
                     partition, "the disk has other bytes than were written, at \(position) of \(read.segment.file.path)"
                 )
-            case .failure(let error): notebook.failed(partition, "\(error)")
+            case .failure(let error): checkpoints.failed(partition, "\(error)")
             }
             then(false)
         }

@@ -58,8 +58,8 @@ final class OffsetCommitter {
     {
         var question = OffsetFetchRequest.OffsetFetchRequestGroup()
         (question.groupId, question.topics) = (group, nil)
-        coordinators.ask(group, .fetchOffsets(question, requiresStable: false)) { [self] answer in
-            guard case .success(.fetchOffsets(let row)) = answer else { return then(.coordinatorNotAvailable) }
+        coordinators.ask(group, .fetchOffsets(question, requiresStable: false)) { [self] outcome in
+            guard case .success(.fetchOffsets(let row)) = outcome else { return then(.coordinatorNotAvailable) }
             guard row.errorCode == 0 else { return then(ErrorCode(rawValue: row.errorCode)) }
             var present: [TopicPartition: Int64] = [:]
             for topic in row.topics {
@@ -100,8 +100,8 @@ final class OffsetCommitter {
             return topic
         }
         let client = GroupClient(version: 9, clientID: "martlet-mirror-\(mirror)", host: "")
-        coordinators.ask(group, .commitOffsets(request, client)) { [self] answer in
-            guard case .success(.commitOffsets(let response)) = answer else { return then(.coordinatorNotAvailable) }
+        coordinators.ask(group, .commitOffsets(request, client)) { [self] outcome in
+            guard case .success(.commitOffsets(let response)) = outcome else { return then(.coordinatorNotAvailable) }
             if let error = response.topics.flatMap(\.partitions).first(where: { $0.errorCode != 0 }) {
                 return then(ErrorCode(rawValue: error.errorCode))
             }

@@ -16,12 +16,12 @@ package enum ForwardedRequestHandler {
             return context.session.close("an envelope holds no request of the schema registry")
         }
         let operation = try RegistryOperation(request)
-        let answer: (EnvelopeResponse) -> Void = context.answerLater()
+        let respond: (EnvelopeResponse) -> Void = context.respondLater()
         schemas.serve(forwarded: operation) { served in
             var response = EnvelopeResponse()
             response.responseData = served?.encoded
             response.errorCode = (served == nil ? ErrorCode.notLeaderOrFollower : .none).rawValue
-            answer(response)
+            respond(response)
         }
     }
 }

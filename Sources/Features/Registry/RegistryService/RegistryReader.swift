@@ -114,10 +114,10 @@ package final class RegistryReader {
             index: 0, fetchOffset: read.nextOffset, partitionMaxBytes: RegistryReader.fetchBytes)
         wanted.currentLeaderEpoch = leader.term.epoch.rawValue
         wanted.lastFetchedEpoch = read.lastEpoch
-        leader.fetch(wanted) { [self] in if self.round === round { take($0, behind: read, in: round) } }
+        leader.fetch(wanted) { [self] in if self.round === round { apply($0, behind: read, in: round) } }
     }
 
-    private func take(_ fetched: FetchedSchemas, behind read: RegistryReplay, in round: Round) {
+    private func apply(_ fetched: FetchedSchemas, behind read: RegistryReplay, in round: Round) {
         let header = fetched.header
         if header.errorCode == .offsetOutOfRange || header.divergingEpoch != nil {
             (replay, logStart) = (nil, nil)

@@ -34,10 +34,10 @@ package final class RegistryServer {
     package func serve(
         _ operation: RegistryOperation, changed: @escaping Changed, then: @escaping (RegistryResponse) -> Void
     ) {
-        admit(operation, then: { if let response = $0 { then(response) } }) { [self] answer in
+        admit(operation, then: { if let response = $0 { then(response) } }) { [self] respond in
             reader.catchUp(within: .seconds(isBehind ? 0 : 1)) { [self] isCurrent in
-                guard !isCurrent else { return decide(operation, changed, answer) }
-                answerFromOldImage(operation, changed, answer)
+                guard !isCurrent else { return decide(operation, changed, respond) }
+                respondFromOldImage(operation, changed, respond)
             }
         }
     }
@@ -62,20 +62,21 @@ package final class RegistryServer {
     }
 
     /// Without the leader, clients get what this broker knows. A refusal waits for the leader, because it may be wrong.
-    private func answerFromOldImage(
-        _ operation: RegistryOperation, _ changed: @escaping Changed, _ answer: @escaping Answer
+    private func respondFromOldImage(
+        _ operation: RegistryOperation, _ changed: @escaping Changed, _ respond: @escaping Answer
     ) {
         let awaitLeader = { [self] in
             reader.catchUp(within: .seconds(8)) { [self] isCurrent in
-                guard !isCurrent else { return decide(operation, changed, answer) }
+                guard !isCurrent else { return decide(operation, changed, respond) }
                 let reason = reader.obstacle ?? "its leader does not answer, or it is still being loaded"
-                answer(RegistryResponse(RegistryError(.unknownLeader, "The topic _schemas cannot be read: \(reason).")))
+                respond(
+                    RegistryResponse(RegistryError(.unknownLeader, "The topic _schemas cannot be read: \(reason).")))
             }
         }
         guard let image = reader.replay?.image, operation.kind != .check else { return awaitLeader() }
         workers.decide(operation, over: image, on: loop) { decision in
             if decision.response.isSuccess, decision.records.isEmpty {
-                answer(decision.response)
+                respond(decision.response)
             } else {
                 awaitLeader()
             }
@@ -83,27 +84,27 @@ package final class RegistryServer {
     }
 
     /// Most registrations are of schemas that are there already, so every request is first decided here.
-    private func decide(_ operation: RegistryOperation, _ changed: @escaping Changed, _ answer: @escaping Answer) {
+    private func decide(_ operation: RegistryOperation, _ changed: @escaping Changed, _ respond: @escaping Answer) {
         guard let image = reader.replay?.image else { preconditionFailure("a complete round leaves an image") }
         workers.decide(operation, over: image, on: loop) { [self] decision in
             if decision.records.isEmpty {
-                answer(decision.response)
+                respond(decision.response)
             } else {
                 write(operation, mayForward: true) { response in
                     if let response, response.isSuccess || response.status >= 500 {
                         changed(decision.summary, response.isSuccess)
                     }
-                    answer(response)
+                    respond(response)
                 }
             }
         }
     }
 
     /// The response waits until this broker has read the change, so that the client's next lookup sees it.
-    private func write(_ operation: RegistryOperation, mayForward: Bool, _ answer: @escaping Answer) {
+    private func write(_ operation: RegistryOperation, mayForward: Bool, _ respond: @escaping Answer) {
         writer.write(operation, mayForward: mayForward) { [reader] response in
-            guard response?.isSuccess == true else { return answer(response) }
-            reader.catchUp(within: .seconds(1)) { _ in answer(response) }
+            guard response?.isSuccess == true else { return respond(response) }
+            reader.catchUp(within: .seconds(1)) { _ in respond(response) }
         }
     }
 }

@@ -22,7 +22,7 @@ final class RegistryWriter {
         let operation: RegistryOperation
         /// A request that another broker has passed on is not passed on again. Its response is nil instead.
         let mayForward: Bool
-        let answer: Awaited<RegistryResponse?>
+        let completion: Awaited<RegistryResponse?>
     }
 
     private let loop: EventLoop
@@ -47,11 +47,12 @@ final class RegistryWriter {
 
     func write(_ operation: RegistryOperation, mayForward: Bool, then: @escaping (RegistryResponse?) -> Void) {
         // The leader gives up first, because it knows the reason.
-        let answer = Awaited(on: loop, within: .seconds(mayForward ? 10 : 8), else: { [self] in timedOut }) { [self] in
+        let completion = Awaited(on: loop, within: .seconds(mayForward ? 10 : 8), else: { [self] in timedOut }) {
+            [self] in
             then($0)
             loop.perform(beginNext)
         }
-        queue.append(Write(operation: operation, mayForward: mayForward, answer: answer))
+        queue.append(Write(operation: operation, mayForward: mayForward, completion: completion))
         beginNext()
     }
 
@@ -63,15 +64,15 @@ final class RegistryWriter {
     }
 
     private func beginNext() {
-        guard current?.answer.isFinished != false else { return }
-        repeat { current = queue.popFirst() } while current?.answer.isFinished == true
+        guard current?.completion.isFinished != false else { return }
+        repeat { current = queue.popFirst() } while current?.completion.isFinished == true
         if let current { attempt(current) }
     }
 
     private func attempt(_ write: Write) {
-        guard !write.answer.isFinished else { return }
+        guard !write.completion.isFinished else { return }
         if let leader = reader.leader as? LocalSchemasLeader { return decide(write, as: leader) }
-        guard write.mayForward else { return write.answer.finish(nil) }
+        guard write.mayForward else { return write.completion.finish(nil) }
         if let leader = reader.leader as? RemoteSchemasLeader { return forward(write, to: leader) }
         guard topics[SchemasTerm.topic] == nil else { return retry(write, because: "it has no leader") }
         proposals.create(SchemasTerm.topic)
@@ -85,15 +86,15 @@ final class RegistryWriter {
 
     private func retryInDoubt(_ write: Write, because reason: String, else code: RegistryError.Code) {
         if write.operation.isIdempotent { return retry(write, because: reason) }
-        write.answer.finish(RegistryResponse(RegistryError(code, "The change may or may not be made: \(reason).")))
+        write.completion.finish(RegistryResponse(RegistryError(code, "The change may or may not be made: \(reason).")))
     }
 
     private func forward(_ write: Write, to leader: RemoteSchemasLeader) {
-        leader.forward(write.operation.request, deadline: write.answer.deadline) { [self] result in
+        leader.forward(write.operation.request, deadline: write.completion.deadline) { [self] result in
             switch result {
             case .success(let response?):
                 obstacle = nil
-                write.answer.finish(response)
+                write.completion.finish(response)
             case .success(nil): retry(write, because: "its leader is changing")
             case .failure(let error):
                 let reason = "broker \(leader.term.leader) does not answer: \(error)"
@@ -108,13 +109,13 @@ final class RegistryWriter {
     private func decide(_ write: Write, as leader: LocalSchemasLeader) {
         guard topics[SchemasTerm.topic]?.configuration.cleanupPolicy == .compact else {
             let message = "The topic _schemas would lose schemas: it needs cleanup.policy=compact."
-            return write.answer.finish(RegistryResponse(RegistryError(.storeFailed, message)))
+            return write.completion.finish(RegistryResponse(RegistryError(.storeFailed, message)))
         }
         reader.catchUp(within: .seconds(1)) { [self] isCurrent in
             guard isCurrent, reader.leader === leader, let replay = reader.replay else { return attempt(write) }
             workers.decide(write.operation, over: replay.image, on: loop) { [self] decision in
-                guard !decision.records.isEmpty, !write.answer.isFinished else {
-                    return write.answer.finish(decision.response)
+                guard !decision.records.isEmpty, !write.completion.isFinished else {
+                    return write.completion.finish(decision.response)
                 }
                 store(decision, of: write, at: replay.nextOffset, as: leader)
             }
@@ -123,7 +124,7 @@ final class RegistryWriter {
 
     private func store(_ decision: RegistryDecision, of write: Write, at offset: Int64, as leader: LocalSchemasLeader) {
         guard let batch = BatchBuilder.batch(of: decision.records, timestamp: loop.wallClockMs) else {
-            return write.answer.finish(RegistryResponse(RegistryError(.schemaTooLarge, "The change is too large.")))
+            return write.completion.finish(RegistryResponse(RegistryError(.schemaTooLarge, "The change is too large.")))
         }
         append(batch, offset, leader) { [self] outcome in
             switch outcome {
@@ -132,7 +133,7 @@ final class RegistryWriter {
             case .committed:
                 obstacle = nil
                 Logger(label: "registry").info("the registry changed", metadata: ["change": "\(decision.summary)"])
-                write.answer.finish(decision.response)
+                write.completion.finish(decision.response)
             }
         }
     }

@@ -65,8 +65,8 @@ package final class SchemaManager: ShardService {
         authenticator = RegistryAuthenticator(decisions.loop, configuration, registry, access, logins) { work in
             post { work($0.access) }
         }
-        http.open { operation, caller, answer in
-            post { $0.authenticator?.serve(operation, of: caller, then: answer) }
+        http.open { operation, caller, respond in
+            post { $0.authenticator?.serve(operation, of: caller, then: respond) }
         }
     }
 

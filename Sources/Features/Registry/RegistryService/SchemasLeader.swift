@@ -65,10 +65,10 @@ final class LocalSchemasLeader: SchemasLeader {
         ask(failed: FetchedSchemas.failed, then: then) { hosted, reply in
             let options = FetchOptions(version: FetchQuery.versions.upperBound, readsCommitted: false)
             var reader = hosted.reader(wanted, options, budget: .max, atLeastOneBatch: true)
-            let answer = { (fetched: FetchedPartition) in
+            let respond = { (fetched: FetchedPartition) in
                 reply(FetchedSchemas(header: fetched.header) { try fetched.records?.bytes() ?? [] })
             }
-            if let fetched = reader.read() { answer(fetched) } else { reader.readFromDisk(then: answer) }
+            if let fetched = reader.read() { respond(fetched) } else { reader.readFromDisk(then: respond) }
         }
     }
 

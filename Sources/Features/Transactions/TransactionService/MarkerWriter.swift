@@ -28,7 +28,7 @@ struct MarkerOrder: Sendable {
 
 /// Writes markers into the partitions that this broker leads.
 final class MarkerWriter {
-    private let gate: VerificationGuard
+    private let verification: VerificationGuard
     private let topics: TopicTable
     private let groups: CoordinatorRegistry<GroupMachine>
     private let writer: PartitionWriter
@@ -37,8 +37,11 @@ final class MarkerWriter {
     private var written = RecentlyUsed<PartitionProducer, (coordinatorEpoch: Int32, decisionOffset: Int64)>(
         capacity: 98_304)
 
-    init(_ gate: VerificationGuard, _ topics: TopicTable, _ coordinators: GroupManager, _ peers: Peers<MarkerWriter>) {
-        (self.gate, self.topics, self.peers) = (gate, topics, peers)
+    init(
+        _ verification: VerificationGuard, _ topics: TopicTable, _ coordinators: GroupManager,
+        _ peers: Peers<MarkerWriter>
+    ) {
+        (self.verification, self.topics, self.peers) = (verification, topics, peers)
         (groups, writer) = (coordinators.groups, coordinators.writer)
     }
 
@@ -90,7 +93,7 @@ final class MarkerWriter {
     }
 
     private func append(_ order: MarkerOrder, to hosted: HostedPartition, then: @escaping (ErrorCode) -> Void) {
-        if order.version == .one { gate.ended(order.marker.producer, in: hosted) }
+        if order.version == .one { verification.ended(order.marker.producer, in: hosted) }
         if hosted.id.topic == CoordinatorTopic.groups.name { return endOffsets(order.marker, in: hosted, then: then) }
         writer.commit(order.marker.batch(at: writer.loop.wallClockMs), to: hosted, then: then)
     }
@@ -100,8 +103,8 @@ final class MarkerWriter {
         _ marker: TransactionMarker, in hosted: HostedPartition, then: @escaping (ErrorCode) -> Void
     ) {
         guard let coordinator = groups.running[hosted.id.partition] else { return then(.notLeaderOrFollower) }
-        coordinator.ask(.endTransaction(marker)) { answer in
-            if case .success = answer { then(.none) } else { then(.notLeaderOrFollower) }
+        coordinator.ask(.endTransaction(marker)) { result in
+            if case .success = result { then(.none) } else { then(.notLeaderOrFollower) }
         }
         coordinator.appendDecisions()
     }

@@ -51,7 +51,7 @@ final class TransactionHost {
             rules: share,
             isReplicated: { [topics] in topics[id.topic]?.route(id.partition)?.state.replicas.count != 1 },
             exists: { [topics] in topics[$0.topic]?.route($0.partition) != nil },
-            observer: { [unowned self] in heard($0, of: id.partition) })
+            observer: { [unowned self] in handle($0, of: id.partition) })
     }
 
     func logLoaded() {
@@ -59,8 +59,8 @@ final class TransactionHost {
         peers.tell(0) { $0.loads.add(load) }
     }
 
-    private func heard(_ news: TransactionEvent, of partition: Int32) {
-        switch news {
+    private func handle(_ event: TransactionEvent, of partition: Int32) {
+        switch event {
         case .markersDue(let id, let transaction):
             if transaction.state == .prepareCommit { counts.commits += 1 } else { counts.aborts += 1 }
             if let coordinator = coordinators.running[partition] { sendMarkers(id, transaction, coordinator) }
@@ -100,8 +100,8 @@ final class TransactionHost {
         let id = command.id.text
         peers.ask(
             coordinators.shard(of: id), { $0.coordinators.ask(id, command, then: $1) },
-            then: { [self] (answer: LocalCoordinator<TransactionMachine>.Answer) in
-                switch answer {
+            then: { [self] (result: LocalCoordinator<TransactionMachine>.Answer) in
+                switch result {
                 case .failure(let failure): then(.refused(failure.errorCode))
                 case .success(.needsProducerID): askWithProducerID(command, then: then)
                 case .success(let reply): then(reply)

@@ -32,9 +32,9 @@ package final class TransactionManager: ShardService {
         host = TransactionHost(
             TransactionRules(view.liveSettings), partitions, writer, shard.proposals, peers.map { $0.host })
         verifier = PartitionVerifier(view, host, topics, writer)
-        let gate = VerificationGuard(verifier, writer)
-        appender = TransactionalAppender(gate, partitions, coordinators.groups, peers.map { $0.appender })
-        markers = MarkerWriter(gate, topics, coordinators, peers.map { $0.markers })
+        let verification = VerificationGuard(verifier, writer)
+        appender = TransactionalAppender(verification, partitions, coordinators.groups, peers.map { $0.appender })
+        markers = MarkerWriter(verification, topics, coordinators, peers.map { $0.markers })
         sender = MarkerSender(view, markers, topics, writer)
         watch = OpenTransactionWatch(loop, topics)
         host.sendMarkers = { [unowned sender] in sender.send($0, $1, $2) }

@@ -11,7 +11,7 @@ import Records
 import Runtime
 import TransactionCoordinator
 
-/// Brings the batches and the offsets of transactions through the gate of their partition's shard.
+/// Brings the batches and the offsets of transactions through the `VerificationGuard` of their partition's shard.
 final class TransactionalAppender {
     /// What is known of a batch from its request and its header.
     struct Batch: Sendable {
@@ -29,7 +29,7 @@ final class TransactionalAppender {
         }
     }
 
-    private let gate: VerificationGuard
+    private let verification: VerificationGuard
     private let host: PartitionHost
     private let groups: CoordinatorRegistry<GroupMachine>
     private let peers: Peers<TransactionalAppender>
@@ -38,10 +38,10 @@ final class TransactionalAppender {
     private var awaitedSequences = RecentlyUsed<PartitionProducer, Int32>(capacity: 49_152)
 
     init(
-        _ gate: VerificationGuard, _ host: PartitionHost, _ groups: CoordinatorRegistry<GroupMachine>,
+        _ verification: VerificationGuard, _ host: PartitionHost, _ groups: CoordinatorRegistry<GroupMachine>,
         _ peers: Peers<TransactionalAppender>
     ) {
-        (self.gate, self.host, self.groups, self.peers) = (gate, host, groups, peers)
+        (self.verification, self.host, self.groups, self.peers) = (verification, host, groups, peers)
     }
 
     // MARK: Batches
@@ -50,7 +50,7 @@ final class TransactionalAppender {
     func append(_ records: UnsafeMutableRawBufferPointer, _ batch: Batch, to hosted: HostedPartition)
         -> ProducedPartition?
     {
-        if gate.isOpen(hosted, for: batch.claim.producer) {
+        if verification.isOpen(hosted, for: batch.claim.producer) {
             return host.append(records, to: hosted, batch.options, index: hosted.id.partition)
         }
         hold(BufferParcel(copying: UnsafeRawBufferPointer(records)), batch, for: hosted)
@@ -65,7 +65,7 @@ final class TransactionalAppender {
             switch host.topics.served(key.topicID, key.partition) {
             case .failure(let refused):
                 batch.options.report(ProducedPartition(index: key.partition, error: refused.error), from: host)
-            case .success(let hosted) where appender.gate.isOpen(hosted, for: batch.claim.producer):
+            case .success(let hosted) where appender.verification.isOpen(hosted, for: batch.claim.producer):
                 batch.options.report(hosted.appender.append(parcel, batch.options), from: host)
             case .success(let hosted): appender.hold(parcel, batch, for: hosted)
             }
@@ -73,9 +73,9 @@ final class TransactionalAppender {
     }
 
     private func hold(_ parcel: BufferParcel, _ batch: Batch, for hosted: HostedPartition) {
-        // The gate would judge the batch by the producers of another cluster.
+        // The guard would judge the batch by the producers of another cluster.
         if hosted.isReadOnly { return batch.options.report(hosted.appender.append(parcel, batch.options), from: host) }
-        gate.admit(batch.claim, to: hosted, bytes: parcel.count) { [self] admission in
+        verification.admit(batch.claim, to: hosted, bytes: parcel.count) { [self] admission in
             let key = PartitionProducer(hosted, batch.claim.producer)
             let isUnknown = hosted.log.producer(batch.claim.producer.id) == nil
             let highest = !isUnknown ? .max : batch.claim.version == .two ? 0 : awaitedSequences.use(key) ?? .max
@@ -122,8 +122,8 @@ final class TransactionalAppender {
         case .failure(let failure): return then(.failed(failure.errorCode))
         }
         let write = {
-            coordinator.ask(.commitPendingOffsets(request, of: claim.producer)) { answer in
-                switch answer {
+            coordinator.ask(.commitPendingOffsets(request, of: claim.producer)) { result in
+                switch result {
                 case .success(.commitOffsets(let response)): then(.answered(response))
                 case .success: preconditionFailure("the coordinator replied to another command")
                 case .failure(let failure): then(.failed(failure.errorCode))
@@ -131,8 +131,8 @@ final class TransactionalAppender {
             }
             coordinator.appendDecisions()
         }
-        if gate.isOpen(coordinator.hosted, for: claim.producer) { return write() }
-        gate.admit(claim, to: coordinator.hosted, bytes: bytes) { admission in
+        if verification.isOpen(coordinator.hosted, for: claim.producer) { return write() }
+        verification.admit(claim, to: coordinator.hosted, bytes: bytes) { admission in
             switch admission {
             case .admitted: write()
             case .refused(let error): then(.failed(error))

@@ -148,8 +148,7 @@ package final class BatchChecker {
     /// Returns false if the request has waited long enough.
     private func awaitWorker(
         _ unchecked: ArraySlice<Unchecked>, _ schemas: (any ValidationSnapshot)?, _ checked: CheckedBatches,
-        timeout: Interval,
-        _ context: RequestContext
+        timeout: Interval, _ context: RequestContext
     ) -> Bool {
         let session = context.session
         let deadline = (session.order.postponedSince ?? loop.now) + min(timeout, BatchChecker.workerTimeout)

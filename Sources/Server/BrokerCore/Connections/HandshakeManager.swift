@@ -8,7 +8,7 @@ final class HandshakeManager {
     private static let mostHandshakes = 512
     /// A handshake that is older gives way to one that waits. So stalled ones lock nobody out, and when many clients
     /// come at once they do not push each other out.
-    private static let patience = Interval.seconds(1)
+    private static let evictionAge = Interval.seconds(1)
     private static let retryDelay = Interval.milliseconds(200)
     private static let tooSlow = TLSFailure.other("the handshake takes too long")
 
@@ -58,7 +58,7 @@ final class HandshakeManager {
             // An address with many handshakes does not keep others waiting.
             guard
                 crowd.count > 2 * handshakes[host, default: []].count + 1
-                    || now - crowd[0].start > HandshakeManager.patience
+                    || now - crowd[0].start > HandshakeManager.evictionAge
             else {
                 session.connection.pauseReading(until: now + HandshakeManager.retryDelay)
                 return nil

@@ -43,7 +43,7 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
     private var askers = Askers()
     private var isAppendDue = false
     /// Commands without a response that arrived while the state was loading, such as changes of the metadata.
-    private var untold: [Machine.Command] = []
+    private var deferredCommands: [Machine.Command] = []
     /// Failed writes are logged at most every ten seconds.
     private var failures = LogLimiter(interval: 10_000)
     /// Runs once: with the state machine when it is loaded, or with nil if the coordinator ended before that.
@@ -97,7 +97,7 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
     /// Has the state machine handle a command that needs no response. While the state is loading, the command waits.
     package func tell(_ command: Machine.Command) {
         guard phase == .running else {
-            if phase == .loading { untold.append(command) }
+            if phase == .loading { deferredCommands.append(command) }
             return
         }
         coordinator.handle(command, from: ReplyToken(0), at: now)
@@ -111,8 +111,8 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
             isAppendDue = true
             writer.beforeWrites(appendDecisions)
         }
-        for answer in coordinator.takeAnswers() {
-            askers.waiting.removeValue(forKey: answer.token.number)?(answer.outcome)
+        for reply in coordinator.takeAnswers() {
+            askers.waiting.removeValue(forKey: reply.token.number)?(reply.outcome)
         }
         guard phase == .running, let deadline = coordinator.nextDeadline else { return }
         if let alarm {
@@ -239,7 +239,7 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
             ])
         loadEnded(coordinator.machine)
         settle()
-        for command in untold { tell(command) }
-        untold.removeAll()
+        for command in deferredCommands { tell(command) }
+        deferredCommands.removeAll()
     }
 }

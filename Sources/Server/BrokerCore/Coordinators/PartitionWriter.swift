@@ -66,7 +66,7 @@ package final class PartitionWriter {
     }
 
     /// Passes an acknowledgement to its coordinator. Returns false if the acknowledgement is for a connection.
-    func take(_ acknowledgement: Acknowledgement) -> Bool {
+    func handle(_ acknowledgement: Acknowledgement) -> Bool {
         guard acknowledgement.token.session == PartitionWriter.coordinators else { return false }
         waiters.removeValue(forKey: acknowledgement.token.request)?(acknowledgement.outcome)
         return true

@@ -123,9 +123,9 @@ final class FetchOperation: ParkedFetch {
         guard !session.isClosed else { return end() }
         let bytes = trim()
         let limits = request.limits
-        let mustAnswer = isTimeUp || limits.maximumWait <= .zero || reads.isEmpty && request.isFull
-        if mustAnswer || bytes >= limits.minimumBytes || reads.contains(where: \.mustSpeakNow) {
-            answer(bytes: bytes)
+        let mustRespond = isTimeUp || limits.maximumWait <= .zero || reads.isEmpty && request.isFull
+        if mustRespond || bytes >= limits.minimumBytes || reads.contains(where: \.mustSpeakNow) {
+            respond(bytes: bytes)
         } else {
             park(missing: limits.minimumBytes - bytes)
         }
@@ -213,11 +213,11 @@ final class FetchOperation: ParkedFetch {
 
     // MARK: The end
 
-    private func answer(bytes: Int) {
+    private func respond(bytes: Int) {
         if session.usage.meter != nil, request.options.replicaID < 0 {
             let throttle = session.usage.countFetch(bytes: bytes, session.quotas)
             let throttleMs = session.pause(throttle, after: .fetch)
-            if throttleMs > 0 { return answerThrottled(throttleMs) }
+            if throttleMs > 0 { return respondThrottled(throttleMs) }
         }
         let told = request.isFull ? reads : reads.filter(\.hasNews)
         let endpoints = request.options.version >= 16 ? nameLeaders(told) : []
@@ -263,7 +263,7 @@ final class FetchOperation: ParkedFetch {
 
     /// Answers a client that is over its quota: without partitions, all of which remain for the next response. If the
     /// request was to open a session, none is opened, and the client asks for one again.
-    private func answerThrottled(_ throttleMs: Int32) {
+    private func respondThrottled(_ throttleMs: Int32) {
         let sessionID = request.isFull ? 0 : request.sessionID
         FetchResponseBuilder(reply: request.reply, sessionID: sessionID, throttleMs: throttleMs, reads: []).write(
             to: session)

@@ -20,7 +20,7 @@ enum ProduceHandler {
         var reader = try ProduceRequestReader(
             UnsafeRawBufferPointer(request.body), version: request.version,
             maximumElements: RequestLimits(shard.topics).partitions)
-        let pending = session.beginProduce(request, timeout: patience(reader.timeoutMs))
+        let pending = session.beginProduce(request, timeout: timeout(reader.timeoutMs))
         try pending.read(&reader, of: request, shard.topics, &session.recentTopics)
         var (hasGivenUp, isStale) = (false, false)
         if session.identity.isRestricted { pending.authorize(session.identity.access) }
@@ -32,7 +32,7 @@ enum ProduceHandler {
             if shard.view.hasMirroredTopics { warnOfMirroredTopics(pending, context) }
             var checked: CheckedBatches?
             if pending.needsCheck {
-                switch shard.batches.check(pending, timeout: patience(reader.timeoutMs), context) {
+                switch shard.batches.check(pending, timeout: timeout(reader.timeoutMs), context) {
                 case .postponed: return
                 case .checked(let batches, let gaveUp): (checked, hasGivenUp) = (batches, gaveUp)
                 }
@@ -50,7 +50,7 @@ enum ProduceHandler {
             pending.throttleMs = session.pause(throttle, after: .produce)
         }
         if reader.acks == 0 {
-            session.endUnanswered(pending)
+            session.endWithoutResponse(pending)
         } else {
             session.enqueue(pending)
         }
@@ -77,7 +77,7 @@ enum ProduceHandler {
 
     /// How long a produce request may wait for its batches to be committed. The client's timeout is meant for
     /// replication. Kafka does not count the local disk in it, so here the disk has at least 5 seconds.
-    private static func patience(_ timeoutMs: Int32) -> Interval { .milliseconds(max(Int64(timeoutMs), 5_000)) }
+    private static func timeout(_ timeoutMs: Int32) -> Interval { .milliseconds(max(Int64(timeoutMs), 5_000)) }
 
     private static func append(
         _ pending: PendingProduce, _ checked: CheckedBatches?, acks: Int16, to host: PartitionHost, session: UInt64

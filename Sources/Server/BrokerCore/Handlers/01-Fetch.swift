@@ -146,7 +146,7 @@ enum FetchHandler {
     ) {
         let count = view.topics.reduce(0) { $0 + $1.partitions.count }
         let errors = [whole] + repeatElement(error, count: count)
-        answer(context, errors) { (throttleMs, output) throws(EncodeError) in
+        respond(context, errors) { (throttleMs, output) throws(EncodeError) in
             var writer = FetchResponseWriter(
                 version: context.version, throttleTimeMs: throttleMs, errorCode: whole,
                 topicCount: view.topics.count, into: &output)
@@ -165,7 +165,7 @@ enum FetchHandler {
     }
 
     private static func refuse(_ context: RequestContext, _ error: ErrorCode) {
-        answer(context, [error]) { (throttleMs, output) throws(EncodeError) in
+        respond(context, [error]) { (throttleMs, output) throws(EncodeError) in
             let writer = FetchResponseWriter(
                 version: context.version, throttleTimeMs: throttleMs, errorCode: error, topicCount: 0, into: &output)
             try writer.end(into: &output)
@@ -173,7 +173,7 @@ enum FetchHandler {
     }
 
     /// - Parameter errors: all error codes in the response, for the metrics.
-    private static func answer(
+    private static func respond(
         _ context: RequestContext, _ errors: [ErrorCode],
         _ encode: (Int32, inout ByteWriter) throws(EncodeError) -> Void
     ) {

@@ -14,15 +14,15 @@ enum MetadataHandler {
         let body = try context.decode(
             MetadataRequest.self, maximumElements: context.limits.topics)
         if let named = body.topics, !areNamed(named, context.version) {
-            return context.answer(refused(named, context.version))
+            return context.respond(refused(named, context.version))
         }
         guard let named = body.topics, !(named.isEmpty && context.version == 0) else {
             let view = ClientsView(context)
             let all = context.topics.entries.filter { context.sees(.describe, .topic($0.name)) }
                 .map { describe($0, view, context, operations: body.includeTopicAuthorizedOperations) }
-            return context.answer(response(all, body, view, context))
+            return context.respond(response(all, body, view, context))
         }
-        answer(named, body, context)
+        respond(named, body, context)
     }
 
     private static func response(
@@ -62,7 +62,7 @@ enum MetadataHandler {
         return response
     }
 
-    private static func answer(
+    private static func respond(
         _ named: [MetadataRequest.MetadataRequestTopic], _ body: MetadataRequest, _ context: RequestContext
     ) {
         let (view, operations) = (ClientsView(context), body.includeTopicAuthorizedOperations)
@@ -70,7 +70,7 @@ enum MetadataHandler {
         var seenNames: Set<Name> = []
         var seenIDs: Set<UUID> = []
         var missing: [String] = []
-        context.answerInSlices(named) { topic -> MetadataResponse.MetadataResponseTopic? in
+        context.respondInSlices(named) { topic -> MetadataResponse.MetadataResponseTopic? in
             guard topic.topicId.isZero else {
                 return seenIDs.insert(topic.topicId).inserted
                     ? byID(topic.topicId, view, context, operations: operations) : nil

@@ -19,7 +19,7 @@ enum FindCoordinatorHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             FindCoordinatorRequest.self, maximumElements: context.limits.topics)
-        context.answerInSlices(context.version < 4 ? [body.key] : body.coordinatorKeys) {
+        context.respondInSlices(context.version < 4 ? [body.key] : body.coordinatorKeys) {
             find($0, body.keyType, context)
         } response: { rows in
             var response = FindCoordinatorResponse()

@@ -9,7 +9,7 @@ enum SaslHandshakeHandler {
         if context.gate()?.handshake(body.mechanism, context.reply, context.session) == true { return }
         var response = SaslHandshakeResponse()
         response.errorCode = ErrorCode.illegalSaslState.rawValue
-        context.answer(response)
+        context.respond(response)
     }
 }
 

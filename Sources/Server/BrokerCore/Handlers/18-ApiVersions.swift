@@ -12,14 +12,14 @@ enum ApiVersionsHandler {
             !isValidSoftware(body.clientSoftwareName) || !isValidSoftware(body.clientSoftwareVersion)
         {
             response.errorCode = ErrorCode.invalidRequest.rawValue
-            context.answer(response)
+            context.respond(response)
             return
         }
         context.session.usage.software =
             context.version >= 3 ? "\(body.clientSoftwareName) \(body.clientSoftwareVersion)" : nil
         response.apiKeys = table(context.shard.dispatch)
         if context.version >= 3 { addFeatures(&response, version: context.version, context.image) }
-        context.answer(response)
+        context.respond(response)
     }
 
     /// Answers a request of a version that is not served. The response has version 0, which every client can read, and
@@ -28,7 +28,7 @@ enum ApiVersionsHandler {
         var response = ApiVersionsResponse()
         response.errorCode = ErrorCode.unsupportedVersion.rawValue
         response.apiKeys = table(dispatch).filter { $0.apiKey == ApiKey.apiVersions.rawValue }
-        session.answer(Reply(key: .apiVersions, version: 0, correlationID: head.correlationID), response)
+        session.respond(Reply(key: .apiVersions, version: 0, correlationID: head.correlationID), response)
     }
 
     private static func table(_ dispatch: DispatchTable) -> [ApiVersionsResponse.ApiVersion] {

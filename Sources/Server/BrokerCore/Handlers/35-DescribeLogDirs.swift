@@ -22,7 +22,7 @@ enum DescribeLogDirsHandler {
         if let denial = context.denial(.describe, .cluster) {
             var response = DescribeLogDirsResponse()
             response.errorCode = denial.code.rawValue
-            return context.answer(response)
+            return context.respond(response)
         }
         try context.limits.check(body.topics ?? []) { ($0.topic, $0.partitions.count) }
         let wanted = body.topics.map { topics in
@@ -31,7 +31,7 @@ enum DescribeLogDirsHandler {
                     topic.partitions.map { TopicPartition(topic: topic.topic, partition: $0) }
                 })
         }
-        let answer: (DescribeLogDirsResponse) -> Void = context.answerLater()
+        let respond: (DescribeLogDirsResponse) -> Void = context.respondLater()
         let (host, loop) = (context.shard.partitions, context.shard.loop)
         host.peers.askAll(
             { $0.storedPartitions(wanted) },
@@ -39,7 +39,7 @@ enum DescribeLogDirsHandler {
                 let (directories, fileSystem) = (host.environment.directories, host.environment.fileSystem)
                 loop.run(
                     patientlyOn: host.environment.pool, job: { directories.map { try? fileSystem.space($0.path) } },
-                    then: { spaces in answer(describe(partitions.flatMap { $0 }, spaces, host)) })
+                    then: { spaces in respond(describe(partitions.flatMap { $0 }, spaces, host)) })
             })
     }
 

@@ -9,6 +9,6 @@ enum SaslAuthenticateHandler {
         var response = SaslAuthenticateResponse()
         response.errorCode = ErrorCode.illegalSaslState.rawValue
         response.errorMessage = "SaslAuthenticate request received after successful authentication"
-        context.answer(response)
+        context.respond(response)
     }
 }

@@ -18,11 +18,11 @@ enum DescribeClusterHandler {
         case controllers:
             response.errorCode = ErrorCode.mismatchedEndpointType.rawValue
             response.errorMessage = "this endpoint belongs to a broker, not to a controller"
-            return context.answer(response)
+            return context.respond(response)
         default:
             response.errorCode = ErrorCode.unsupportedEndpointType.rawValue
             response.errorMessage = "there is no endpoint type \(body.endpointType)"
-            return context.answer(response)
+            return context.respond(response)
         }
         response.clusterId = context.view.clusterID
         response.hasMirrors = body.asksForMirrors
@@ -34,7 +34,7 @@ enum DescribeClusterHandler {
         if body.includeClusterAuthorizedOperations {
             response.clusterAuthorizedOperations = context.access.operations(on: .cluster)
         }
-        context.answer(response)
+        context.respond(response)
     }
 
     private static func fenced(_ context: RequestContext) -> [DescribeClusterResponse.DescribeClusterBroker] {

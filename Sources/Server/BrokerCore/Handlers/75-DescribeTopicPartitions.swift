@@ -21,7 +21,7 @@ enum DescribeTopicPartitionsHandler {
         if let cursor = body.cursor {
             let place = Name(cursor.topicName)
             guard cursor.partitionIndex >= 0, names.contains(where: { $0 >= place }) else {
-                return context.answer(refused(names))
+                return context.respond(refused(names))
             }
             names.removeAll { $0 < place }
         }
@@ -30,7 +30,7 @@ enum DescribeTopicPartitionsHandler {
             context.view.context.configuration.network.partitionsPerDescribePage)
         // The rows of unknown topics do not count for the page, and finding their operations takes long.
         var unknown: [Name: Topic] = [:]
-        let answer: (DescribeTopicPartitionsResponse) -> Void = context.answerLater()
+        let respond: (DescribeTopicPartitionsResponse) -> Void = context.respondLater()
         context.removeRefusedInSlices(names) { name -> Topic? in
             guard context.may(.describe, .topic(name.text)) else { return failed(name.text, .topicAuthorizationFailed) }
             if context.topics[name.text] == nil { unknown[name] = missing(name.text, context) }
@@ -39,7 +39,7 @@ enum DescribeTopicPartitionsHandler {
             let first = body.cursor.flatMap { names.first == Name($0.topicName) ? $0.partitionIndex : nil } ?? 0
             var response = page(names, unknown, from: first, limit: limit, context)
             response.topics += denied
-            answer(response)
+            respond(response)
         }
     }
 

@@ -75,7 +75,7 @@ final class ProviderKeys {
 
     private func send(_ request: HTTPClientRequest, redirectsLeft: Int) {
         client?.send(request) { [unowned self] outcome in
-            if case .success(let answer) = outcome, let target = answer.redirect {
+            if case .success(let response) = outcome, let target = response.redirect {
                 guard redirectsLeft > 0 else { return finish(.failure(SaslError("there are too many redirects"))) }
                 do {
                     return send(try request.redirected(to: target), redirectsLeft: redirectsLeft - 1)
@@ -84,9 +84,9 @@ final class ProviderKeys {
                 }
             }
             parse {
-                let answer = try outcome.get()
-                guard answer.status == 200 else { throw SaslError("HTTP status \(answer.status)") }
-                return answer.body
+                let response = try outcome.get()
+                guard response.status == 200 else { throw SaslError("HTTP status \(response.status)") }
+                return response.body
             }
         }
     }

@@ -57,12 +57,13 @@ package final class MetricsGatherer {
     /// Replies with the metrics of all shards.
     ///
     /// - Parameter describe: returns the state of the cluster. Called when the shards have answered.
-    package func answer(_ describe: @escaping () -> MetricsSection, _ reply: @escaping Reply) {
+    package func gather(_ describe: @escaping () -> MetricsSection, _ reply: @escaping Reply) {
         guard !shards.isEmpty else { return reply(.failure(MetricsUnavailable(reason: "The broker is starting."))) }
         waiting.append(reply)
         guard round == nil else { return }
         number += 1
-        let deadline = loop.schedule(after: MetricsGatherer.timeout) { [unowned self] in fail("A shard did not answer.")
+        let deadline = loop.schedule(after: MetricsGatherer.timeout) { [unowned self] in
+            fail("A shard did not answer.")
         }
         round = Round(number: number, reports: shards.map { _ in nil }, deadline: deadline, describe: describe)
         let (arrivals, number) = (arrivals, number)
@@ -90,13 +91,13 @@ package final class MetricsGatherer {
     private func write(_ round: Round, _ reports: [ShardReport], _ services: [MetricsSection]) {
         loop.cancel(round.deadline)
         self.round = nil
-        let replies = takeWaiting()
+        let replies = removeWaiting()
         let recent = history.add(reports, now: loop.now)
         let (context, status) = (context, context.status)
         let report = BrokerReport(
             shards: reports, cluster: round.describe(), services: services, recent: recent, phase: status.phase,
-            troubles: status.troubles,
-            logs: status.progress.logs, startSeconds: Double(status.startDuration.nanoseconds) / 1e9,
+            troubles: status.troubles, logs: status.progress.logs,
+            startSeconds: Double(status.startDuration.nanoseconds) / 1e9,
             build: context.build, directories: context.directories.map(\.path), spaces: spaces.current)
         do {
             try loop.run(
@@ -113,10 +114,10 @@ package final class MetricsGatherer {
     private func fail(_ reason: String) {
         if let round { loop.cancel(round.deadline) }
         round = nil
-        for reply in takeWaiting() { reply(.failure(MetricsUnavailable(reason: reason))) }
+        for reply in removeWaiting() { reply(.failure(MetricsUnavailable(reason: reason))) }
     }
 
-    private func takeWaiting() -> [Reply] {
+    private func removeWaiting() -> [Reply] {
         defer { waiting.removeAll() }
         return waiting
     }

@@ -10,7 +10,7 @@ import Runtime
 /// *fetching*. The leader compares the epochs of both logs with each request, so nothing has to be agreed before the first one.
 ///
 /// The offset in a request says what the follower has durably. So the next request waits until the records of the last response are
-/// durable, for all partitions together: they usually share a disk and a sync. After `patience` it is sent without those that are
+/// durable, for all partitions together: they usually share a disk and a sync. After `maximumStoreWait` it is sent without those that are
 /// still being stored, so that a slow disk does not hold up the others. When they are ready, the request that is in flight may
 /// wait at the leader for records: it is hurried.
 struct FetchPlan {
@@ -61,7 +61,7 @@ struct FetchPlan {
         var failures = 0
     }
 
-    static let patience = Interval.milliseconds(20)
+    static let maximumStoreWait = Interval.milliseconds(20)
     static let firstBackoff = Interval.milliseconds(10)
 
     private let settings: Settings
@@ -178,7 +178,7 @@ extension FetchPlan {
             return .hurry
         }
         guard fetching > 0 else { return .wait(until: nextRetry) }
-        let due = storing > 0 ? max(pausedUntil, answeredAt + FetchPlan.patience) : pausedUntil
+        let due = storing > 0 ? max(pausedUntil, answeredAt + FetchPlan.maximumStoreWait) : pausedUntil
         return now < due ? .wait(until: min(due, nextRetry)) : .fetch(makeQuery(position))
     }
 
@@ -240,20 +240,20 @@ extension FetchPlan {
     ///   - position: where the log stands.
     ///   - end: finds the largest epoch of the log that is not above another one, and its end.
     mutating func judge(
-        _ answer: FetchResponsePartition, _ key: PartitionKey, hasRecords: Bool, _ position: FollowPosition,
+        _ response: FetchResponsePartition, _ key: PartitionKey, hasRecords: Bool, _ position: FollowPosition,
         at now: MonotonicTime, end: (LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)?
     ) -> Instruction {
         guard let partition = partitions[key], partition.state == .fetching, partition.firstRequest <= request else {
             return .nothing
         }
-        switch answer.errorCode {
+        switch response.errorCode {
         case .none: break
         case .offsetOutOfRange:
             enter(.aligning, key)
             return .compareOffsets
         default: return failed(key, at: now)
         }
-        if let diverging = answer.divergingEpoch {
+        if let diverging = response.divergingEpoch {
             let common = FetchPlan.commonEnd(diverging, end(LeaderEpoch(diverging.epoch)), position)
             return cut(key, to: common, position, at: now)
         }

@@ -26,9 +26,9 @@ extension ReplicaFetcher {
             guard let self, replica.fetcher === self, replica.partition.followPosition.leaderEpoch == epoch else {
                 return
             }
-            let answer = response?.topics.first?.partitions.first
-            if let answer, answer.errorCode == 0, answer.offset >= 0 { return then(answer.offset) }
-            let error = answer.map { "\(ErrorCode(rawValue: $0.errorCode))" } ?? "no response"
+            let row = response?.topics.first?.partitions.first
+            if let row, row.errorCode == 0, row.offset >= 0 { return then(row.offset) }
+            let error = row.map { "\(ErrorCode(rawValue: $0.errorCode))" } ?? "no response"
             carryOut(plan.failed(replica.key, at: now), replica, because: error)
             scheduleStep()
         }

@@ -187,14 +187,14 @@ final class ReplicaFetcher {
         for topic in response.topics {
             for partition in topic.partitions {
                 let key = PartitionKey(topicID: topic.topicId, partition: partition.header.index)
-                if let replica = replicas[key] { take(partition, replica) }
+                if let replica = replicas[key] { handle(partition, replica) }
             }
         }
     }
 
-    private func take(_ answer: FetchResponseView.Partition, _ replica: FollowedReplica) {
-        let (partition, header) = (replica.partition, answer.header)
-        let records = answer.records.flatMap { $0.isEmpty ? nil : $0 }
+    private func handle(_ row: FetchResponseView.Partition, _ replica: FollowedReplica) {
+        let (partition, header) = (replica.partition, row.header)
+        let records = row.records.flatMap { $0.isEmpty ? nil : $0 }
         let instruction = plan.judge(
             header, replica.key, hasRecords: records != nil, partition.followPosition, at: now,
             end: partition.end(ofLeaderEpoch:))

@@ -22,7 +22,7 @@ final class ReplicaFetcherManager {
         repairs = RepairManager(environment.loop, node: environment.node, listeners)
     }
 
-    /// The desk of a broker's shard.
+    /// For a broker's shard.
     convenience init(loop: EventLoop, context: BrokerContext) {
         let settings = context.configuration.replication
         var plan = FetchPlan.Settings()

@@ -36,11 +36,11 @@ extension RequestContext {
     }
 
     /// Answers with a row for each of `rows`, which are made as by `forEachInSlices`.
-    package func answerInSlices<Row, Answer, Response: KafkaResponse>(
+    package func respondInSlices<Row, Answer, Response: KafkaResponse>(
         _ rows: [Row], row: @escaping (Row) -> Answer, response: @escaping ([Answer]) -> Response
     ) {
-        let answer: (Response) -> Void = answerLater()
-        let gathered = ResultCollector<Answer>(count: rows.count) { answer(response($0)) }
+        let respond: (Response) -> Void = respondLater()
+        let gathered = ResultCollector<Answer>(count: rows.count) { respond(response($0)) }
         forEachInSlices(rows) { gathered.put(row($1), at: $0) }
     }
 }

@@ -40,17 +40,17 @@ package struct RequestContext {
         return try Message(from: &cursor, version: version)
     }
 
-    package func answer(_ response: some KafkaResponse) { session.answer(reply, response) }
+    package func respond(_ response: some KafkaResponse) { session.respond(reply, response) }
 
     /// Logs that this client asked for something that is not served, and what can be done about it.
-    func warn(of wish: UnsupportedFeature) { session.warn(of: wish, clientID: request.clientID) }
+    func warn(of feature: UnsupportedFeature) { session.warn(of: feature, clientID: request.clientID) }
 
     /// Returns a function that sends the response. No further request of the connection is served before it is called.
-    package func answerLater<Response: KafkaResponse>() -> (Response) -> Void {
+    package func respondLater<Response: KafkaResponse>() -> (Response) -> Void {
         let (session, reply) = (session, reply)
         session.beginBusy()
         return { response in
-            session.answer(reply, response)
+            session.respond(reply, response)
             session.finishBusy()
         }
     }

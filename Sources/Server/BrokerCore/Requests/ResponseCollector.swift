@@ -84,8 +84,8 @@ extension RequestContext {
         _ topics: [Topic], ask: (Topic, ResponseCollector<Row>) -> Void,
         response: @escaping (Zip2Sequence<[Topic], [[Row]]>) -> Response
     ) {
-        let answer: (Response) -> Void = answerLater()
-        let gathering = ResponseCollector<Row>(shard.partitions) { rows in answer(response(zip(topics, rows))) }
+        let respond: (Response) -> Void = respondLater()
+        let gathering = ResponseCollector<Row>(shard.partitions) { rows in respond(response(zip(topics, rows))) }
         for topic in topics {
             gathering.beginTopic()
             ask(topic, gathering)

@@ -66,7 +66,7 @@ final class SaslAuthenticator: RequestServer {
     // MARK: Requests
 
     /// Takes a frame that has no header. Nil if the frame is a request.
-    func takeBare(_ frame: UnsafeMutableRawBufferPointer, _ session: ClientSession) -> FrameDisposition? {
+    func handleBareToken(_ frame: UnsafeMutableRawBufferPointer, _ session: ClientSession) -> FrameDisposition? {
         guard case .exchanging(_, isBare: true) = state else { return nil }
         _ = authenticate(Array(frame), nil, session)
         return .consumed
@@ -103,10 +103,10 @@ final class SaslAuthenticator: RequestServer {
         attempt.mechanism = SaslMechanism(rawValue: name) != nil || name == "GSSAPI" ? name : "unknown"
         if let mechanism = settings.mechanisms.first(where: { $0.rawValue == name }) {
             state = .exchanging(SaslServer(mechanism, nonce: .secureRandom(count: 24)), isBare: reply.version == 0)
-            session.answer(reply, response)
+            session.respond(reply, response)
         } else {
             response.errorCode = ErrorCode.unsupportedSaslMechanism.rawValue
-            refuse("the mechanism is not enabled", session) { session.answer(reply, response) }
+            refuse("the mechanism is not enabled", session) { session.respond(reply, response) }
         }
         return true
     }
@@ -123,14 +123,14 @@ final class SaslAuthenticator: RequestServer {
             // Clients give up after an error code, but try again after a closed connection.
             guard let (exchange, step) = progress else { return refuse("the login cannot be checked now", session) }
             attempt.user = exchange.claimedUser
-            take(step, of: exchange, reply, session)
+            handle(step, of: exchange, reply, session)
         }
         return true
     }
 
     // MARK: Answers
 
-    private func take(_ step: SaslServer.Step, of exchange: SaslServer, _ reply: Reply?, _ session: ClientSession) {
+    private func handle(_ step: SaslServer.Step, of exchange: SaslServer, _ reply: Reply?, _ session: ClientSession) {
         switch step {
         case .challenge(let message), .refusing(_, let message):
             if case .refusing(let error, _) = step { audit(error.description, session) }
@@ -160,7 +160,7 @@ final class SaslAuthenticator: RequestServer {
         if let reply {
             var response = SaslAuthenticateResponse()
             (response.authBytes, response.sessionLifetimeMs) = (message, lifetimeMs)
-            session.answer(reply, response)
+            session.respond(reply, response)
         } else {
             // Bytes with their length are a frame, and no message is too long for that.
             session.connection.withOutput { try? $0.write(message, compact: false) }
@@ -171,17 +171,17 @@ final class SaslAuthenticator: RequestServer {
     private func refuse(_ reason: String, telling text: String, _ reply: Reply?, _ session: ClientSession) {
         var response = SaslAuthenticateResponse()
         (response.errorCode, response.errorMessage) = (ErrorCode.saslAuthenticationFailed.rawValue, text)
-        refuse(reason, session) { if let reply { session.answer(reply, response) } }
+        refuse(reason, session) { if let reply { session.respond(reply, response) } }
     }
 
     /// Reads nothing more; answers and closes after `connection.failed.authentication.delay.ms`.
-    private func refuse(_ reason: String, _ session: ClientSession, answer: @escaping () -> Void = {}) {
+    private func refuse(_ reason: String, _ session: ClientSession, respond: @escaping () -> Void = {}) {
         audit(reason, session)
         enter(.shut, session)
         session.beginBusy()
         session.connection.stopReceiving()
         timer = session.environment.loop.schedule(after: .milliseconds(logins.settings.refusalDelayMs)) {
-            answer()
+            respond()
             session.close(reason)
             session.finishBusy()
         }
@@ -206,7 +206,7 @@ final class SaslConnection: ConnectionHandler {
     }
 
     func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition {
-        gate.takeBare(frame, session) ?? session.received(frame)
+        gate.handleBareToken(frame, session) ?? session.received(frame)
     }
 
     func inputEnded(_ connection: Connection) { session.inputEnded(connection) }

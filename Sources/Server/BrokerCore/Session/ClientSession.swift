@@ -122,14 +122,14 @@ package final class ClientSession: ConnectionHandler {
     func measure(_ head: RequestHead, bytes: Int) { usage.begin(head, bytes: bytes, identity.principal, quotas) }
 
     /// Returns a number for the request that is served now, one higher than that of the request before.
-    func takeRequestNumber() -> UInt64 { order.takeNumber() }
+    func nextRequestNumber() -> UInt64 { order.takeNumber() }
 
     // MARK: Answers
 
     /// Writes the response to the oldest unanswered request.
     ///
     /// - Parameter throttle: the pause that other quotas than that of request time demand.
-    package func answer(_ reply: Reply, _ response: some KafkaResponse, throttle: Throttle = Throttle()) {
+    package func respond(_ reply: Reply, _ response: some KafkaResponse, throttle: Throttle = Throttle()) {
         response.forEachError(in: reply.version) { requests.count($0, in: reply.key) }
         if usage.meter != nil || throttle.ms > 0 {
             var throttle = throttle
@@ -211,7 +211,7 @@ package final class ClientSession: ConnectionHandler {
 
     /// Finishes a produce request with acks=0. If a batch failed, closes the connection: there is no response that could
     /// tell the client.
-    func endUnanswered(_ pending: PendingProduce) {
+    func endWithoutResponse(_ pending: PendingProduce) {
         if let error = pending.firstError { close("produce with acks=0 failed: \(error)") }
         pending.end()
     }
@@ -225,10 +225,10 @@ package final class ClientSession: ConnectionHandler {
 
     /// Updates the outcome of one batch of a queued produce request.
     func changeProduce(_ token: AcknowledgementToken, _ body: (inout ProducedPartition) -> Void) {
-        if produces.change(token, body) { answerFinished() }
+        if produces.change(token, body) { sendFinishedResponses() }
     }
 
-    private func answerFinished() {
+    private func sendFinishedResponses() {
         while let first = produces.takeFinished() { write(first) }
         goOn()
     }
@@ -251,7 +251,7 @@ package final class ClientSession: ConnectionHandler {
         produces.timer = environment.loop.schedule(at: deadline) { [unowned self] in
             produces.timer = nil
             produces.timeOut(at: environment.loop.now)
-            answerFinished()
+            sendFinishedResponses()
             armTimeout()
         }
     }

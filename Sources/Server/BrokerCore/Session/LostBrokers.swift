@@ -14,7 +14,7 @@ import Runtime
 /// broker that is missing, and can lose for a second the partitions that it is about to move from there to their new leader.
 package final class LostBrokers {
     /// How long a request waits at most while a broker is in doubt. An election takes some hundredths of a second.
-    private static let patience = Interval.milliseconds(500)
+    private static let maximumDelay = Interval.milliseconds(500)
     private static let pause = Interval.milliseconds(10)
     private static let remembrance = Interval.seconds(3)
 
@@ -30,7 +30,7 @@ package final class LostBrokers {
     package func doubt(_ brokers: Set<NodeID>) {
         inDoubt = brokers
         if brokers.isEmpty { return settle() }
-        loop.schedule(after: LostBrokers.patience) { [weak self] in
+        loop.schedule(after: LostBrokers.maximumDelay) { [weak self] in
             if self?.inDoubt == brokers { self?.doubt([]) }
         }
     }

@@ -17,7 +17,7 @@ final class PendingProduce {
         /// The outcome of the append, as far as it is known.
         var outcome: ProducedPartition
 
-        mutating func take(_ outcome: consuming ProducedPartition) {
+        mutating func apply(_ outcome: consuming ProducedPartition) {
             records = PendingProduce.noRecords
             self.outcome = outcome
         }
@@ -181,7 +181,7 @@ final class PendingProduce {
                 let outcome = body(
                     Int32(truncatingIfNeeded: slot), entry, slots[slot].outcome.index, slots[slot].records)
                 if outcome.isWaiting { unfinished += 1 }
-                slots[slot].take(outcome)
+                slots[slot].apply(outcome)
             }
             slot = end
         }

@@ -5,7 +5,7 @@ import Runtime
 /// so the same line about the same client is logged only once in `interval`.
 struct UnsupportedClientLogger {
     struct Client: Sendable {
-        let wish: UnsupportedFeature
+        let feature: UnsupportedFeature
         let host: String
         /// The client ID; empty if the client sent none.
         let id: String
@@ -32,7 +32,7 @@ struct UnsupportedClientLogger {
 
     /// - Parameter now: milliseconds of a monotonic clock.
     mutating func warn(of client: Client, at now: Int64) {
-        let key = Key(message: client.wish.message, host: client.host, id: client.id)
+        let key = Key(message: client.feature.message, host: client.host, id: client.id)
         if let last = told[key], now - last < UnsupportedClientLogger.interval { return }
         if told.count >= UnsupportedClientLogger.capacity {
             told = told.filter { now - $0.value < UnsupportedClientLogger.interval }
@@ -49,8 +49,8 @@ struct UnsupportedClientLogger {
         var metadata: LogMetadata = ["address": "\(client.host)"]
         if !client.id.isEmpty { metadata["client"] = "\(client.id)" }
         if let software = client.software { metadata["software"] = "\(software)" }
-        for (key, value) in client.wish.details.elements { metadata[key] = value }
-        metadata["advice"] = "\(client.wish.advice)"
+        for (key, value) in client.feature.details.elements { metadata[key] = value }
+        metadata["advice"] = "\(client.feature.advice)"
         return metadata
     }
 }
@@ -60,9 +60,10 @@ extension ClientSession {
     private static let longestClientID = 100
 
     /// Logs that this client asked for something that is not served, and what can be done about it.
-    func warn(of wish: UnsupportedFeature, clientID: String = "") {
+    func warn(of feature: UnsupportedFeature, clientID: String = "") {
         let client = UnsupportedClientLogger.Client(
-            wish: wish, host: connection.peer.hostText, id: String(clientID.prefix(ClientSession.longestClientID)),
+            feature: feature, host: connection.peer.hostText,
+            id: String(clientID.prefix(ClientSession.longestClientID)),
             software: usage.software)
         environment.warn(client)
     }

@@ -93,9 +93,9 @@ package final class BrokerShard {
     }
 
     /// Handles the messages of other threads from now on. The inbox owns the shard.
-package func open(_ inbox: Inbox<ShardMessage>) { inbox.open { self.receive($0) } }
+    package func open(_ inbox: Inbox<ShardMessage>) { inbox.open { self.receive($0) } }
 
-private func receive(_ message: ShardMessage) {
+    private func receive(_ message: ShardMessage) {
         switch message {
         case .metadata(let update): apply(update)
         case .call(let body): body(self)
@@ -180,6 +180,6 @@ extension BrokerShard: PartitionEvents {
     }
 
     package func acknowledged(_ acknowledgement: Acknowledgement) {
-        if !writer.take(acknowledgement) { connections.acknowledged(acknowledgement) }
+        if !writer.handle(acknowledgement) { connections.acknowledged(acknowledgement) }
     }
 }

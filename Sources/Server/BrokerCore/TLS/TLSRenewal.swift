@@ -41,10 +41,10 @@ package final class TLSRenewal {
                     // A key store that cannot be read must not keep a certificate from being revoked.
                     return ((try? current.renewingRevocationLists()) ?? current, error)
                 }
-            }, then: take)
+            }, then: apply)
     }
 
-    private func take(_ new: ListenerTLS, problem: TLSError?) {
+    private func apply(_ new: ListenerTLS, problem: TLSError?) {
         loop.schedule(after: .seconds(1), read)
         if let problem, problem != loggedProblem {
             log.error("TLS is not renewed, and goes on as before", metadata: ["error": "\(problem)"])

@@ -63,24 +63,24 @@ final class Lines: LogSink {
         let made = try delta([.topic(TopicRecord(name: "t", id: id))] + rows)
         let (clean, unclean) = (partition(0, on: [1, 2, 3], inSync: [2]), partition(1, on: [1, 2, 3], inSync: [3]))
         let moved = partition(2, on: [3], inSync: [3])
-        news.tell(try delta([clean, unclean, moved], over: made.image), at: 0)
+        news.record(try delta([clean, unclean, moved], over: made.image), at: 0)
         #expect(lines.all.count == 1 && lines.contains("ERROR", "count=1 partitions=t-1"))
     }
 
     @Test func eachChangeIsTold() throws {
         var news = news()
         let made = try delta(topic("t", id, partitions: 0..<2) + [setting(.topic("t"), "retention.ms", "5")])
-        news.tell(made, at: 0)
+        news.record(made, at: 0)
         let grown = try delta(topic("t", id, partitions: 2..<3), over: made.image)
-        news.tell(grown, at: 0)
+        news.record(grown, at: 0)
         let altered = try delta(
             [
                 setting(.topic("t"), "retention.ms", nil), setting(.topic("t"), "segment.bytes", "1048576"),
                 .leaderEpochRise(LeaderEpochRiseRecord(brokerId: 1)),
             ], over: grown.image)
-        news.tell(altered, at: 0)
+        news.record(altered, at: 0)
         let removed = try delta([.topicRemoval(TopicRemovalRecord(topicId: id))], over: altered.image)
-        news.tell(removed, at: 0)
+        news.record(removed, at: 0)
         #expect(
             lines.all == [
                 "INFO controller: created topic topic=t id=\(id) partitions=2 settings=\"retention.ms=5\"",
@@ -97,7 +97,7 @@ final class Lines: LogSink {
             setting(.allBrokers, "ssl.key.password", "xyzzy"), setting(.allBrokers, "log.retention.ms", "7"),
             setting(.allBrokers, "not.a.key", "plugh"),
         ]
-        news.tell(try delta(records), at: 0)
+        news.record(try delta(records), at: 0)
         #expect(
             lines.all == [
                 "INFO controller: changed configuration resource=broker name=(default) "
@@ -109,7 +109,7 @@ final class Lines: LogSink {
         var news = news()
         let entity = ClientQuotaEntity([.init(kind: .user, name: nil), .init(kind: .clientId, name: "c")])
         let record = ClientQuotaRecord(entity: entity, key: "producer_byte_rate", value: 1024)
-        news.tell(try delta([.clientQuota(record)]), at: 0)
+        news.record(try delta([.clientQuota(record)]), at: 0)
         #expect(
             lines.all == [
                 "INFO controller: changed quotas entity=\"user=(default), client-id=c\" "
@@ -120,7 +120,7 @@ final class Lines: LogSink {
     @Test func aThousandTopicsAreAFewLines() throws {
         var news = news()
         let records = (1...1_000).flatMap { topic("t\($0)", UUID(high: 2, low: UInt64($0))) }
-        news.tell(try delta(records), at: 0)
+        news.record(try delta(records), at: 0)
         news.settle(at: 1_000)
         #expect(lines.all.count == 11)
         #expect(lines.all.last == "INFO controller: created topic, further lines omitted count=990")

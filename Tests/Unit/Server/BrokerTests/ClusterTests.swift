@@ -8,6 +8,8 @@ import Runtime
 import Simulator
 import Testing
 
+@testable import BrokerCore
+
 /// Brokers that share an etcd find out about each other. Everything runs on one thread, with a simulated clock.
 @Suite struct ClusterTests {
     @Test(arguments: 1...5 as ClosedRange<UInt64>) func aKilledBrokerIsFencedAtOnce(seed: UInt64) throws {

@@ -34,12 +34,12 @@ import Testing
     }
 
     private static func servedKeys(_ server: BrokerServer) throws -> [ApiKey] {
-let keys = try Rendezvous<[ApiKey]>()
-server.broker.shards[0].post(.call { keys.put($0.context.dispatch.apis.map(\.key)) })
-return keys.wait()
-}
+        let keys = try Rendezvous<[ApiKey]>()
+        server.broker.shards[0].post(.call { keys.put($0.context.dispatch.apis.map(\.key)) })
+        return keys.wait()
+    }
 
-@Test func everyAnswerIsCounted() throws {
+    @Test func everyAnswerIsCounted() throws {
         let broker = try BrokerMetricsTests.Served()
         let client = broker.client
         try client.createTopic("t")

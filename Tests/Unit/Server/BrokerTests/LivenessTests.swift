@@ -10,7 +10,7 @@ import Testing
 
     private func judgements(_ events: [PeerHealth.Event]) -> [PeerHealth.Judgement?] {
         var health = PeerHealth()
-        return events.map { health.take($0).judgement }
+        return events.map { health.handle($0).judgement }
     }
 
     @Test func aRefusalAfterALossIsSuspicious() {
@@ -28,7 +28,7 @@ import Testing
     @Test func attemptsAreMadeAtOnceAndThenLessOften() {
         var health = PeerHealth()
         let events: [PeerHealth.Event] = [.opened, .closed] + Array(repeating: .refused, count: 5)
-        let waits = events.map { health.take($0).connectAfter }
+        let waits = events.map { health.handle($0).connectAfter }
         #expect(waits == [nil, 0, 100, 200, 400, 800, 1_000])
     }
 
@@ -49,7 +49,7 @@ import Testing
         /// - Returns: the brokers that have to be fenced.
         func look(alive: Set<NodeID>, after wait: Int64 = 500) -> [NodeID: BrokerEpoch] {
             now += wait
-            return judge.take(alive: alive, unfenced: unfenced, now: now)
+            return judge.update(alive: alive, unfenced: unfenced, now: now)
         }
     }
 

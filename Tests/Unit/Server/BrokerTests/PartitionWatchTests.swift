@@ -6,6 +6,7 @@ import Runtime
 import Testing
 
 @testable import Broker
+@testable import BrokerCore
 
 /// Fetches that wait for partitions of other shards.
 @Suite struct PartitionWatchTests {

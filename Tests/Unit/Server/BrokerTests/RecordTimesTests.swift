@@ -24,7 +24,7 @@ struct RecordTimesTests {
         var times = RecordTimes()
         let both = lags([5, 7]) + lags([5, 7], group: "other")
         #expect(times.plan(both, shardCount: 2) == [[place(0, 5)], [place(1, 7)]])
-        times.take([place(0, 5): 1_000, place(1, 7): -1])
+        times.store([place(0, 5): 1_000, place(1, 7): -1])
         #expect(times[place(0, 5)] == 1_000 && times[place(1, 7)] == nil)
         #expect(times.plan(both, shardCount: 2) == [[], []], "a missing timestamp is remembered, too")
         // When a group moves to another record, the timestamp of the earlier one is forgotten.
@@ -35,14 +35,14 @@ struct RecordTimesTests {
     @Test func whereThereWasNoRecordOneMayCome() {
         var times = RecordTimes()
         _ = times.plan(lags([5, 7]), shardCount: 2)
-        times.take([place(0, 5): 1_000, place(1, 7): -1])
+        times.store([place(0, 5): 1_000, place(1, 7): -1])
         // As after a gap that compaction has left.
         #expect(times.plan(lags([5, 7], end: 11), shardCount: 2) == [[], [place(1, 7)]])
         #expect(times[place(0, 5)] == 1_000)
-        times.take([place(1, 7): -1])
+        times.store([place(1, 7): -1])
         #expect(times.plan(lags([5, 7], end: 11), shardCount: 2) == [[], []])
         #expect(times.plan(lags([5, 7], end: 12), shardCount: 2) == [[], [place(1, 7)]])
-        times.take([place(1, 7): 2_000])
+        times.store([place(1, 7): 2_000])
         #expect(times.plan(lags([5, 7], end: 13), shardCount: 2) == [[], []])
         #expect(times[place(1, 7)] == 2_000)
     }

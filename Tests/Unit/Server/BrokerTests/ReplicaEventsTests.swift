@@ -21,9 +21,9 @@ import Testing
         var events = ReplicaEvents()
         let creation = ClusterDelta(base: .empty)
         let created = try replay([.topic(TopicRecord(name: "t", id: topic)), record(before)], creation)
-        events.take(created, nodeID: 1)
+        events.apply(created, nodeID: 1)
         #expect(events == ReplicaEvents())
-        events.take(try replay([record(after)], ClusterDelta(base: created.image)), nodeID: 1)
+        events.apply(try replay([record(after)], ClusterDelta(base: created.image)), nodeID: 1)
         return events
     }
 

@@ -15,10 +15,10 @@ import Testing
         UnsupportedClientLogger(Logger(label: "broker", system: LogSystem(sink: lines)))
     }
 
-    private func client(_ wish: UnsupportedFeature, host: String = "10.0.0.7", id: String = "app")
+    private func client(_ feature: UnsupportedFeature, host: String = "10.0.0.7", id: String = "app")
         -> UnsupportedClientLogger.Client
     {
-        UnsupportedClientLogger.Client(wish: wish, host: host, id: id, software: "librdkafka 2.3.0")
+        UnsupportedClientLogger.Client(feature: feature, host: host, id: id, software: "librdkafka 2.3.0")
     }
 
     @Test func aClientThatTriesAgainIsOneLineInTenMinutes() {
@@ -53,9 +53,9 @@ import Testing
         ([0x7F, 0xFF, 0xFF, 0xFF], .longRequest(.max)),
         ([0xFF, 0xFF, 0xFF, 0xFF], .unreadable("a request of -1 bytes")),
     ])
-    func theFirstBytesTellWhatAClientSpeaks(bytes: [UInt8], wish: UnsupportedFeature) {
+    func theFirstBytesTellWhatAClientSpeaks(bytes: [UInt8], feature: UnsupportedFeature) {
         let length = Int32(bigEndian: bytes.withUnsafeBytes { $0.loadUnaligned(as: Int32.self) })
-        #expect(UnsupportedFeature(frameLength: length) == wish)
+        #expect(UnsupportedFeature(frameLength: length) == feature)
     }
 }
 

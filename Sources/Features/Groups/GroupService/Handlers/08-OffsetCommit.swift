@@ -15,16 +15,16 @@ package enum OffsetCommitHandler {
         var body = try context.decode(
             OffsetCommitRequest.self, maximumElements: context.limits.partitions)
         guard context.may(.read, .group(body.groupId)) else {
-            return context.answer(OffsetCommitResponse.refusal(of: body, .groupAuthorizationFailed))
+            return context.respond(OffsetCommitResponse.refusal(of: body, .groupAuthorizationFailed))
         }
         // The record of each offset has the group's id.
         try context.limits.check(body.topics) { (body.groupId, $0.partitions.count) }
         if context.version >= 10 { name(&body, context) }
         let (known, refused) = split(body, context)
-        guard !known.isEmpty || refused.topics.isEmpty else { return context.answer(refused) }
+        guard !known.isEmpty || refused.topics.isEmpty else { return context.respond(refused) }
         body.topics = known
         let asked = body
-        context.answer(
+        context.respond(
             via: manager, group: body.groupId, .commitOffsets(body, context.client), needs: .read,
             response: { (reply) -> OffsetCommitResponse? in
                 guard case .commitOffsets(let response) = reply else { return nil }

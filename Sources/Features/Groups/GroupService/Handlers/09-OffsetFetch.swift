@@ -24,7 +24,7 @@ enum OffsetFetchHandler {
         var groups = asked
         let refused = groups.indices.map { screen(&groups[$0], context) }
         let isVisible = context.access.visibility(of: .topic)
-        context.answer(
+        context.respond(
             via: manager, groups: groups.map { ($0.groupId, .fetchOffsets($0, requiresStable: body.requireStable)) },
             needs: .describe,
             row: { (reply) -> Row? in
@@ -99,21 +99,21 @@ enum OffsetFetchHandler {
         var response = OffsetFetchResponse()
         if row.errorCode != 0, version < 2 {
             response.topics = (group.topics ?? []).map { topic in
-                var answer = OffsetFetchResponse.OffsetFetchResponseTopic()
-                answer.name = topic.name
-                answer.partitions = topic.partitionIndexes.map { partition in
+                var topicResponse = OffsetFetchResponse.OffsetFetchResponseTopic()
+                topicResponse.name = topic.name
+                topicResponse.partitions = topic.partitionIndexes.map { partition in
                     .init(.init(partition, ErrorCode(rawValue: row.errorCode)))
                 }
-                return answer
+                return topicResponse
             }
             return response
         }
         response.errorCode = row.errorCode
         response.topics = row.topics.map { topic in
-            var answer = OffsetFetchResponse.OffsetFetchResponseTopic()
-            answer.name = topic.name
-            answer.partitions = topic.partitions.map(OffsetFetchResponse.OffsetFetchResponsePartition.init)
-            return answer
+            var topicResponse = OffsetFetchResponse.OffsetFetchResponseTopic()
+            topicResponse.name = topic.name
+            topicResponse.partitions = topic.partitions.map(OffsetFetchResponse.OffsetFetchResponsePartition.init)
+            return topicResponse
         }
         return response
     }

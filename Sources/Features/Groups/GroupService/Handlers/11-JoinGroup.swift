@@ -14,7 +14,7 @@ enum JoinGroupHandler {
         let body = try context.decode(
             JoinGroupRequest.self, maximumElements: RequestLimits.settings,
             maximumBytes: RequestLimits.groupBytes(context.topics))
-        context.answer(
+        context.respond(
             via: manager, group: body.groupId, .joinGroup(body, context.client), needs: .read,
             response: { if case .joinGroup(let response) = $0 { response } else { nil } },
             failed: { JoinGroupResponse.refusal($0, context.version) })

@@ -8,7 +8,7 @@ import Metadata
 enum HeartbeatHandler {
     static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
         let body = try context.decode(HeartbeatRequest.self)
-        context.answer(
+        context.respond(
             via: manager, group: body.groupId, .heartbeat(body, context.client), needs: .read,
             response: { if case .heartbeat(let response) = $0 { response } else { nil } },
             failed: { error in

@@ -9,7 +9,7 @@ import Metadata
 enum LeaveGroupHandler {
     static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
         let body = try context.decode(LeaveGroupRequest.self, maximumElements: RequestLimits.settings)
-        context.answer(
+        context.respond(
             via: manager, group: body.groupId, .leaveGroup(body, context.client), needs: .read,
             response: { if case .leaveGroup(let response) = $0 { response } else { nil } },
             failed: { error in

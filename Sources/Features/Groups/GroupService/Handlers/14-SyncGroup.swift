@@ -13,7 +13,7 @@ enum SyncGroupHandler {
         let body = try context.decode(
             SyncGroupRequest.self, maximumElements: RequestLimits.settings,
             maximumBytes: RequestLimits.groupBytes(context.topics))
-        context.answer(
+        context.respond(
             via: manager, group: body.groupId, .syncGroup(body, context.client), needs: .read,
             response: { if case .syncGroup(let response) = $0 { response } else { nil } },
             failed: { SyncGroupResponse.refusal($0) })

@@ -27,7 +27,7 @@ enum DescribeGroupsHandler {
         let groups = body.groups.withFewRepeats
         var commands = groups.map { (group: $0, command: GroupOperation.describeGroup($0, client)) }
         if body.includeHistory { commands += groups.map { ($0, .explainGroup($0)) } }
-        context.answer(
+        context.respond(
             via: manager, groups: commands, needs: .describe,
             row: { (reply) -> Part? in
                 switch reply {

@@ -11,7 +11,7 @@ import Metadata
 enum ListGroupsHandler {
     static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
         let body = try context.decode(ListGroupsRequest.self, maximumElements: RequestLimits.filters)
-        let answer: (ListGroupsResponse) -> Void = context.answerLater()
+        let respond: (ListGroupsResponse) -> Void = context.respondLater()
         let (seesAll, isVisible) = (context.sees(.describe, .cluster), context.access.visibility(of: .group))
         manager.list(body) { lists in
             var response = ListGroupsResponse()
@@ -20,7 +20,7 @@ enum ListGroupsHandler {
             if lists.contains(where: { $0 == nil }) {
                 response.errorCode = ErrorCode.coordinatorLoadInProgress.rawValue
             }
-            answer(response)
+            respond(response)
         }
     }
 }

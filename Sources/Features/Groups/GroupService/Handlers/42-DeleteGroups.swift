@@ -11,7 +11,7 @@ enum DeleteGroupsHandler {
         let body = try context.decode(
             DeleteGroupsRequest.self, maximumElements: context.limits.topics)
         let groups = body.groupsNames.lastOfEach { Name($0) }
-        context.answer(
+        context.respond(
             via: manager, groups: groups.map { ($0, .deleteGroup($0)) }, needs: .delete,
             row: { (reply) -> ErrorCode? in if case .deleteGroup(let error) = reply { error } else { nil } },
             failed: { $1 },

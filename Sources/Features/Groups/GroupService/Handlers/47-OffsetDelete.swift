@@ -16,7 +16,7 @@ enum OffsetDeleteHandler {
         let (known, missing) = body.topics.split(by: context.topics)
         body.topics = known
         refused += missing.map { .init($0, .unknownTopicOrPartition) }
-        context.answer(
+        context.respond(
             via: manager, group: body.groupId, .deleteOffsets(body), needs: .delete,
             response: { (reply) -> OffsetDeleteResponse? in
                 guard case .deleteOffsets(var response) = reply else { return nil }

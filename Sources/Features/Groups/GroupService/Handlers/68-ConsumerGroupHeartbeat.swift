@@ -20,8 +20,8 @@ enum ConsumerGroupHeartbeatHandler {
         let denial =
             context.denial(.read, .group(body.groupId))
             ?? body.subscribedTopicNames?.compactMap { context.denial(.describe, .topic($0)) }.first
-        if let denial { return context.answer(ConsumerGroupHeartbeatResponse(denial)) }
-        let answer: (ConsumerGroupHeartbeatResponse) -> Void = context.answerLater()
+        if let denial { return context.respond(ConsumerGroupHeartbeatResponse(denial)) }
+        let respond: (ConsumerGroupHeartbeatResponse) -> Void = context.respondLater()
         let client = context.client
         func askCoordinator() {
             manager.ask(body.groupId, .consumerGroupHeartbeat(body, client)) { outcome in
@@ -31,7 +31,7 @@ enum ConsumerGroupHeartbeatHandler {
                 case .success: preconditionFailure("the coordinator replied to another command")
                 case .failure(let failure): response.errorCode = failure.errorCode.rawValue
                 }
-                answer(response)
+                respond(response)
             }
         }
         guard let pattern = body.subscribedTopicRegex, !pattern.isEmpty else { return askCoordinator() }
@@ -41,7 +41,7 @@ enum ConsumerGroupHeartbeatHandler {
         ) { isCheap in
             if isCheap { return askCoordinator() }
             let message = "Matching SubscribedTopicRegex against the names of all topics takes too long: simplify it."
-            answer(ConsumerGroupHeartbeatResponse(ControllerError(.invalidRegularExpression, message)))
+            respond(ConsumerGroupHeartbeatResponse(ControllerError(.invalidRegularExpression, message)))
         }
     }
 

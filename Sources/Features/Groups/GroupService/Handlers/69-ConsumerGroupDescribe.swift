@@ -11,7 +11,7 @@ enum ConsumerGroupDescribeHandler {
     static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
         let body = try context.decode(
             ConsumerGroupDescribeRequest.self, maximumElements: context.limits.topics)
-        context.answer(
+        context.respond(
             via: manager, groups: body.groupIds.withFewRepeats.map { ($0, .describeConsumerGroup($0)) },
             needs: .describe,
             row: { (reply) -> ConsumerGroupDescribeResponse.DescribedGroup? in

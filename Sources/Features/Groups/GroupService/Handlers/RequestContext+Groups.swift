@@ -23,13 +23,13 @@ extension RequestContext {
     /// - Parameters:
     ///   - response: makes the response from the coordinator's reply; nil if that is the reply to another command.
     ///   - failed: makes the response if the client lacks the right, or there is no coordinator.
-    func answer<Response: KafkaResponse>(
+    func respond<Response: KafkaResponse>(
         via manager: GroupManager, group: String, _ command: GroupOperation, needs operation: AclOperation,
         response: @escaping (GroupReply) -> Response?, failed: @escaping (ErrorCode) -> Response
     ) {
-        guard may(operation, .group(group)) else { return self.answer(failed(.groupAuthorizationFailed)) }
-        let answer: (Response) -> Void = answerLater()
-        manager.ask(group, command) { answer($0.settled(response, failed)) }
+        guard may(operation, .group(group)) else { return self.respond(failed(.groupAuthorizationFailed)) }
+        let respond: (Response) -> Void = respondLater()
+        manager.ask(group, command) { respond($0.settled(response, failed)) }
     }
 
     /// Has the coordinators of several groups handle a command each, and answers when all have replied.
@@ -38,14 +38,14 @@ extension RequestContext {
     ///   - row: makes a group's row of the response from the coordinator's reply; nil if that is the reply to another
     ///     command.
     ///   - failed: makes the row of a group to which the client lacks the right, or that has no coordinator.
-    func answer<Row, Response: KafkaResponse>(
+    func respond<Row, Response: KafkaResponse>(
         via manager: GroupManager, groups commands: [(group: String, command: GroupOperation)],
         needs operation: AclOperation,
         row: @escaping (GroupReply) -> Row?, failed: @escaping (String, ErrorCode) -> Row,
         response: @escaping ([Row]) -> Response
     ) {
-        let answer: (Response) -> Void = answerLater()
-        let gathered = ResultCollector<Row>(count: commands.count) { answer(response($0)) }
+        let respond: (Response) -> Void = respondLater()
+        let gathered = ResultCollector<Row>(count: commands.count) { respond(response($0)) }
         forEachInSlices(commands) { place, asked in
             let (group, command) = asked
             guard may(operation, .group(group)) else {

@@ -62,7 +62,7 @@ final class GroupMetricsCollector {
             peers.ask(
                 ShardIndex(shard), { $0.findRecordTimes(at: places, then: $1) },
                 then: { [self] (found: [GroupLag.Place: Int64]) in
-                    if !round.isFinished { recordTimes.take(found) }
+                    if !round.isFinished { recordTimes.store(found) }
                     results.put((), at: place)
                 })
         }

@@ -28,8 +28,8 @@ struct RecordTimes: Sendable {
         var missing: [GroupLag.Unread] = []
         var seen: Set<GroupLag.Place> = []
         for unread in lags.lazy.compactMap(\.unread) where seen.insert(unread.place).inserted {
-            if let answer = answers[unread.place], let time = answer.time, time >= 0 || answer.end == unread.end {
-                kept[unread.place] = answer
+            if let entry = answers[unread.place], let time = entry.time, time >= 0 || entry.end == unread.end {
+                kept[unread.place] = entry
             } else {
                 missing.append(unread)
             }
@@ -47,7 +47,7 @@ struct RecordTimes: Sendable {
         return questions
     }
 
-    mutating func take(_ found: [GroupLag.Place: Int64]) {
+    mutating func store(_ found: [GroupLag.Place: Int64]) {
         for (place, time) in found {
             answers[place] = Answer(time: time, end: time >= 0 ? nil : answers[place]?.end)
         }

@@ -13,7 +13,7 @@ import RegistryService
 /// the connection.
 enum EnvelopeHandler {
     static func handle(_ context: RequestContext, _ mirrors: MirrorManager) throws {
-        // The right is checked first, because decoding may take forty times the memory of the request.
+        // Both paths check the right first, because decoding may take forty times the memory of the request.
         if let number = try mirrorAction(in: context.request.body) { return try serveMirror(number, context, mirrors) }
         try ForwardedRequestHandler.handle(context, mirrors.schemas)
     }
@@ -36,7 +36,7 @@ enum EnvelopeHandler {
 
     private static func serveMirror(_ number: Int8, _ context: RequestContext, _ mirrors: MirrorManager) throws {
         guard let action = MirrorAction(rawValue: number) else {
-            return context.answer(
+            return context.respond(
                 EnvelopeResponse(ControllerError(.invalidRequest, "This broker does not know that command.")))
         }
         let operation: AclOperation =
@@ -45,7 +45,7 @@ enum EnvelopeHandler {
             case .create, .alter, .delete, .promote, .recopy, .synchronize, .attend, .dryRun: .alter
             case .report, .storeOffsets: .clusterAction
             }
-        if let denial = context.denial(operation, .cluster) { return context.answer(EnvelopeResponse(denial)) }
+        if let denial = context.denial(operation, .cluster) { return context.respond(EnvelopeResponse(denial)) }
         // Brokers send the offsets of all groups at once; each takes at least 16 bytes.
         let hasOffsets = action == .storeOffsets
         let body = try context.decode(
@@ -55,7 +55,7 @@ enum EnvelopeHandler {
         switch action {
         case .create, .alter, .delete, .promote, .recopy: change(command, action, context)
         case .describe, .synchronize, .attend, .report, .storeOffsets, .dryRun:
-            mirrors.serve(command, then: context.answerLater())
+            mirrors.serve(command, then: context.respondLater())
         }
     }
 
@@ -63,16 +63,16 @@ enum EnvelopeHandler {
         let present = action == .create ? [:] : context.image.mirrors.settings[command.name]
         if !command.settings.isEmpty, let present, let settings = try? command.applied(to: present) {
             do { _ = try settings.links() } catch {
-                return context.answer(EnvelopeResponse(ControllerError(.invalidConfig, error.description)))
+                return context.respond(EnvelopeResponse(ControllerError(.invalidConfig, error.description)))
             }
         }
-        let answer: (EnvelopeResponse) -> Void = context.answerLater()
+        let respond: (EnvelopeResponse) -> Void = context.respondLater()
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
         context.shard.proposals.decide { controller, _ in
             controller.changeMirror(command)
         } then: { refusal, change in
             audit({ change.auditTexts }, change.isConfirmed)
-            answer(EnvelopeResponse(refusal ?? ControllerError(.kafkaStorageError, "The change cannot be stored.")))
+            respond(EnvelopeResponse(refusal ?? ControllerError(.kafkaStorageError, "The change cannot be stored.")))
         }
     }
 }

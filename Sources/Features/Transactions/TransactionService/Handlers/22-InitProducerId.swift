@@ -15,26 +15,26 @@ enum InitProducerIdHandler {
         let body = try context.decode(InitProducerIdRequest.self)
         guard let id = body.transactionalId else { return handleIdempotent(context) }
         if let denial = context.denial(.write, .transactionalID(id)) {
-            return context.answer(response(.refused(denial.code)))
+            return context.respond(response(.refused(denial.code)))
         }
         guard (body.producerId == -1) == (body.producerEpoch == -1) else {
-            return context.answer(response(.refused(.invalidRequest)))
+            return context.respond(response(.refused(.invalidRequest)))
         }
         let action = TransactionCommand.Action.initialize(
             expected: body.producerId == -1 ? nil : ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch),
             timeoutMs: body.transactionTimeoutMs,
             TransactionClient(id: context.request.clientID, host: context.session.connection.peer.hostText))
-        context.answer(
+        context.respond(
             via: transactions, TransactionCommand(Name(id), action), from: nil, knowsFencedFrom: 4, response: response)
     }
 
     private static func handleIdempotent(_ context: RequestContext) {
         guard context.access.mayWriteAnyTopic || context.may(.idempotentWrite, .cluster) else {
-            return context.answer(response(.refused(.clusterAuthorizationFailed)))
+            return context.respond(response(.refused(.clusterAuthorizationFailed)))
         }
-        let answer: (InitProducerIdResponse) -> Void = context.answerLater()
+        let respond: (InitProducerIdResponse) -> Void = context.respondLater()
         context.shard.proposals.nextProducerID { id in
-            answer(
+            respond(
                 response(
                     id.map { .accepted(ProducerIDAndEpoch(id: $0, epoch: 0)) } ?? .refused(.coordinatorNotAvailable)))
         }

@@ -33,15 +33,15 @@ enum AddPartitionsToTxnHandler {
             return response
         }
         if let denial = context.denial(.write, .transactionalID(command.id.text)) {
-            return context.answer(response { _ in denial.code })
+            return context.respond(response { _ in denial.code })
         }
         let denied = Set(partitions.topics.map(\.name).filter { !context.may(.write, .topic($0.text)) })
         guard !denied.isEmpty else {
-            return context.answer(via: transactions, command, from: producer, knowsFencedFrom: 2) {
+            return context.respond(via: transactions, command, from: producer, knowsFencedFrom: 2) {
                 response($0.error(of:))
             }
         }
-        context.answer(
+        context.respond(
             response { asked in
                 if denied.contains(Name(asked.topic)) { return .topicAuthorizationFailed }
                 return context.topics[asked.topic]?.route(asked.partition) == nil
@@ -55,13 +55,13 @@ enum AddPartitionsToTxnHandler {
         if let denial = context.denial(.clusterAction, .cluster) {
             var response = Response()
             response.errorCode = denial.code.rawValue
-            return context.answer(response)
+            return context.respond(response)
         }
-        let answer: (Response) -> Void = context.answerLater()
+        let respond: (Response) -> Void = context.respondLater()
         let gathered = ResultCollector<Response.AddPartitionsToTxnResult>(count: body.transactions.count) { results in
             var response = Response()
             response.resultsByTransaction = results
-            answer(response)
+            respond(response)
         }
         var adds: [Name: Int] = [:]
         context.forEachInSlices(body.transactions) { place, row in

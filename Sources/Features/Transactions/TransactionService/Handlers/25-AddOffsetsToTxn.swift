@@ -16,17 +16,17 @@ enum AddOffsetsToTxnHandler {
         if let denial = context.denial(.write, .transactionalID(body.transactionalId))
             ?? context.denial(.read, .group(body.groupId))
         {
-            return context.answer(response(.refused(denial.code)))
+            return context.respond(response(.refused(denial.code)))
         }
         let topic = CoordinatorTopic.groups
         guard let index = topic.locate(body.groupId, in: context.topics)?.partition else {
             context.shard.proposals.create(topic.name)
-            return context.answer(response(.refused(.coordinatorLoadInProgress)))
+            return context.respond(response(.refused(.coordinatorLoadInProgress)))
         }
         let producer = ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch)
         let command = TransactionCommand(
             Name(body.transactionalId), .add(PartitionSet([(topic.name, [index])]), producer))
-        context.answer(via: transactions, command, from: producer, knowsFencedFrom: 2, response: response)
+        context.respond(via: transactions, command, from: producer, knowsFencedFrom: 2, response: response)
     }
 
     private static func response(_ reply: TransactionReply) -> AddOffsetsToTxnResponse {

@@ -18,12 +18,12 @@ enum EndTxnHandler {
         if let denial = context.denial(.write, .transactionalID(body.transactionalId)) {
             var response = EndTxnResponse()
             response.errorCode = denial.code.rawValue
-            return context.answer(response)
+            return context.respond(response)
         }
         let producer = ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch)
         let version = context.version >= 5 ? TransactionVersion.two : .one
         let command = TransactionCommand(Name(body.transactionalId), .end(isCommit: body.committed, producer, version))
-        context.answer(via: transactions, command, from: version == .one ? producer : nil, knowsFencedFrom: 2) {
+        context.respond(via: transactions, command, from: version == .one ? producer : nil, knowsFencedFrom: 2) {
             reply in
             var response = EndTxnResponse()
             response.errorCode = reply.error.rawValue

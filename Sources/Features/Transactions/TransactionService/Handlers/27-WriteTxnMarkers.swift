@@ -18,10 +18,10 @@ enum WriteTxnMarkersHandler {
         let rows = body.markers.lazy.flatMap(\.topics).reduce(body.markers.count) { $0 + 1 + $1.partitionIndexes.count }
         guard rows <= limit else { throw DecodeError.tooManyElements }
         guard context.may(.clusterAction, .cluster, orOnCluster: .alter) else {
-            return context.answer(WriteTxnMarkersResponse(body, .clusterAuthorizationFailed))
+            return context.respond(WriteTxnMarkersResponse(body, .clusterAuthorizationFailed))
         }
         let isStale = body.markers.contains { transactions.isStale(MarkerOrder($0), on: context.session) }
-        if isStale { return context.answerStale(WriteTxnMarkersResponse(body, .replicaNotAvailable)) }
+        if isStale { return context.respondStale(WriteTxnMarkersResponse(body, .replicaNotAvailable)) }
         let pending = PendingMarkers(body, context)
         for (markerPlace, marker) in body.markers.enumerated() {
             var order = MarkerOrder(marker)
@@ -50,19 +50,19 @@ private final class PendingMarkers {
     /// The markers without an outcome, and one more until all of them are under way.
     var outstanding = 1 { didSet { if outstanding == 0 { finish() } } }
     private let loop: EventLoop
-    private var answer: ((WriteTxnMarkersResponse) -> Void)?
+    private var respond: ((WriteTxnMarkersResponse) -> Void)?
     private var timer: DeadlineToken?
 
     init(_ request: WriteTxnMarkersRequest, _ context: RequestContext) {
         response = WriteTxnMarkersResponse(request, .requestTimedOut)
         loop = context.shard.loop
-        answer = context.answerLater()
+        respond = context.respondLater()
         timer = loop.schedule(after: .seconds(2), finish)
     }
 
     private func finish() {
         if let timer = timer.take() { loop.cancel(timer) }
-        answer.take()?(response)
+        respond.take()?(response)
     }
 }
 

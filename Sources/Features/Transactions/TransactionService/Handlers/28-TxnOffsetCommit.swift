@@ -22,22 +22,22 @@ enum TxnOffsetCommitHandler {
         if let denial = context.denial(.write, .transactionalID(body.transactionalId))
             ?? context.denial(.read, .group(body.groupId))
         {
-            return context.answer(TxnOffsetCommitResponse(.refusal(of: commit, denial.code)))
+            return context.respond(TxnOffsetCommitResponse(.refusal(of: commit, denial.code)))
         }
         try context.limits.check(body.topics) { (body.groupId, $0.partitions.count) }
         let (known, refused) = OffsetCommitHandler.split(commit, context)
         commit.topics = known
         let failure = { [commit] in TxnOffsetCommitResponse(refused.adding(.refusal(of: commit, $0))) }
-        guard !known.isEmpty, !body.groupId.isEmpty else { return context.answer(failure(.invalidGroupId)) }
+        guard !known.isEmpty, !body.groupId.isEmpty else { return context.respond(failure(.invalidGroupId)) }
         if transactions.isStale(claim, .offsets, on: context.session) {
-            return context.answerStale(failure(.coordinatorNotAvailable))
+            return context.respondStale(failure(.coordinatorNotAvailable))
         }
-        let (answer, version) = (context.answerLater() as (TxnOffsetCommitResponse) -> Void, context.version)
+        let (respond, version) = (context.respondLater() as (TxnOffsetCommitResponse) -> Void, context.version)
         transactions.appender.commit(commit, claim, bytes: context.request.body.count) { outcome in
             switch outcome {
-            case .answered(let response): answer(TxnOffsetCommitResponse(refused.adding(response)))
-            case .failed(.transactionAbortable) where version < 4: answer(failure(.invalidTxnState))
-            case .failed(let error): answer(failure(error))
+            case .answered(let response): respond(TxnOffsetCommitResponse(refused.adding(response)))
+            case .failed(.transactionAbortable) where version < 4: respond(failure(.invalidTxnState))
+            case .failed(let error): respond(failure(error))
             }
         }
     }

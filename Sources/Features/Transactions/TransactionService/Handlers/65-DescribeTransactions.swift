@@ -17,11 +17,11 @@ enum DescribeTransactionsHandler {
     static func handle(_ context: RequestContext, _ transactions: TransactionManager) throws {
         let body = try context.decode(DescribeTransactionsRequest.self, maximumElements: RequestLimits.transactionalIDs)
         let ids = body.transactionalIds.withFewRepeats
-        let answer: (DescribeTransactionsResponse) -> Void = context.answerLater()
+        let respond: (DescribeTransactionsResponse) -> Void = context.respondLater()
         let gathered = ResultCollector<Row>(count: ids.count) { rows in
             var response = DescribeTransactionsResponse()
             response.transactionStates = rows
-            answer(response)
+            respond(response)
         }
         let isVisible = context.access.visibility(of: .topic)
         context.forEachInSlices(ids) { place, id in

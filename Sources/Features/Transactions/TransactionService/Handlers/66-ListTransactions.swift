@@ -19,13 +19,13 @@ enum ListTransactionsHandler {
         let (filter, pattern) = (TransactionFilter(body), body.transactionalIdPattern ?? "")
         let (loop, pool) = (context.shard.loop, context.view.context.searches)
         let isVisible = context.access.visibility(of: .transactionalID)
-        let answer: (ListTransactionsResponse) -> Void = context.answerLater()
+        let respond: (ListTransactionsResponse) -> Void = context.respondLater()
         transactions.host.list(filter) { rows in
-            guard let rows else { return answer(refusal(.coordinatorLoadInProgress)) }
+            guard let rows else { return respond(refusal(.coordinatorLoadInProgress)) }
             // Matching and sorting a hundred thousand ids takes too long for a shard.
             loop.run(
                 patientlyOn: pool, job: { response(rows.filter { isVisible($0.transactionalId) }, filter, pattern) },
-                then: answer)
+                then: respond)
         }
     }
 

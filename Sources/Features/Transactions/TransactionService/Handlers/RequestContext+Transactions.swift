@@ -10,24 +10,24 @@ extension RequestContext {
     /// - Parameters:
     ///   - sender: the producer, for a request of transaction version 1, whose connection must not be stale.
     ///   - fencedVersion: the first version of the API whose clients know PRODUCER_FENCED.
-    func answer<Response: KafkaResponse>(
+    func respond<Response: KafkaResponse>(
         via transactions: TransactionManager, _ command: TransactionCommand, from sender: ProducerIDAndEpoch?,
         knowsFencedFrom fencedVersion: Int16,
         response: @escaping (TransactionReply) -> Response
     ) {
         let claim = sender.map { TransactionClaim(id: command.id, producer: $0, version: .one) }
         if let claim, transactions.isStale(claim, .coordinator, on: session) {
-            return answerStale(response(.refused(.coordinatorNotAvailable)))
+            return respondStale(response(.refused(.coordinatorNotAvailable)))
         }
-        let (answer, isOld) = (answerLater() as (Response) -> Void, version < fencedVersion)
+        let (respond, isOld) = (respondLater() as (Response) -> Void, version < fencedVersion)
         transactions.host.ask(command) { reply in
-            answer(response(isOld && reply.error == .producerFenced ? .refused(.invalidProducerEpoch) : reply))
+            respond(response(isOld && reply.error == .producerFenced ? .refused(.invalidProducerEpoch) : reply))
         }
     }
 
     /// Answers a request for which `TransactionManager.isStale`.
-    func answerStale(_ response: some KafkaResponse) {
-        answer(response)
+    func respondStale(_ response: some KafkaResponse) {
+        respond(response)
         session.close("the producer has a newer connection")
     }
 }

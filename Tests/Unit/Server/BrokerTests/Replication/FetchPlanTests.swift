@@ -97,11 +97,11 @@ import Testing
         follower.plan.answered(sessionID: 7, at: follower.now)
         _ = follower.judge(key(0), hasRecords: true)
         _ = follower.judge(key(1), hasRecords: true)
-        let patience = follower.now + FetchPlan.patience
-        #expect(follower.next() == .wait(until: patience))
+        let due = follower.now + FetchPlan.maximumStoreWait
+        #expect(follower.next() == .wait(until: due))
         _ = follower.plan.logChanged(key(0), true, at: follower.now)
-        #expect(follower.next() == .wait(until: patience))
-        follower.now = patience
+        #expect(follower.next() == .wait(until: due))
+        follower.now = due
         let others = try follower.query()
         #expect(others.partitions.map(\.key) == [key(0)] && others.forgotten == [key(1)])
         #expect(follower.next() == .wait(until: .distantFuture))
@@ -118,12 +118,12 @@ import Testing
         _ = try follower.query()
         follower.plan.answered(sessionID: 7, at: follower.now)
         _ = follower.judge(key(0), hasRecords: true)
-        follower.now = follower.now + FetchPlan.patience
+        follower.now = follower.now + FetchPlan.maximumStoreWait
         for _ in 0..<3 {
             _ = try follower.query()
             follower.plan.answered(sessionID: 7, at: follower.now)
             #expect(follower.judge(key(1), hasRecords: true) == .append)
-            #expect(follower.next() == .wait(until: follower.now + FetchPlan.patience))
+            #expect(follower.next() == .wait(until: follower.now + FetchPlan.maximumStoreWait))
             _ = follower.plan.logChanged(key(1), true, at: follower.now)
         }
     }

@@ -123,7 +123,7 @@ import Testing
         let stuck = loop.now
         leader.append(1...3, to: 1)
         #expect(loop.run { leader.progress[1] == 3 })
-        #expect(loop.now - stuck <= FetchPlan.patience)
+        #expect(loop.now - stuck <= FetchPlan.maximumStoreWait)
         #expect(leader.progress[0] == 0)
         // The follower has nothing to do now, and the leader keeps its request until there are records.
         loop.run(limit: .milliseconds(5))
