@@ -96,8 +96,10 @@ struct KeptReplicas: Sendable {
     ) throws(FileError) -> (runs: [UUID], lost: [TopicPartition]) {
         guard let bytes = try fileSystem.readAll(path), let text = CheckedText.decode(bytes) else { return ([], []) }
         let lines = String(decoding: text, as: UTF8.self).split(separator: "\n")
-        let lost = lines.map { $0.split(separator: " ") }.filter { $0.count == 2 }.compactMap { words in
-            Int32(words[1]).map { TopicPartition(topic: String(words[0]), partition: $0) }
+        let lost = lines.compactMap { (line: Substring) -> TopicPartition? in
+            let words: [Substring] = line.split(separator: " ")
+            guard words.count == 2, let partition = Int32(words[1]) else { return nil }
+            return TopicPartition(topic: String(words[0]), partition: partition)
         }
         return (lines.compactMap { UUID(String($0)) }, lost)
     }
