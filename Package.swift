@@ -65,7 +65,7 @@ let systemTargets: [Target] = [
 
 /// Libraries that know nothing of Kafka.
 let supportTargets: [Target] = [
-    library("Support/Bytes", ["CMartletSystem"]),
+    library("Support/Bytes"),
     tests("Support/Bytes"),
     library("Support/MartletCollections"),
     tests("Support/MartletCollections"),
@@ -79,8 +79,8 @@ let supportTargets: [Target] = [
     library("Support/Cryptography", ["COpenSSL"], links: openSSL),
     library("Support/BugInjection"),
     library("Support/Files", ["Bytes", "CMartletSystem"]),
-    tests("Support/Files", ["SimulatedDisk"]),
-    library("Support/Runtime", ["Bytes", "CMartletSystem", "MartletCollections", "MartletLogging", "MartletMetrics"]),
+    tests("Support/Files", ["Bytes", "SimulatedDisk"]),
+    library("Support/Runtime", ["Bytes", "CMartletSystem", "MartletCollections"]),
     tests("Support/Runtime", ["Bytes", "CAllocations", "CThreadSanitizer"]),
     library("Support/TLS", ["COpenSSL", "Files", "RegularExpressions", "Runtime"], links: openSSL),
     tests("Support/TLS"),
@@ -111,8 +111,7 @@ let storageTargets: [Target] = [
     library("Storage/LogStorage", ["BugInjection", "Bytes", "Files", "MartletCollections", "Records"]),
     tests("Storage/LogStorage", ["Bytes", "Files", "Records", "SimulatedDisk", "Simulator"]),
     library("Storage/DiskScheduler", ["BugInjection", "Bytes", "Files", "LogStorage", "MartletMetrics", "Runtime"]),
-    library(
-        "Storage/Replication", ["BugInjection", "Bytes", "LogStorage", "MartletCollections", "Metadata", "Records"]),
+    library("Storage/Replication", ["BugInjection", "Bytes", "LogStorage", "MartletCollections"]),
     tests("Storage/Replication", ["Bytes", "Records", "Simulator"]),
     library(
         "Storage/Partitions",
@@ -132,50 +131,69 @@ let storageTargets: [Target] = [
 let clusterTargets: [Target] = [
     library("Cluster/MartletConfiguration", ["Cryptography", "SASL"]),
     tests("Cluster/MartletConfiguration"),
-    library(
-        "Cluster/Metadata",
-        ["Bytes", "Cryptography", "KafkaProtocol", "MartletCollections", "MartletConfiguration", "SASL"]),
-    tests("Cluster/Metadata", ["Bytes"]),
+    library("Cluster/Metadata", ["Bytes", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL"]),
+    tests("Cluster/Metadata", ["Bytes", "SASL"]),
     library(
         "Cluster/Controller",
         [
-            "Authorization", "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration",
-            "Metadata", "Mirroring", "SASL",
+            "Authorization", "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "MartletConfiguration", "Metadata", "Mirroring", "SASL",
         ]),
     tests(
         "Cluster/Controller",
-        ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "Simulator"]),
+        [
+            "Authorization", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
+            "Metadata", "Mirroring", "Simulator",
+        ]),
     library("Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Files", "Metadata"]),
     tests("Cluster/EmbeddedStore", ["Bytes", "Files", "Metadata", "SimulatedDisk", "Simulator"]),
-    library("Cluster/EtcdStore", ["BugInjection", "Bytes", "CMartletSystem", "Files", "Metadata"]),
-    tests("Cluster/EtcdStore", ["Bytes", "Metadata", "Simulator"]),
+    library(
+        "Cluster/EtcdStore",
+        ["BugInjection", "Bytes", "CMartletSystem", "Files", "MartletCollections", "Metadata", "SASL"]),
+    tests("Cluster/EtcdStore", ["Bytes", "Files", "Metadata", "SASL", "Simulator"]),
     library("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"]),
     tests("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "MartletTesting", "Metadata", "Runtime", "TextFormats"]),
+    library(
+        "Cluster/ControlPlane",
+        [
+            "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "EmbeddedStore", "EtcdGateway",
+            "EtcdStore", "Files", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
+            "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Mirroring",
+            "Partitions", "Quotas", "Replication", "Runtime", "SASL", "TLS",
+        ]),
 ]
 
 /// The broker.
 let serverTargets: [Target] = [
     library("Server/Authorization", ["Bytes", "KafkaMessages", "KafkaProtocol", "Metadata"]),
-    library("Server/Quotas", ["Metadata"]),
-    tests("Server/Quotas", ["Metadata"]),
+    library("Server/Quotas", ["Bytes", "Metadata"]),
+    tests("Server/Quotas", ["Bytes", "Metadata"]),
     library("Server/Coordination", ["Bytes", "KafkaProtocol", "MartletCollections"]),
     tests("Server/Coordination", ["Bytes", "KafkaProtocol"]),
     library(
-        "Server/Broker",
+        "Server/BrokerCore",
         [
             "Authorization", "BugInjection", "Bytes", "Controller", "Coordination", "Cryptography", "DiskScheduler",
-            "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer",
-            "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
-            "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Quotas",
-            "Re2Patterns", "Records", "RegularExpressions", "Replication", "Runtime", "SASL", "SchemaCore",
-            "SchemaRegistry", "TLS", "TransactionCoordinator",
+            "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "HTTPServer", "KafkaConnections", "KafkaMessages",
+            "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
+            "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Quotas", "Records", "Replication", "Runtime",
+            "SASL", "TLS", "TextFormats",
+        ]),
+    library(
+        "Server/Broker",
+        [
+            "BrokerCore", "Bytes", "ControlPlane", "DiskScheduler", "EtcdGateway", "EtcdStore", "Files", "GroupService",
+            "HTTPServer", "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
+            "MirrorService", "Partitions", "RegistryService", "Replication", "Runtime", "SchemaRegistry", "TLS",
+            "TransactionService",
         ]),
     tests(
         "Server/Broker",
         [
-            "Bytes", "Files", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration",
-            "MartletTesting", "Metadata", "Mirroring", "Partitions", "Records", "Replication", "Runtime",
-            "SchemaRegistry", "ScriptedLinks", "SimulatedDisk", "Simulator",
+            "BrokerCore", "Bytes", "ControlPlane", "Controller", "EtcdStore", "Files", "GroupService", "HTTPServer",
+            "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration",
+            "MartletLogging", "MartletTesting", "Metadata", "Mirroring", "Partitions", "Quotas", "Records",
+            "Replication", "Runtime", "SchemaRegistry", "ScriptedLinks", "SimulatedDisk", "Simulator",
         ]),
 ]
 
@@ -190,10 +208,16 @@ let featuresTargets: [Target] = [
     tests(
         "Features/Groups/GroupCoordinator",
         [
-            "Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
-            "Metadata", "Re2Patterns", "Transcripts",
+            "Bytes", "Coordination", "GroupService", "KafkaMessages", "KafkaProtocol", "MartletCollections", "Metadata",
+            "Transcripts",
         ], exclude: ["README.md", "Stories"]),
-    library("Features/Groups/Re2Patterns", ["GroupCoordinator", "RegularExpressions"]),
+    library(
+        "Features/Groups/GroupService",
+        [
+            "Authorization", "BrokerCore", "Bytes", "Controller", "Coordination", "GroupCoordinator", "KafkaMessages",
+            "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
+            "Partitions", "RegularExpressions", "Replication", "Runtime",
+        ]),
     library(
         "Features/Transactions/TransactionCoordinator",
         [
@@ -204,9 +228,26 @@ let featuresTargets: [Target] = [
         "Features/Transactions/TransactionCoordinator", ["Bytes", "Coordination", "KafkaProtocol", "Transcripts"],
         exclude: ["Stories"]),
     library(
+        "Features/Transactions/TransactionService",
+        [
+            "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "GroupCoordinator",
+            "GroupService", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
+            "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Partitions", "Records",
+            "RegularExpressions", "Replication", "Runtime", "TransactionCoordinator",
+        ]),
+    library(
         "Features/Mirrors/Mirroring",
         ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"]),
-    tests("Features/Mirrors/Mirroring", ["Bytes", "KafkaProtocol", "Metadata", "Records"]),
+    tests("Features/Mirrors/Mirroring", ["Bytes", "KafkaProtocol", "Records"]),
+    library(
+        "Features/Mirrors/MirrorService",
+        [
+            "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "Files",
+            "GroupCoordinator", "GroupService", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
+            "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
+            "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Records", "RegistryService", "Replication",
+            "Runtime", "SASL", "SchemaRegistry", "TextFormats",
+        ]),
     library("Features/Registry/SchemaCore", ["TextFormats"]),
     library("Features/Registry/AvroSchemas", ["SchemaCore", "TextFormats"]),
     tests("Features/Registry/AvroSchemas", ["Bytes", "SchemaCore", "TextFormats"], exclude: ["Tables"]),
@@ -219,6 +260,14 @@ let featuresTargets: [Target] = [
         [
             "AvroSchemas", "Bytes", "Cryptography", "JSONSchemas", "MartletCollections", "MartletConfiguration",
             "ProtobufSchemas", "Records", "SchemaCore", "TextFormats",
+        ]),
+    library(
+        "Features/Registry/RegistryService",
+        [
+            "Authorization", "BrokerCore", "Bytes", "Cryptography", "Files", "HTTPServer", "KafkaConnections",
+            "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration",
+            "MartletLogging", "MartletMetrics", "Metadata", "Partitions", "Records", "Replication", "Runtime", "SASL",
+            "SchemaCore", "SchemaRegistry", "TextFormats",
         ]),
 ]
 
@@ -252,10 +301,11 @@ let cliTargets: [Target] = [
     executable(
         "Sources/CLI/martlet",
         [
-            "ArgumentParsing", "Authorization", "Broker", "Bytes", "CMartletSystem", "CProgram", "Cryptography",
+            "ArgumentParsing", "Authorization", "Broker", "BrokerCore", "Bytes", "CProgram", "Cryptography",
             "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
-            "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Mirroring", "ProtobufSchemas",
-            "Records", "RegularExpressions", "Runtime", "SASL", "SchemaCore", "SchemaRegistry", "TLS", "TextFormats",
+            "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "Metadata",
+            "Mirroring", "ProtobufSchemas", "Records", "RegularExpressions", "Runtime", "SASL", "SchemaCore",
+            "SchemaRegistry", "TLS", "TextFormats",
         ], exclude: ["README.md"]),
     tests(
         "CLI/martlet",
@@ -267,7 +317,7 @@ let cliTargets: [Target] = [
 
 /// For the tests of this package and of others.
 let testingTargets: [Target] = [
-    library("Testing/MartletTesting", ["Broker", "MartletConfiguration"])
+    library("Testing/MartletTesting", ["Broker", "Files", "MartletConfiguration"])
 ]
 
 /// Programs for those who work on Martlet.
@@ -292,8 +342,8 @@ let testTargets: [Target] = [
     testSupport(
         "Simulator",
         [
-            "Broker", "BugInjection", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore", "EtcdStore", "Files",
-            "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
+            "Broker", "BrokerCore", "BugInjection", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore",
+            "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "Records", "Replication", "Runtime",
             "SchemaRegistry", "SimulatedDisk", "TransactionCoordinator",
         ], exclude: ["README.md"]),

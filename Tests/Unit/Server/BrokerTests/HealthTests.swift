@@ -6,6 +6,8 @@ import Runtime
 import SimulatedDisk
 import Testing
 
+@testable import BrokerCore
+
 /// The broker's health checks before, during and after its time of service.
 @Suite struct HealthTests {
     private func configuration(_ directory: String, http: UInt16) throws -> BrokerConfiguration {

@@ -1,0 +1,38 @@
+import Bytes
+import Metadata
+
+/// Counts what has happened to replicas since this broker was started.
+struct ReplicaEvents: Sendable, Equatable {
+    /// Partitions that this broker leads, and that lost a replica in sync.
+    private(set) var shrinks = 0
+    /// Partitions that this broker leads, and that got a replica in sync.
+    private(set) var expansions = 0
+    /// Elections of leaders that may lack acknowledged records, in the whole cluster.
+    private(set) var uncleanElections = 0
+
+    mutating func apply(_ delta: ClusterDelta, nodeID: NodeID) {
+        for id in delta.changedTopics {
+            guard let old = delta.base.topics[id], let new = delta.image.topics[id] else { continue }
+            for (before, after) in zip(old.partitions, new.partitions) { apply(from: before, to: after, nodeID) }
+        }
+    }
+
+    private mutating func apply(from before: PartitionState, to after: PartitionState, _ nodeID: NodeID) {
+        if after.leader == nodeID {
+            if before.inSyncReplicas.contains(where: { !after.inSyncReplicas.contains($0) }) { shrinks += 1 }
+            if after.inSyncReplicas.contains(where: { !before.inSyncReplicas.contains($0) }) { expansions += 1 }
+        }
+        if after.isElectedUncleanly(after: before) { uncleanElections += 1 }
+    }
+}
+
+extension PartitionState {
+    /// Whether the partition has got a leader that may lack acknowledged records.
+    func isElectedUncleanly(after before: PartitionState) -> Bool {
+        guard leader != before.leader, inSyncReplicas == [leader] else { return false }
+        // At the end of a move, a new replica gets in sync and takes over from the leader in one step.
+        guard before.leader == .none || replicas.contains(before.leader) else { return false }
+        let complete = before.inSyncReplicas + before.eligibleLeaderReplicas
+        return complete.isEmpty ? leader != before.lastKnownLeader : !complete.contains(leader)
+    }
+}

@@ -1,0 +1,23 @@
+import KafkaMessages
+import KafkaProtocol
+
+/// SaslHandshake, versions 0 and 1. After version 0 the messages of the mechanism are bare frames; after 1 they are in
+/// SaslAuthenticate requests.
+enum SaslHandshakeHandler {
+    static func handle(_ context: RequestContext) throws {
+        let body = try context.decode(SaslHandshakeRequest.self)
+        if context.gate()?.handshake(body.mechanism, context.reply, context.session) == true { return }
+        var response = SaslHandshakeResponse()
+        response.errorCode = ErrorCode.illegalSaslState.rawValue
+        context.respond(response)
+    }
+}
+
+extension RequestContext {
+    /// The gate of the connection. On a listener without SASL there is none, which is logged.
+    func gate() -> SaslAuthenticator? {
+        let gate = session.server as? SaslAuthenticator
+        if gate == nil { warn(of: .sasl) }
+        return gate
+    }
+}
