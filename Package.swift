@@ -129,8 +129,8 @@ let storageTargets: [Target] = [
 
 /// Settings, metadata, the controller, and where the metadata is stored.
 let clusterTargets: [Target] = [
-    library("Cluster/MartletConfiguration", ["Cryptography", "SASL"]),
-    tests("Cluster/MartletConfiguration"),
+    library("Cluster/MartletConfiguration", ["Cryptography", "SASL", "TextFormats"]),
+    tests("Cluster/MartletConfiguration", ["SASL"]),
     library(
         "Cluster/Metadata",
         ["Bytes", "Cryptography", "KafkaProtocol", "MartletCollections", "MartletConfiguration", "SASL"]),
@@ -162,7 +162,8 @@ let serverTargets: [Target] = [
     library(
         "Server/Broker",
         [
-            "Authorization", "Bytes", "Controller", "Coordination", "Cryptography", "DiskScheduler", "EmbeddedStore",
+            "Admin", "Authorization", "Bytes", "Controller", "Coordination", "Cryptography", "DiskScheduler",
+            "EmbeddedStore",
             "EtcdGateway", "EtcdStore", "Files", "GroupCoordinator", "HTTPClient", "HTTPServer", "KafkaClientCore",
             "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
             "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Quotas",
@@ -227,20 +228,23 @@ let clientTargets: [Target] = [
         "Client/KafkaConnections",
         [
             "Bytes", "Cryptography", "Files", "HTTPClient", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "MartletConfiguration", "Runtime", "SASL", "TLS", "TextFormats",
+            "Runtime", "SASL", "TLS", "TextFormats",
         ]),
     tests("Client/KafkaConnections", ["Bytes", "KafkaProtocol", "Runtime"]),
     library(
         "Client/KafkaClientCore",
-        [
-            "Authorization", "Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "Metadata", "Mirroring", "Records", "Runtime", "SASL",
-        ]),
+        ["Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections", "Records", "Runtime"]),
     tests(
         "Client/KafkaClientCore",
         [
-            "Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Records", "ReferenceKafka", "Runtime",
-            "ScriptedLinks",
+            "Admin", "Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Records", "ReferenceKafka",
+            "Runtime", "ScriptedLinks",
+        ]),
+    library(
+        "Client/Admin",
+        [
+            "Authorization", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "Metadata", "Mirroring", "Runtime", "SASL",
         ]),
 ]
 
@@ -251,16 +255,17 @@ let cliTargets: [Target] = [
     executable(
         "Sources/CLI/martlet",
         [
-            "ArgumentParsing", "Authorization", "Broker", "Bytes", "CMartletSystem", "CProgram", "Cryptography",
-            "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
-            "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Mirroring", "ProtobufSchemas",
-            "Records", "RegularExpressions", "Runtime", "SASL", "SchemaCore", "SchemaRegistry", "TLS", "TextFormats",
+            "Admin", "ArgumentParsing", "Authorization", "Broker", "Bytes", "CProgram", "Cryptography", "EtcdGateway",
+            "EtcdStore", "Files", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring",
+            "ProtobufSchemas", "Records", "RegularExpressions", "Runtime", "SASL", "SchemaCore", "SchemaRegistry",
+            "TLS", "TextFormats",
         ], exclude: ["README.md"]),
     tests(
         "CLI/martlet",
         [
-            "ArgumentParsing", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaProtocol", "MartletConfiguration",
-            "MartletTesting", "ReferenceKafka", "Runtime",
+            "Admin", "ArgumentParsing", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
+            "MartletConfiguration", "MartletTesting", "ReferenceKafka", "Runtime",
         ]),
 ]
 
@@ -290,7 +295,7 @@ let testTargets: [Target] = [
     testSupport(
         "Simulator",
         [
-            "Broker", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore", "EtcdStore", "Files",
+            "Admin", "Broker", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore", "EtcdStore", "Files",
             "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "Records", "Replication", "Runtime",
             "SchemaRegistry", "TransactionCoordinator",

@@ -1,6 +1,6 @@
-import MartletConfiguration
 import SASL
 import TLS
+import TextFormats
 
 /// How connections to brokers are encrypted, and how they log in.
 public struct LinkSecurity: Sendable {

@@ -1,3 +1,5 @@
+import SASL
+
 extension BrokerConfiguration {
     /// The etcd with the metadata of a cluster.
     public struct MetadataStore: Sendable, Equatable {

@@ -1,3 +1,6 @@
+import SASL
+import TextFormats
+
 /// The settings of a broker. The command line takes precedence over the environment, the environment over the file, and
 /// the file over the defaults.
 public struct BrokerSettings: Sendable {

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// What the providers of `config.providers` need from the machine.
 public protocol ProviderSystem: Sendable {
     /// The text of a file.

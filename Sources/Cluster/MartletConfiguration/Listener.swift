@@ -1,3 +1,5 @@
+import SASL
+
 /// A named address. A client is told the addresses of the listener to which it is connected.
 public struct Listener: Sendable, Equatable {
     /// The name in upper case.
@@ -17,27 +19,6 @@ public struct Listener: Sendable, Equatable {
 
     /// Whether the host stands for all addresses of this machine. Such a host cannot be advertised to clients.
     public var isWildcard: Bool { host.isEmpty || host == "0.0.0.0" || host == "::" }
-}
-
-/// The security of a listener's connections. The raw values are Kafka's names.
-public enum SecurityProtocol: String, Sendable {
-    case plaintext = "PLAINTEXT"
-    case tls = "SSL"
-    case saslPlaintext = "SASL_PLAINTEXT"
-    case saslTLS = "SASL_SSL"
-
-    public var usesSASL: Bool { self == .saslPlaintext || self == .saslTLS }
-    public var usesTLS: Bool { self == .tls || self == .saslTLS }
-
-    /// Kafka's number for it.
-    public var id: Int16 {
-        switch self {
-        case .plaintext: 0
-        case .tls: 1
-        case .saslPlaintext: 2
-        case .saslTLS: 3
-        }
-    }
 }
 
 /// One element of `listeners` or `advertised.listeners`, before its protocol is known.

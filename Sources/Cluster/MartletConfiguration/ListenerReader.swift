@@ -1,3 +1,5 @@
+import SASL
+
 /// Reads a broker's listeners from its settings.
 struct ListenerReader {
     let settings: BrokerSettings

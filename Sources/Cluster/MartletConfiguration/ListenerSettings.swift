@@ -1,3 +1,5 @@
+import SASL
+
 /// The settings as one listener has them: `listener.name.LISTENER.MECHANISM.KEY` takes precedence over
 /// `listener.name.LISTENER.KEY`, and that over `KEY`.
 public struct ListenerSettings: Sendable {

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// The reason why a setting cannot be changed, in Kafka's words.
 public struct SettingRefusal: Error, Equatable, Sendable {
     public let message: String

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -46,7 +47,7 @@ final class BenchTopic {
         let topic = NewTopic(
             name: name, partitionCount: options.partitions, replicationFactor: options.replicationFactor,
             configuration: options.settings.map { ($0.key, $0.value) })
-        session.client.createTopics([topic]) { results in
+        session.client.admin.topics.create([topic]) { results in
             if case .failure(let error)? = results.first?.result { return self.session.fail(error) }
             self.describe(completion)
         }
@@ -91,7 +92,7 @@ final class BenchTopic {
             saying()
             return session.finish(code)
         }
-        session.client.deleteTopics([name]) { results in
+        session.client.admin.topics.delete([name]) { results in
             saying()
             guard case .failure(let error)? = results.first?.result,
                 error.code != .broker(.unknownTopicOrPartition)

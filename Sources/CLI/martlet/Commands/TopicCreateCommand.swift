@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 import KafkaProtocol
@@ -44,7 +45,7 @@ struct TopicCreateCommand: ParsableCommand {
                 configuration: settings.map { ($0.key, $0.value) })
         }
         try ClusterSession.run(connection) { session in
-            session.client.createTopics(newTopics) { results in
+            session.client.admin.topics.create(newTopics) { results in
                 var hasFailed = false
                 for (name, result) in results {
                     switch result {

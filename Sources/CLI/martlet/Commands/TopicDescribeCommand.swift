@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -28,7 +29,7 @@ struct TopicDescribeCommand: ParsableCommand {
                 case .success(let cluster):
                     let there = cluster.topics.keys.sorted()
                     addSettings(of: there[...], to: [:], session) { settings in
-                        session.client.awaitedBrokers(of: json ? [] : cluster.offlineTopics) {
+                        session.client.admin.topics.awaitedBrokers(of: json ? [] : cluster.offlineTopics) {
                             show(cluster, settings: settings, awaited: $0, session)
                         }
                     }
@@ -50,7 +51,7 @@ struct TopicDescribeCommand: ParsableCommand {
         let some = topics.prefix(TopicDescribeCommand.topicsPerRequest)
         if some.isEmpty { return completion(known) }
         let resources = some.map(SettingsOwner.topic)
-        session.client.describeSettings(of: resources) { results in
+        session.client.admin.settings.describe(of: resources) { results in
             var found = known
             for (index, name) in some.enumerated() {
                 found[name] = results[index].map { $0.filter { $0.isOwn(of: resources[index]) } }

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Cryptography
 import Glibc
@@ -38,7 +39,7 @@ struct UserAddCommand: ParsableCommand {
             session.change(ScramMechanism.allCases[...], saying: "the user \(user.printable) has the password now") {
                 mechanism, then in
                 let salting = ScramSalting(randomBytes: .secureRandom(count: 17))
-                session.client.setPassword(password, of: user, for: mechanism, salting, completion: then)
+                session.client.admin.users.setPassword(password, of: user, for: mechanism, salting, completion: then)
             }
         }
     }
@@ -66,7 +67,7 @@ struct UserListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.describeUsers(completion: session.orFail { show($0, session) })
+            session.client.admin.users.describe(completion: session.orFail { show($0, session) })
         }
     }
 
@@ -117,14 +118,14 @@ struct UserDeleteCommand: ParsableCommand {
     func run() throws {
         try confirmOwnDeletion()
         try ClusterSession.run(connection) { session in
-            session.client.describeUsers(
+            session.client.admin.users.describe(
                 completion: session.orFail { users in
                     guard let mechanisms = users[user] else {
                         return session.fail(
                             ClientError(.broker(.resourceNotFound), "there is no user \(user.printable)"))
                     }
                     session.change(mechanisms[...], saying: "deleted the user \(user.printable)") {
-                        session.client.deletePassword(of: user, for: $0, completion: $1)
+                        session.client.admin.users.deletePassword(of: user, for: $0, completion: $1)
                     }
                 })
         }

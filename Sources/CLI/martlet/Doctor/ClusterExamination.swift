@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -51,9 +52,9 @@ final class ClusterExamination {
     }
 
     private func askFenced(_ cluster: ClusterMetadata) {
-        session.client.describeBrokers { result in
+        session.client.admin.cluster.describeBrokers { result in
             if case .success(let brokers) = result { self.facts.fenced = brokers.filter(\.isFenced) }
-            self.session.client.describeAcls { result in
+            self.session.client.admin.acls.describe { result in
                 self.facts.acls = (try? result.get()) ?? []
                 self.askMinimums(cluster)
             }
@@ -68,7 +69,7 @@ final class ClusterExamination {
     private func askMinimums(_ cluster: ClusterMetadata) {
         session.readMinimums(of: cluster.topics.keys.sorted()) { minimums in
             self.facts.partitions = ClusterFacts.Partitions(cluster, minimums: minimums)
-            self.session.client.awaitedBrokers(of: cluster.offlineTopics) { awaited in
+            self.session.client.admin.topics.awaitedBrokers(of: cluster.offlineTopics) { awaited in
                 self.facts.partitions.awaited = awaited
                 self.askTime()
             }
@@ -77,7 +78,7 @@ final class ClusterExamination {
 
     private func askTime() {
         let (sentAt, sentTime) = (MonotonicTime.current(), session.eventLoop.wallClockMs)
-        session.client.controllerTime { result in
+        session.client.admin.cluster.controllerTime { result in
             if case .success(let answer?) = result {
                 let half = (MonotonicTime.current() - sentAt).milliseconds / 2
                 self.facts.skew = ClusterFacts.Skew(
@@ -94,7 +95,7 @@ final class ClusterExamination {
         let client = Client(loop: session.loop, configuration: configuration, seed: .random(in: 0 ... .max))
         clients.append(client)
         // This request reaches whatever broker answers at the address, because the client knows no other address yet.
-        client.describeFeatures { result in
+        client.admin.cluster.describeFeatures { result in
             switch result {
             case .failure(let error):
                 self.facts.nodes[index].failure = error
@@ -118,7 +119,7 @@ final class ClusterExamination {
     /// the address leads to the right one.
     private func askSettings(_ index: Int, _ client: Client) {
         let id = facts.nodes[index].id
-        client.describeSettings(of: [.broker(id)], names: ["node.id", BrokerKeys.authorizerMode]) { results in
+        client.admin.settings.describe(of: [.broker(id)], names: ["node.id", BrokerKeys.authorizerMode]) { results in
             switch results.first {
             case .success(let settings)?:
                 self.facts.nodes[index].isItself = true
@@ -127,7 +128,7 @@ final class ClusterExamination {
                 self.facts.nodes[index].isItself = false
             case .failure?, nil: break
             }
-            client.describeLogDirectories(of: id) { result in
+            client.admin.cluster.describeLogDirectories(of: id) { result in
                 switch result {
                 case .success(let directories): self.facts.nodes[index].directories = directories
                 case .failure(let error): self.facts.nodes[index].directoryFailure = error
@@ -138,7 +139,7 @@ final class ClusterExamination {
     }
 
     private func askEtcd(_ index: Int, _ client: Client) {
-        client.etcdProblems(of: facts.nodes[index].id) { result in
+        client.admin.cluster.etcdProblems(of: facts.nodes[index].id) { result in
             if case .success(let problems) = result { self.facts.nodes[index].etcdProblems = problems }
             self.askNode(index + 1)
         }

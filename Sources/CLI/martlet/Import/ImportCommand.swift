@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 import KafkaMessages
@@ -75,7 +76,7 @@ struct ImportCommand: ParsableCommand {
         then: @escaping () -> Void
     ) {
         guard let (owner, setting) = changes.first else { return then() }
-        session.client.alterSettings(of: owner, [setting]) { result in
+        session.client.admin.settings.alter(of: owner, [setting]) { result in
             switch result {
             case .success: session.write(setting.report(for: owner).dropLast().printable + "\n")
             case .failure(let error): session.write("\(setting.name) is not set: \(error)".printable + "\n")

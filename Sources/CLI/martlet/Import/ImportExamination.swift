@@ -1,3 +1,4 @@
+import Admin
 import Bytes
 import KafkaClientCore
 import KafkaConnections
@@ -100,7 +101,8 @@ final class ImportExamination {
     }
 
     private func askTopics(_ next: @escaping () -> Void) {
-        source.survey(facts.mirror.settings.topics, completion: note(.topics, next) { self.facts.topics = $0.topics })
+        source.admin.survey.topics(
+            facts.mirror.settings.topics, completion: note(.topics, next) { self.facts.topics = $0.topics })
     }
 
     /// Brokers before Kafka 2.3 do not tell.
@@ -117,25 +119,26 @@ final class ImportExamination {
 
     private func askForDryRun(_ next: @escaping () -> Void) {
         guard facts.status == nil else { return next() }
-        session.client.dryRun(
+        session.client.admin.mirrors.dryRun(
             mirror: facts.mirror.name, facts.mirror.settings,
             completion: note(.dryRun, of: \.target, next) { self.facts.dryRun = $0 })
     }
 
     private func askGroups(_ next: @escaping () -> Void) {
-        source.listGroups(
+        source.admin.groups.list(
             completion: note(.groups, next) { [self] all in
                 facts.groups = all.filter { facts.mirror.settings.groups.matches($0.name) }
             })
     }
 
     private func askQuotas(_ next: @escaping () -> Void) {
-        source.allQuotas(
+        source.admin.survey.quotas(
             completion: note(.quotas, next) { self.facts.quotaCount = $0.quotas.values.map(\.count).reduce(0, +) })
     }
 
     private func askTransactions(_ next: @escaping () -> Void) {
-        source.describeTransactions(.open, completion: note(.transactions, next) { self.facts.transactions = $0 })
+        source.admin.transactions.describeAll(
+            .open, completion: note(.transactions, next) { self.facts.transactions = $0 })
     }
 
     private func askTokens(_ next: @escaping () -> Void) {
@@ -161,7 +164,7 @@ final class ImportExamination {
     private func askDirectories(_ side: Side, _ next: @escaping () -> Void) {
         let steps = facts[keyPath: side].metadata.brokers.keys.sorted().map { broker -> Step in
             { [self] next in
-                client(side).describeLogDirectories(
+                client(side).admin.cluster.describeLogDirectories(
                     of: broker,
                     completion: note(.sizes, of: side, next) { self.facts[keyPath: side].directories[broker] = $0 })
             }
@@ -174,7 +177,7 @@ final class ImportExamination {
         let keep = note(.settings, of: side, next) { (settings: [DescribedSetting]) in
             self.facts[keyPath: side].settings = Dictionary(settings.map { ($0.name, $0) }) { first, _ in first }
         }
-        client(side).describeSettings(of: [.broker(broker)]) { keep($0[0]) }
+        client(side).admin.settings.describe(of: [.broker(broker)]) { keep($0[0]) }
     }
 
     /// Only groups of the new consumer protocol have settings that do something here.
@@ -182,7 +185,7 @@ final class ImportExamination {
         let names = facts.groups.filter { $0.type?.lowercased() == "consumer" }.map(\.name)
         guard !names.isEmpty else { return next() }
         let keys = GroupKey.all.filter(\.definition.hasEffect).map(\.name)
-        client(side).describeSettings(of: names.map { .group($0) }, names: keys) { [self] results in
+        client(side).admin.settings.describe(of: names.map { .group($0) }, names: keys) { [self] results in
             for (name, result) in zip(names, results) {
                 let keep = note(.groupSettings, of: side, {}) { (settings: [DescribedSetting]) in
                     for setting in settings where setting.source == .group {
@@ -196,7 +199,7 @@ final class ImportExamination {
     }
 
     private func askAcls(_ side: Side, _ next: @escaping () -> Void) {
-        client(side).describeAcls { [self] result in
+        client(side).admin.acls.describe { [self] result in
             if case .failure(let error) = result, error.code == .broker(.securityDisabled) {
                 facts[keyPath: side].hasAuthorizer = false
                 return next()
@@ -210,7 +213,7 @@ final class ImportExamination {
     }
 
     private func askUsers(_ side: Side, _ next: @escaping () -> Void) {
-        client(side).describeUsers(
+        client(side).admin.users.describe(
             completion: note(.users, of: side, next) { self.facts[keyPath: side].users = Set($0.keys) })
     }
 

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 import KafkaMessages
@@ -12,7 +13,7 @@ extension ClusterSession {
     /// Runs a command that only Martlet's brokers can serve.
     static func runOnMirrors(_ options: ConnectionOptions, _ body: @escaping (ClusterSession) -> Void) throws {
         try run(options) { session in
-            session.client.hasMirrors(
+            session.client.admin.mirrors.areSupported(
                 completion: session.orFail { hasMirrors in
                     if hasMirrors { return body(session) }
                     session.refuse(
@@ -26,7 +27,7 @@ extension ClusterSession {
 
     /// Sends a command, and goes on with the mirrors that the response describes.
     func send(_ command: MirrorCommand, then: @escaping ([MirrorStatus]) -> Void) {
-        client.send(
+        client.admin.mirrors.send(
             command, doing: command.name.isEmpty ? "asking for mirrors" : "mirror \(command.name)",
             completion: orFail(then))
     }
@@ -53,7 +54,7 @@ extension ClusterSession {
     /// Creates a mirror, and waits for its first round. If that finds no source, the mirror is deleted again, and the command fails.
     func create(_ mirror: NewMirror, then: @escaping (MirrorStatus) -> Void) {
         let command = MirrorCommand(.create, mirror.name, settings: mirror.settings.texts)
-        client.send(command, doing: "creating a mirror") { [self] result in
+        client.admin.mirrors.send(command, doing: "creating a mirror") { [self] result in
             if case .failure(let error) = result, error.code == .broker(.duplicateResource) {
                 return refuse(
                     "\(error)",

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -119,7 +120,7 @@ private final class Promotion {
             let partitions = all.rows.filter { $0.partition.mirroringState != .promoted }.map {
                 TopicPartition(topic: $1.name, partition: $2.index)
             }
-            session.client.openTransactions(
+            session.client.admin.transactions.openTransactions(
                 in: Set(partitions),
                 completion: session.orFail { [self] found in
                     let torn = found.transactions.filter { open in

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 import KafkaMessages
@@ -42,7 +43,7 @@ struct MirrorRunCommand: ParsableCommand {
         let mirror = try NewMirror(
             name, topics: topics, source, options, defaults: [.isAttended: "true", .state: "running"])
         try ClusterSession.run(connection) { session in
-            session.client.hasMirrors(
+            session.client.admin.mirrors.areSupported(
                 completion: session.orFail { hasMirrors in
                     if hasMirrors { return AttendedMirror(mirror, untilEnd: untilEnd, session).start() }
                     let client = session.connect(to: source.addresses ?? [], source, of: mirror.name)
@@ -101,7 +102,8 @@ private final class AttendedMirror {
     /// Brokers that are away for a while do not end the command.
     private func attend() {
         guard !isEnding else { return }
-        session.client.send(MirrorCommand(.attend, mirror.name), doing: "mirror \(mirror.name)") { [self] result in
+        session.client.admin.mirrors.send(MirrorCommand(.attend, mirror.name), doing: "mirror \(mirror.name)") {
+            [self] result in
             guard !isEnding else { return }
             switch result {
             case .failure(let error) where !error.isRetriable: return session.fail(error)

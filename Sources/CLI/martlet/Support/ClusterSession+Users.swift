@@ -1,3 +1,4 @@
+import Admin
 import Bytes
 import KafkaClientCore
 import Metadata
@@ -11,7 +12,7 @@ extension ClusterSession {
         guard principal.type == "User", principal != .everybody, principal != .anonymous, !name.contains("=") else {
             return then()
         }
-        client.describeUsers { [self] result in
+        client.admin.users.describe { [self] result in
             if case .success(let users) = result, users[name] == nil {
                 terminal.writeError(
                     """

@@ -14,7 +14,7 @@ extension Client {
     ///   - refusal: reads the error of the whole out of a response. A retriable one is tried again; when time is up, the
     ///     last response is handed over as it is.
     ///   - willRetry: is told what failed before each further attempt.
-    func sendToCoordinator<Request: KafkaRequest>(
+    package func sendToCoordinator<Request: KafkaRequest>(
         of key: CoordinatorKey, _ request: Request, timeout: Interval? = nil,
         versions: ClosedRange<Int16> = Request.versions,
         adapt: @escaping (_ request: inout Request, _ version: Int16) -> Void = { (_, _) in },
@@ -95,6 +95,9 @@ extension Client {
                     })
             })
     }
+
+    /// The broker at which a coordinator was last found.
+    package func knownCoordinator(of key: CoordinatorKey) -> Int32? { coordinators[key] }
 
     /// A coordinator was not where it was thought to be, or cannot be reached.
     func forgetCoordinator(of key: CoordinatorKey) { coordinators[key] = nil }

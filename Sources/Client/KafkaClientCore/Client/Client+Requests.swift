@@ -35,6 +35,18 @@ extension Client {
         attempts.start()
     }
 
+    /// Starts `round` again while it fails in a way that may pass, since what it asks for may have moved to another broker.
+    package func retrying<Value>(
+        refusal: @escaping (Value) -> ErrorCode = { _ in .none },
+        round: @escaping (@escaping (Result<Value, ClientError>) -> Void) -> Void,
+        completion: @escaping (Result<Value, ClientError>) -> Void
+    ) {
+        let attempts = Attempts(
+            client: self, deadline: loop.now + configuration.callTimeout, patience: configuration.requestTimeout,
+            refusal: refusal, attempt: { round($2) }, willRetry: { (_, _) in }, completion: completion)
+        attempts.start()
+    }
+
     /// Another broker may answer sooner than one that hangs, if the request changes nothing.
     private func patience(for apiKey: ApiKey, to destination: Destination) -> Interval {
         let questions: Set<ApiKey> = [
@@ -47,7 +59,7 @@ extension Client {
     /// Sends a request once.
     ///
     /// - Parameter versions: those that `request` can be said in.
-    func attempt<Request: KafkaRequest>(
+    package func attempt<Request: KafkaRequest>(
         _ request: Request, to destination: Destination, timeout: Interval,
         versions: ClosedRange<Int16> = Request.versions, purpose: Purpose = .general,
         adapt: @escaping (_ request: inout Request, _ version: Int16) -> Void = { (_, _) in },

@@ -27,7 +27,7 @@ public final class Client {
     public let configuration: ClientConfiguration
     public private(set) var metadata = ClusterMetadata()
 
-    let loop: any ClientLoop
+    package let loop: any ClientLoop
     var generator: SeededGenerator
     private var connections: [ConnectionKey: BrokerConnection] = [:]
     private var isClosed = false
@@ -42,7 +42,7 @@ public final class Client {
 
     /// A fetch waits on the broker for data, and a broker answers a connection's requests one after another: it gets a
     /// connection of its own, so that nothing else waits behind it.
-    enum Purpose: Hashable {
+    package enum Purpose: Hashable {
         case general
         case fetch
         /// Joining a group waits for its other members.
@@ -166,6 +166,26 @@ extension Client {
         /// Why the last refresh got no response; nil once metadata has arrived.
         var failure: ClientError?
         var backoff: Backoff
+    }
+
+    /// Describes the cluster and its topics: those named, or all. Nothing is created by asking.
+    ///
+    /// - Parameter completion: gets a picture that holds what was asked for; `topicErrors` says what is not there.
+    public func describeCluster(
+        topics names: [String]? = nil, completion: @escaping (Result<ClusterMetadata, ClientError>) -> Void
+    ) {
+        var request = MetadataRequest()
+        request.allowAutoTopicCreation = false
+        request.topics = names.map { $0.map(MetadataRequest.MetadataRequestTopic.init(name:)) }
+        send(request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { [weak self] result in
+            completion(
+                result.map { response in
+                    var picture = ClusterMetadata()
+                    picture.update(with: response)
+                    self?.learn(response)
+                    return picture
+                })
+        }
     }
 
     /// Calls `handler` whenever metadata arrived.

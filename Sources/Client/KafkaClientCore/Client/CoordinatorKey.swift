@@ -1,7 +1,7 @@
 import Bytes
 
 /// What has a coordinator: a group or a transactional id.
-struct CoordinatorKey: Hashable, CustomStringConvertible {
+package struct CoordinatorKey: Hashable, CustomStringConvertible {
     /// Numbered as in FindCoordinator.
     enum Kind: Int8 {
         case group = 0
@@ -11,9 +11,11 @@ struct CoordinatorKey: Hashable, CustomStringConvertible {
     let kind: Kind
     let name: Name
 
-    static func group(_ name: String) -> CoordinatorKey { CoordinatorKey(kind: .group, name: Name(name)) }
+    package static func group(_ name: String) -> CoordinatorKey { CoordinatorKey(kind: .group, name: Name(name)) }
 
-    static func transaction(_ id: String) -> CoordinatorKey { CoordinatorKey(kind: .transaction, name: Name(id)) }
+    package static func transaction(_ id: String) -> CoordinatorKey {
+        CoordinatorKey(kind: .transaction, name: Name(id))
+    }
 
-    var description: String { "\(kind == .group ? "group" : "transactional id") \(name.text)" }
+    package var description: String { "\(kind == .group ? "group" : "transactional id") \(name.text)" }
 }

@@ -60,58 +60,6 @@ extension Client {
                     })
             })
     }
-
-    /// Sets offsets of a group that nobody is in.
-    ///
-    /// - Parameter completion: is given a response for each partition.
-    public func setOffsets(
-        of group: String, to offsets: [TopicPartition: GroupOffset],
-        completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void
-    ) {
-        var request = OffsetCommitRequest(offsets)
-        request.groupId = group
-        sendToCoordinator(
-            of: .group(group), request, versions: OffsetCommitRequest.byName,
-            refusal: { $0.firstRetriable }, completion: { completion($0.map { $0.outcomes(of: group) }) })
-    }
-
-    /// Takes offsets of a group away.
-    ///
-    /// - Parameter completion: is given a response for each partition.
-    public func deleteOffsets(
-        of group: String, in partitions: [TopicPartition],
-        completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void
-    ) {
-        var request = OffsetDeleteRequest()
-        request.groupId = group
-        request.topics = partitions.byTopic.map { topic, partitions in
-            var row = OffsetDeleteRequest.OffsetDeleteRequestTopic()
-            row.name = topic
-            row.partitions = partitions.map {
-                var partition = OffsetDeleteRequest.OffsetDeleteRequestPartition()
-                partition.partitionIndex = $0
-                return partition
-            }
-            return row
-        }
-        sendToCoordinator(of: .group(group), request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
-            completion(
-                result.flatMap { response in
-                    guard response.errorCode == 0 else {
-                        return .failure(
-                            ClientError(response.errorCode, doing: "deleting offsets of group \(group)"))
-                    }
-                    var outcomes: [TopicPartition: Result<Void, ClientError>] = [:]
-                    for topic in response.topics {
-                        for row in topic.partitions {
-                            let partition = TopicPartition(topic: topic.name, partition: row.partitionIndex)
-                            outcomes[partition] = outcome(row.errorCode, "deleting the offset of \(partition)")
-                        }
-                    }
-                    return .success(outcomes)
-                })
-        }
-    }
 }
 
 private func outcome(_ code: Int16, _ what: String) -> Result<Void, ClientError> {
@@ -165,9 +113,9 @@ extension OffsetFetchResponse {
 
 extension OffsetCommitRequest {
     /// The versions that name topics by their names.
-    static let byName: ClosedRange<Int16> = versions.lowerBound...9
+    package static let byName: ClosedRange<Int16> = versions.lowerBound...9
 
-    init(_ offsets: [TopicPartition: GroupOffset]) {
+    package init(_ offsets: [TopicPartition: GroupOffset]) {
         self.init()
         topics = Dictionary(grouping: offsets, by: \.key.topic).sorted { $0.key < $1.key }.map { topic, entries in
             var row = OffsetCommitRequestTopic()
@@ -187,12 +135,12 @@ extension OffsetCommitRequest {
 
 extension OffsetCommitResponse {
     /// An error that a later attempt of the whole may not meet.
-    var firstRetriable: ErrorCode {
+    package var firstRetriable: ErrorCode {
         let errors = topics.flatMap(\.partitions).map { ErrorCode(rawValue: $0.errorCode) }
         return errors.first { $0.isRetriable && $0 != .unknownTopicOrPartition } ?? .none
     }
 
-    func outcomes(of group: String) -> [TopicPartition: Result<Void, ClientError>] {
+    package func outcomes(of group: String) -> [TopicPartition: Result<Void, ClientError>] {
         var outcomes: [TopicPartition: Result<Void, ClientError>] = [:]
         for topic in topics {
             for row in topic.partitions {

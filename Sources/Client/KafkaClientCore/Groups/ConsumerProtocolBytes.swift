@@ -3,15 +3,15 @@ import KafkaMessages
 import KafkaProtocol
 
 /// What members of a classic group tell each other, as bytes that brokers pass on unread.
-enum ConsumerProtocolBytes {
+package enum ConsumerProtocolBytes {
     /// What consumers call what they speak among themselves.
-    static let protocolType = "consumer"
+    package static let protocolType = "consumer"
 
     /// Nil where it cannot be read.
-    static func subscription(_ bytes: [UInt8]) -> ConsumerProtocolSubscription? { read(bytes) }
+    package static func subscription(_ bytes: [UInt8]) -> ConsumerProtocolSubscription? { read(bytes) }
 
     /// Partitions in order; nil where it cannot be read. Nothing is an empty assignment.
-    static func assignment(_ bytes: [UInt8]) -> [TopicPartition]? {
+    package static func assignment(_ bytes: [UInt8]) -> [TopicPartition]? {
         guard !bytes.isEmpty else { return [] }
         let parsed: ConsumerProtocolAssignment? = read(bytes)
         return parsed.map { assignment in

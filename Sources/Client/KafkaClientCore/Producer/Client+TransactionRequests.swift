@@ -5,7 +5,7 @@ import Runtime
 
 /// The requests of a transactional producer. Each follows the coordinator, and is repeated while it may still succeed.
 extension Client {
-    typealias IdentityHandler = (Result<ProducerIdentity, ClientError>) -> Void
+    package typealias IdentityHandler = (Result<ProducerIdentity, ClientError>) -> Void
 
     func transactionVersion(completion: @escaping (Result<ProducerTransactionState.Version, ClientError>) -> Void) {
         var request = ApiVersionsRequest()
@@ -21,7 +21,7 @@ extension Client {
     }
 
     /// - Parameter current: nil takes the id from whichever producer has it.
-    func initProducerId(
+    package func initProducerId(
         _ id: String, timeoutMs: Int32, current: ProducerIdentity? = nil, completion: @escaping IdentityHandler
     ) {
         var request = InitProducerIdRequest()

@@ -1,5 +1,5 @@
 /// The id under which brokers recognise a producer's batches.
-struct ProducerIdentity: Equatable {
+package struct ProducerIdentity: Equatable {
     let id: Int64
     var epoch: Int16
 }

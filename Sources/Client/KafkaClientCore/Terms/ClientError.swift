@@ -113,3 +113,10 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
 
     public var description: String { message }
 }
+
+extension ClientError {
+    /// A response that does not say what became of `subject`.
+    package static func leftOut(_ subject: String) -> ClientError {
+        ClientError(.malformedResponse, "the response leaves out \(subject)")
+    }
+}

@@ -1,6 +1,7 @@
 import Bytes
 import Testing
 
+@testable import Admin
 @testable import KafkaClientCore
 @testable import martlet
 

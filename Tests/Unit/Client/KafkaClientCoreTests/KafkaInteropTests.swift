@@ -1,3 +1,4 @@
+import Admin
 import Bytes
 import KafkaConnections
 import KafkaProtocol
@@ -93,7 +94,7 @@ import Testing
     @Test func topicsComeAndGo() throws {
         try run { session in
             let topic = NewTopic(name: "interop-topics", partitionCount: 3, configuration: [("retention.ms", "1000")])
-            session.client.createTopics([topic, topic.named("bad name")]) { results in
+            session.client.admin.topics.create([topic, topic.named("bad name")]) { results in
                 #expect((try? results[0].result.get())?.partitionCount == 3)
                 guard case .failure(let error) = results[1].result else {
                     Issue.record("a bad name was taken")
@@ -103,7 +104,7 @@ import Testing
                 find("interop-topics", session) { found in
                     #expect(found.partitions.count == 3)
                     #expect(!found.id.isZero)
-                    session.client.deleteTopics(["interop-topics", "interop-none"]) { results in
+                    session.client.admin.topics.delete(["interop-topics", "interop-none"]) { results in
                         #expect((try? results[0].result.get()) != nil)
                         #expect((try? results[1].result.get()) == nil)
                         session.end()
@@ -146,7 +147,7 @@ import Testing
                     if !isSame || !hasHeaders { Issue.record("record \(index) came back as \(record)") }
                 }
             }
-            session.client.createTopics([NewTopic(name: topic, partitionCount: 1)]) { results in
+            session.client.admin.topics.create([NewTopic(name: topic, partitionCount: 1)]) { results in
                 #expect((try? results[0].result.get()) != nil)
                 for index in 0..<count {
                     let record = ProducerRecord(
@@ -171,7 +172,7 @@ import Testing
             session.kept = [producer]
             let topic = "interop-times"
             var partitions: [String: Int32] = [:]
-            session.client.createTopics([NewTopic(name: topic, partitionCount: 4)]) { _ in
+            session.client.admin.topics.create([NewTopic(name: topic, partitionCount: 4)]) { _ in
                 for key in ["abc", "foobar", "21"] {
                     let record = ProducerRecord(topic: topic, timestamp: 5_000, key: key.bytes, value: "v".bytes)
                     producer.send(record) { partitions[key] = (try? $0.get())?.partition.partition }

@@ -1,3 +1,4 @@
+import Admin
 import Authorization
 import KafkaClientCore
 import MartletConfiguration
@@ -24,7 +25,7 @@ struct AccessPolicy {
         let found = session.orFail { (cluster: ClusterMetadata) in
             let brokers = cluster.brokers.keys.sorted()
             let names = ["super.users", "allow.everyone.if.no.acl.found", BrokerKeys.authorizerMode]
-            session.client.describeSettings(of: brokers.prefix(1).map { .broker($0) }, names: names) { results in
+            session.client.admin.settings.describe(of: brokers.prefix(1).map { .broker($0) }, names: names) { results in
                 let pairs = ((try? results.first?.get()) ?? []).map { ($0.name, $0.value ?? "") }
                 var policy = AccessPolicy(brokers: brokers, settings: Dictionary(pairs) { first, _ in first })
                 session.readRules(withSubjects: policy.isOfMartlet) { rules in
@@ -45,8 +46,8 @@ extension ClusterSession {
     func readRules(withSubjects: Bool, suggestedBy broker: Int32? = nil, then: @escaping ([AclBinding]) -> Void) {
         let found = orFail { [self] (rules: [AclBinding]) in
             guard withSubjects else { return then(rules) }
-            client.describeAcls(of: .subject, suggestedBy: broker, completion: orFail { then(rules + $0) })
+            client.admin.acls.describe(of: .subject, suggestedBy: broker, completion: orFail { then(rules + $0) })
         }
-        client.describeAcls(suggestedBy: broker, completion: found)
+        client.admin.acls.describe(suggestedBy: broker, completion: found)
     }
 }

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Authorization
 import Bytes
@@ -82,7 +83,7 @@ struct AclRevokeCommand: ParsableCommand {
                 }
                 session.finish(removed == rules ? .success : .failure)
             }
-            session.client.deleteAcls(rules, completion: done)
+            session.client.admin.acls.delete(rules, completion: done)
         }
     }
 }
@@ -162,6 +163,6 @@ extension ClusterSession {
             for rule in part { write("added: \(rule.text.printable)\n") }
             add(Array(rules.dropFirst(part.count)), then: then)
         }
-        client.createAcls(part, completion: added)
+        client.admin.acls.create(part, completion: added)
     }
 }

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -33,7 +34,7 @@ struct ClusterCancelCommand: ParsableCommand {
     }
 
     private func cancelMoving(_ session: ClusterSession) {
-        session.ask({ session.client.listReassignments(completion: $0) }) { moving in
+        session.ask({ session.client.admin.reassignments.list(completion: $0) }) { moving in
             let chosen = topics.isEmpty ? Array(moving.keys) : topics.flatMap { $0.chosen(from: moving.keys) }
             guard !chosen.isEmpty else {
                 session.write("no partition is moving\n")
@@ -46,7 +47,7 @@ struct ClusterCancelCommand: ParsableCommand {
     /// - Parameter areAll: whether no other partition is moving.
     private func cancel(_ partitions: Set<TopicPartition>, areAll: Bool, _ session: ClusterSession) {
         let targets = Dictionary(uniqueKeysWithValues: partitions.map { ($0, [Int32]?.none) })
-        session.ask({ session.client.alterReassignments(targets, completion: $0) }) { outcomes in
+        session.ask({ session.client.admin.reassignments.alter(targets, completion: $0) }) { outcomes in
             var hasFailed = false
             for (partition, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
                 switch outcome {
@@ -67,7 +68,7 @@ struct ClusterCancelCommand: ParsableCommand {
     private func unlimit(
         _ partitions: Set<TopicPartition>, areAll: Bool, _ session: ClusterSession, then: @escaping () -> Void
     ) {
-        session.ask(session.client.describeBrokers) { brokers in
+        session.ask(session.client.admin.cluster.describeBrokers) { brokers in
             let running = areAll ? brokers.filter { !$0.isFenced }.map(\.id) : []
             session.change(ReassignmentThrottle.remove(topics: partitions.map(\.topic), brokers: running)[...]) {
                 errors in

@@ -1,3 +1,4 @@
+import Admin
 import Bytes
 import KafkaClientCore
 import KafkaConnections
@@ -114,12 +115,12 @@ extension ClusterLayout {
 
     /// Asks a cluster for its layout. Sizes are missing where a broker does not answer.
     static func read(_ session: ClusterSession, then: @escaping (ClusterLayout) -> Void) {
-        session.ask(session.client.describeBrokers) { brokers in
+        session.ask(session.client.admin.cluster.describeBrokers) { brokers in
             session.ask(
                 { session.client.describeCluster(completion: $0) },
                 { cluster in
                     // The controller may be dead, and not fenced yet.
-                    session.ask({ session.client.listReassignments(at: .any, completion: $0) }) { moving in
+                    session.ask({ session.client.admin.reassignments.list(at: .any, completion: $0) }) { moving in
                         let running = brokers.filter { !$0.isFenced && cluster.brokers[$0.id] != nil }
                         session.readSizes(of: running.map(\.id)[...], [:]) { sizes in
                             then(ClusterLayout(brokers, cluster, moving, sizes: sizes))
@@ -146,7 +147,7 @@ extension ClusterSession {
     /// Reads min.insync.replicas of topics. Those whose settings cannot be read are left out.
     func readMinimums(of topics: [String], then: @escaping ([String: Int]) -> Void) {
         guard !topics.isEmpty else { return then([:]) }
-        client.describeSettings(of: topics.map(SettingsOwner.topic), names: ["min.insync.replicas"]) { results in
+        client.admin.settings.describe(of: topics.map(SettingsOwner.topic), names: ["min.insync.replicas"]) { results in
             var minimums: [String: Int] = [:]
             for (topic, result) in zip(topics, results) {
                 if case .success(let settings) = result, let text = settings.first?.value {
@@ -164,7 +165,7 @@ extension ClusterSession {
     ) {
         guard let broker = brokers.first else { return then(known) }
         // A broker that hangs is shown without sizes.
-        client.describeLogDirectories(of: broker, timeout: .seconds(5)) { result in
+        client.admin.cluster.describeLogDirectories(of: broker, timeout: .seconds(5)) { result in
             var known = known
             if case .success(let directories) = result {
                 known[broker] = directories.reduce(into: [:]) { $0.merge($1.sizes) { max($0, $1) } }

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import EtcdStore
@@ -88,7 +89,7 @@ struct ClusterRecoverCommand: ParsableCommand {
         then: @escaping (Offsets) -> Void
     ) {
         guard let broker = brokers.first else { return then(known) }
-        session.client.metadataOffset(of: broker, timeout: .seconds(3)) { result in
+        session.client.admin.cluster.metadataOffset(of: broker, timeout: .seconds(3)) { result in
             var known = known
             known[broker] = try? result.get()
             readOffsets(of: brokers.dropFirst(), session, known: known, then: then)
@@ -126,7 +127,9 @@ struct ClusterRecoverCommand: ParsableCommand {
     }
 
     private func store(from broker: Int32, isTrial: Bool, _ session: ClusterSession, then: @escaping () -> Void) {
-        session.ask({ session.client.recoverMetadata(from: broker, isTrial: isTrial, completion: $0) }) { then() }
+        session.ask({ session.client.admin.settings.recoverMetadata(from: broker, isTrial: isTrial, completion: $0) }) {
+            then()
+        }
     }
 
     private func wait(for brokers: [Int32], toPass offset: Int64, until end: MonotonicTime, _ session: ClusterSession) {

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 
@@ -25,7 +26,7 @@ struct ClusterRemoveCommand: ParsableCommand {
                         "broker \(node) has \(counted(count, "partition"))",
                         "Move them to other brokers first: \(session.hint("martlet cluster drain \(node)"))")
                 }
-                session.ask({ session.client.unregisterBroker(node, completion: $0) }) {
+                session.ask({ session.client.admin.cluster.unregisterBroker(node, completion: $0) }) {
                     session.write("removed broker \(node)\n")
                     session.finish()
                 }

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 
@@ -32,7 +33,7 @@ struct ClusterShowCommand: ParsableCommand {
     }
 
     private func askFurther(_ cluster: ClusterMetadata, _ session: ClusterSession) {
-        session.client.describeFeatures { result in
+        session.client.admin.cluster.describeFeatures { result in
             switch result {
             case .failure(let error): session.fail(error)
             case .success(let features):
@@ -50,7 +51,7 @@ struct ClusterShowCommand: ParsableCommand {
         of brokers: ArraySlice<ClusterMetadata.Broker>, to report: ClusterDescription, _ session: ClusterSession
     ) {
         guard let broker = brokers.first else { return show(report, session) }
-        session.client.describeLogDirectories(of: broker.nodeId) { result in
+        session.client.admin.cluster.describeLogDirectories(of: broker.nodeId) { result in
             var report = report
             report.directories[broker.nodeId] = result
             addDirectories(of: brokers.dropFirst(), to: report, session)

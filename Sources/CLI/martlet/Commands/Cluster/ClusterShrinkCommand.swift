@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 
@@ -51,7 +52,7 @@ struct ClusterShrinkCommand: ParsableCommand {
 
     private func remove(_ brokers: ArraySlice<Int32>, _ session: ClusterSession) {
         guard let broker = brokers.first else { return leaveEtcd(session) }
-        session.ask({ session.client.unregisterBroker(broker, completion: $0) }) {
+        session.ask({ session.client.admin.cluster.unregisterBroker(broker, completion: $0) }) {
             session.write("removed broker \(broker)\n")
             remove(brokers.dropFirst(), session)
         }
@@ -61,8 +62,8 @@ struct ClusterShrinkCommand: ParsableCommand {
         // Nobody could create topics otherwise.
         let factor = SettingOverride(name: "default.replication.factor", value: "1")
         let store = SettingOverride(name: "martlet.metadata.store", value: nil)
-        session.ask({ session.client.alterSettings(of: .brokerDefaults, [factor], completion: $0) }) {
-            session.ask({ session.client.alterSettings(of: .broker(to), [store], completion: $0) }) {
+        session.ask({ session.client.admin.settings.alter(of: .brokerDefaults, [factor], completion: $0) }) {
+            session.ask({ session.client.admin.settings.alter(of: .broker(to), [store], completion: $0) }) {
                 session.write(
                     """
                     broker \(to) is alone now: its metadata is in its own log directory, and it needs no etcd

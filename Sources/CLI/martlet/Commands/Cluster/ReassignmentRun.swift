@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -155,7 +156,7 @@ final class ReassignmentRun {
     private func request(_ moves: [ReassignmentPlan.Move]) {
         guard !moves.isEmpty else { return poll() }
         let targets = Dictionary(uniqueKeysWithValues: moves.map { ($0.partition, Optional($0.to)) })
-        session.ask({ session.client.alterReassignments(targets, completion: $0) }) { outcomes in
+        session.ask({ session.client.admin.reassignments.alter(targets, completion: $0) }) { outcomes in
             for (partition, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
                 guard case .failure(let error) = outcome else { continue }
                 self.fail(error)
@@ -174,7 +175,7 @@ final class ReassignmentRun {
     // MARK: Following the brokers
 
     private func poll() {
-        session.client.listReassignments { result in
+        session.client.admin.reassignments.list { result in
             switch result {
             case .failure(let error) where !error.isRetriable: self.session.fail(error)
             case .success(let moving) where self.followed.keys.allSatisfy({ moving[$0] == nil }):
@@ -240,7 +241,9 @@ final class ReassignmentRun {
     private func elect() {
         let partitions = Set(followed.keys).union(misled)
         guard !partitions.isEmpty else { return session.finish(.failure) }
-        session.ask({ session.client.electPreferredLeaders(of: partitions.sorted(), completion: $0) }) { outcomes in
+        session.ask({
+            session.client.admin.reassignments.electPreferredLeaders(of: partitions.sorted(), completion: $0)
+        }) { outcomes in
             for (_, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
                 if case .failure(let error) = outcome { self.fail(error) }
             }

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -70,7 +71,7 @@ extension ClusterSession {
         then: @escaping ([ClientError]) -> Void
     ) {
         guard let change = changes.first else { return then(errors) }
-        client.alterSettings(of: change.owner, change.settings) { result in
+        client.admin.settings.alter(of: change.owner, change.settings) { result in
             var errors = errors
             if case .failure(let error) = result { errors.append(error) }
             self.change(changes.dropFirst(), errors, then: then)

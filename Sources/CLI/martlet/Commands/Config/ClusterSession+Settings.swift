@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 
@@ -23,7 +24,7 @@ extension ClusterSession {
     /// Changes settings, prints the changes, and ends the command.
     func alter(_ resource: SettingsOwner, _ changes: [SettingOverride]) {
         reach(resource) {
-            self.client.alterSettings(of: resource, changes) { result in
+            self.client.admin.settings.alter(of: resource, changes) { result in
                 switch result {
                 case .failure(let error):
                     self.report(error, changing: changes.map(\.name), of: resource)

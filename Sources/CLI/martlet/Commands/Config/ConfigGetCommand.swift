@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 import KafkaProtocol
@@ -34,7 +35,7 @@ struct ConfigGetCommand: ParsableCommand {
         let resource = target.resource
         try ClusterSession.run(connection) { session in
             session.reach(resource) {
-                session.client.describeSettings(of: [resource], names: keys.isEmpty ? nil : keys) { results in
+                session.client.admin.settings.describe(of: [resource], names: keys.isEmpty ? nil : keys) { results in
                     switch results[0] {
                     case .failure(let error): session.fail(error)
                     case .success(let settings): show(settings, of: resource, session)

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -29,7 +30,7 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
             of: "the offsets of \(group) in \(listed("topic", topic.map(\.argumentText)))",
             at: connection.bootstrap.argumentText)
         try ClusterSession.run(connection) { session in
-            session.client.describeGroup(group) { result in
+            session.client.admin.groups.describe(group) { result in
                 if case .failure(let error) = result { return session.fail(error) }
                 session.client.committedOffsets(of: group) { result in
                     switch result {
@@ -52,7 +53,7 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
             chosen.formUnion(found)
         }
         let partitions = chosen.sorted()
-        session.client.deleteOffsets(of: group, in: partitions) { result in
+        session.client.admin.groups.deleteOffsets(of: group, in: partitions) { result in
             switch result {
             case .failure(let error): session.fail(error)
             case .success(let outcomes):

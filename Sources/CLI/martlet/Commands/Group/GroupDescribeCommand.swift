@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -28,7 +29,7 @@ struct GroupDescribeCommand: ParsableCommand {
     func run() throws {
         try ClusterSession.run(connection) { session in
             guard groups.isEmpty else { return describe(groups[...], session, hasFailed: false) }
-            session.client.listGroups { result in
+            session.client.admin.groups.list { result in
                 switch result {
                 case .failure(let error): session.fail(error)
                 case .success(let all):

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 import KafkaProtocol
@@ -31,7 +32,7 @@ struct GroupExplainCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.groupHistory(of: group) { result in
+            session.client.admin.groups.history(of: group) { result in
                 switch result {
                 case .failure(let error): session.fail(error)
                 case .success(let history): json ? write(history, session) : examine(history, session)
@@ -49,7 +50,7 @@ struct GroupExplainCommand: ParsableCommand {
 
     /// Prints why there is no history: the group does not exist, or its broker keeps no history.
     private func notThere(_ session: ClusterSession) {
-        session.client.describeGroup(group) { result in
+        session.client.admin.groups.describe(group) { result in
             switch result {
             case .failure(let error): session.fail(error)
             case .success:

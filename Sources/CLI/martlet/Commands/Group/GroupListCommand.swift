@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 import TextFormats
@@ -29,7 +30,7 @@ struct GroupListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.listGroups { result in
+            session.client.admin.groups.list { result in
                 switch result {
                 case .failure(let error): session.fail(error)
                 case .success(let groups):

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -121,7 +122,7 @@ struct GroupReport: Equatable {
 extension ClusterSession {
     /// Collects the report about a group.
     func examine(_ group: String, completion: @escaping (Result<GroupReport, ClientError>) -> Void) {
-        client.describeGroup(group) { result in
+        client.admin.groups.describe(group) { result in
             switch result {
             case .failure(let error): completion(.failure(error))
             case .success(let description):
@@ -153,7 +154,7 @@ extension ClusterSession {
         list(.latest, assigned.union(committed.keys)) { ends in
             self.list(.earliest, assigned.subtracting(committed.keys)) { starts in
                 let unread = committed.mapValues(\.offset).filter { $0.value < (try? ends[$0.key]?.get()) ?? .min }
-                self.client.recordTimes(at: unread) { times in
+                self.client.admin.groups.recordTimes(at: unread) { times in
                     completion(
                         GroupReport(
                             description, committed: committed, starts: starts.compactMapValues { try? $0.get() },

@@ -1,3 +1,4 @@
+import Admin
 import KafkaClientCore
 
 /// The members that a group waits for, as readable text.

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -34,7 +35,7 @@ final class OffsetReset {
     }
 
     func start() {
-        session.client.describeGroup(group) { result in
+        session.client.admin.groups.describe(group) { result in
             switch result {
             case .failure(let error) where error.code == .broker(.groupIdNotFound):
                 self.session.terminal.writeError(
@@ -194,7 +195,7 @@ final class OffsetReset {
 
     private func set(_ moves: [OffsetMove]) {
         let offsets = Dictionary(uniqueKeysWithValues: moves.map { ($0.partition, GroupOffset(offset: $0.to)) })
-        session.client.setOffsets(of: group, to: offsets) { result in
+        session.client.admin.groups.setOffsets(of: group, to: offsets) { result in
             switch result {
             case .failure(let error): self.session.fail(error)
             case .success(let outcomes):

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 import TextFormats
@@ -22,7 +23,7 @@ struct QuotaGetCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.describeQuotas(of: target.entity) { result in
+            session.client.admin.quotas.describe(of: target.entity) { result in
                 switch result {
                 case .failure(let error): session.fail(error)
                 case .success(let quotas): show(quotas.sorted { $0.entity.text < $1.entity.text }, session)

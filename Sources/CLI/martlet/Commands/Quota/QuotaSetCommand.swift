@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 import Metadata
@@ -56,7 +57,7 @@ struct QuotaArgument: ExpressibleByArgument {
 extension ClusterSession {
     /// Changes quotas, prints the changes, and ends the command.
     func alterQuotas(of entity: QuotaEntity, _ changes: [(key: String, value: Double?)]) {
-        client.alterQuotas(of: entity, changes) { result in
+        client.admin.quotas.alter(of: entity, changes) { result in
             switch result {
             case .failure(let error): self.fail(error)
             case .success:

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -12,7 +13,7 @@ extension ClusterSession {
             let found = orFail { [self] (open: OpenTransactions) in
                 askCoordinators(TransactionSurvey(open)) { self.confirm($0, completion: completion) }
             }
-            client.openTransactions(in: partitions, completion: found)
+            client.admin.transactions.openTransactions(in: partitions, completion: found)
         }
     }
 
@@ -58,7 +59,7 @@ extension ClusterSession {
             survey.coordinatorsAnswered(transactions)
             completion(survey)
         }
-        client.describeTransactions(.producers(producers), completion: answered)
+        client.admin.transactions.describeAll(.producers(producers), completion: answered)
     }
 
     private func confirm(_ survey: TransactionSurvey, completion: @escaping (TransactionSurvey) -> Void) {
@@ -71,7 +72,8 @@ extension ClusterSession {
                     survey.leadersAnsweredAgain(open)
                     completion(survey)
                 }
-                client.openTransactions(in: Set(survey.hanging.map(\.open.partition)), completion: answered)
+                client.admin.transactions.openTransactions(
+                    in: Set(survey.hanging.map(\.open.partition)), completion: answered)
             }
         }
     }

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -37,7 +38,7 @@ struct TxnAbortCommand: ParsableCommand {
     func run() throws {
         try ClusterSession.run(connection) { session in
             guard let id else { return session.survey(scope) { abortHanging($0, session) } }
-            session.client.describeTransaction(id, completion: session.orFail { fence($0, session) })
+            session.client.admin.transactions.describe(id, completion: session.orFail { fence($0, session) })
         }
     }
 
@@ -52,7 +53,7 @@ struct TxnAbortCommand: ParsableCommand {
             session.write("fenced the producer of \(id), and aborted what it had not committed\n")
             session.finish()
         }
-        session.client.fenceProducer(of: transaction, completion: fenced)
+        session.client.admin.transactions.fenceProducer(of: transaction, completion: fenced)
     }
 
     private func abortHanging(_ survey: TransactionSurvey, _ session: ClusterSession) {
@@ -76,7 +77,7 @@ struct TxnAbortCommand: ParsableCommand {
             session.write("aborted \(name)\n")
             session.finish()
         }
-        session.client.writeAbortMarker(for: row.open, completion: written)
+        session.client.admin.transactions.writeAbortMarker(for: row.open, completion: written)
     }
 
     private func refuse(_ reason: String, _ advice: String, _ session: ClusterSession) {

@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 import Runtime
@@ -21,7 +22,8 @@ struct TxnListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.describeTransactions(all ? .all : .open, completion: session.orFail { show($0, session) })
+            session.client.admin.transactions.describeAll(
+                all ? .all : .open, completion: session.orFail { show($0, session) })
         }
     }
 

@@ -1,3 +1,4 @@
+import Admin
 import KafkaClientCore
 
 /// Checks of what the brokers of a cluster say about etcd.

@@ -1,3 +1,4 @@
+import Admin
 import Bytes
 import KafkaClientCore
 import KafkaProtocol
@@ -12,7 +13,7 @@ extension ExportRound {
     private typealias Offsets = [TopicPartition: GroupOffset]
 
     func copyOffsets() {
-        export.source.committedOffsets(
+        export.source.admin.survey.committedOffsets(
             matching: export.settings.groups,
             completion: step(ExportTrouble.source) { [self] groups in
                 let starts = Dictionary(pairs.map { ($0.partition, $0.target.lowerBound) }) { first, _ in first }
@@ -67,7 +68,7 @@ extension ExportRound {
             case .success(let due) where due.isEmpty || copier.isClosed: next(.success(()))
             case .success(let due):
                 // A coordinator refuses offsets from outside while the group has a member.
-                export.target.setOffsets(of: group, to: due) { [self] result in
+                export.target.admin.groups.setOffsets(of: group, to: due) { [self] result in
                     var failure: ClientError?
                     for (partition, offset) in due {
                         switch result.flatMap({ $0[partition] ?? .success(()) }) {

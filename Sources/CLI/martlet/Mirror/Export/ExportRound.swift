@@ -1,3 +1,4 @@
+import Admin
 import Bytes
 import KafkaClientCore
 import KafkaProtocol
@@ -45,7 +46,7 @@ final class ExportRound {
     }
 
     private func surveySource() {
-        export.source.survey(
+        export.source.admin.survey.topics(
             export.settings.topics,
             completion: step(ExportTrouble.source) { [self] cluster, topics in
                 guard cluster.clusterId == nil || cluster.clusterId != export.target.metadata.clusterId else {
@@ -120,7 +121,7 @@ final class ExportRound {
 
     private func create(_ new: [NewTopic], then: @escaping () -> Void) {
         guard !new.isEmpty else { return then() }
-        export.target.createTopics(new) { [self] results in
+        export.target.admin.topics.create(new) { [self] results in
             var outcome = Result<Void, ClientError>.success(())
             for case .failure(let error) in results.map(\.result) where error.code != .broker(.topicAlreadyExists) {
                 outcome = .failure(error)
@@ -134,7 +135,7 @@ final class ExportRound {
         let selection = export.settings.topics
         let names = Set(sources.map { selection.targetName(of: $0.name) })
         if sources.isEmpty { export.note("no topic of the source matches \(selection.included)") }
-        export.target.survey(
+        export.target.admin.survey.topics(
             where: names.contains,
             completion: step(ExportTrouble.target) { [self] _, found in
                 let copies = Dictionary(found.map { ($0.name, $0) }) { first, _ in first }
@@ -189,13 +190,13 @@ final class ExportRound {
             let widen = { [self] in
                 guard source.partitionCount > copy.partitionCount else { return next(.success(())) }
                 isComplete = false
-                export.target.createPartitions(of: copy.name, count: source.partitionCount) { result in
+                export.target.admin.topics.createPartitions(of: copy.name, count: source.partitionCount) { result in
                     // A broker's metadata may not show yet what the round before has added.
                     next(result.flatMapError { $0.code == .broker(.invalidPartitions) ? .success(()) : .failure($0) })
                 }
             }
             if !changes.isEmpty {
-                return export.target.alterSettings(
+                return export.target.admin.settings.alter(
                     of: .topic(copy.name), changes.map(SettingOverride.init),
                     completion: step(ExportRound.refusingSettings, widen))
             }

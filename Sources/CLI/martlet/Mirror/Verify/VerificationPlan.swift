@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -28,7 +29,8 @@ final class VerificationPlan {
     }
 
     func start() {
-        session.client.hasMirrors(completion: session.orFail { [self] in if $0 { askMirror() } else { readJournal() } })
+        session.client.admin.mirrors.areSupported(
+            completion: session.orFail { [self] in if $0 { askMirror() } else { readJournal() } })
     }
 
     private func askMirror() {
@@ -78,10 +80,10 @@ final class VerificationPlan {
         }
         let copies = all.filter { command.topics.isEmpty || command.topics.contains($0.name.topic) }
         let source = session.connect(to: addresses, command.source, of: command.name)
-        source.survey(
+        source.admin.survey.topics(
             where: Set(copies.map(\.source.topic)).contains,
             completion: orFailAtSource { [self] cluster, originals in
-                session.client.survey(
+                session.client.admin.survey.topics(
                     where: known.contains,
                     completion: session.orFail { [self] own, topics in
                         guard cluster.clusterId == own.clusterId else {

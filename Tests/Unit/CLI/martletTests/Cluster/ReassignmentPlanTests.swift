@@ -3,6 +3,7 @@ import KafkaClientCore
 import KafkaConnections
 import Testing
 
+@testable import Admin
 @testable import martlet
 
 /// Plans of `martlet cluster move`, `drain` and `balance`.

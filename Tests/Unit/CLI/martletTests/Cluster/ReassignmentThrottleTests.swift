@@ -3,6 +3,7 @@ import KafkaClientCore
 import MartletTesting
 import Testing
 
+@testable import Admin
 @testable import martlet
 
 /// `martlet cluster move --throttle`.

@@ -3,6 +3,7 @@ import KafkaConnections
 import KafkaProtocol
 import Testing
 
+@testable import Admin
 @testable import KafkaClientCore
 @testable import martlet
 

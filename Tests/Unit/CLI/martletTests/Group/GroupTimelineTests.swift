@@ -3,6 +3,7 @@ import Bytes
 import MartletTesting
 import Testing
 
+@testable import Admin
 @testable import KafkaClientCore
 @testable import martlet
 

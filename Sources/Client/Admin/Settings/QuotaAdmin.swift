@@ -1,3 +1,4 @@
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Runtime
@@ -21,9 +22,12 @@ public struct DescribedQuotas: Sendable, Equatable {
     var origins: [String: String] = [:]
 }
 
-extension Client {
+/// Reads and changes the quotas of clients.
+public struct QuotaAdmin {
+    package let client: Client
+
     /// Describes the quotas of all entities that have the parts of `entity`, and perhaps others; of all, when it has none.
-    public func describeQuotas(
+    public func describe(
         of entity: QuotaEntity, asksForOrigins: Bool = false,
         completion: @escaping (Result<[DescribedQuotas], ClientError>) -> Void
     ) {
@@ -36,7 +40,7 @@ extension Client {
             component.match = name
             return component
         }
-        send(request, refusal: { ErrorCode(rawValue: $0.errorCode).retriedByAdministration }) { result in
+        client.send(request, refusal: { ErrorCode(rawValue: $0.errorCode).retriedByAdministration }) { result in
             completion(
                 result.flatMap { response -> Result<[DescribedQuotas], ClientError> in
                     guard response.errorCode == 0 else {
@@ -49,7 +53,7 @@ extension Client {
     }
 
     /// Changes quotas of one entity; a value of nil takes the quota away.
-    public func alterQuotas(
+    public func alter(
         of entity: QuotaEntity, _ changes: [(key: String, value: Double?)],
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
@@ -69,7 +73,7 @@ extension Client {
         }
         var request = AlterClientQuotasRequest()
         request.entries = [entry]
-        change(
+        client.change(
             request, subject: "the quotas", doing: "changing quotas",
             answer: { $0.entries.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }

@@ -1,58 +1,66 @@
 import Bytes
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Runtime
 
-extension Client {
+/// Lists, describes and deletes groups, and changes their offsets.
+public struct GroupAdmin {
+    package let client: Client
+
     /// Lists the groups of all brokers, sorted by name.
-    public func listGroups(completion: @escaping (Result<[ListedGroup], ClientError>) -> Void) {
-        describeCluster(topics: []) { [weak self] result in
-            guard let self else { return }
+    public func list(completion: @escaping (Result<[ListedGroup], ClientError>) -> Void) {
+        client.describeCluster(topics: []) { [weak client] result in
+            guard let client else { return }
             switch result {
             case .failure(let error): completion(.failure(error))
-            case .success(let cluster): listGroups(at: cluster.brokers.keys.sorted()[...], [], completion: completion)
+            case .success(let cluster):
+                client.admin.groups.list(at: cluster.brokers.keys.sorted()[...], [], completion: completion)
             }
         }
     }
 
-    private func listGroups(
+    private func list(
         at nodes: ArraySlice<Int32>, _ known: [ListedGroup],
         completion: @escaping (Result<[ListedGroup], ClientError>) -> Void
     ) {
         guard let node = nodes.first else { return completion(.success(known.sorted { $0.name < $1.name })) }
-        send(ListGroupsRequest(), to: .node(node), refusal: { ErrorCode(rawValue: $0.errorCode) }) { [weak self] in
+        client.send(ListGroupsRequest(), to: .node(node), refusal: { ErrorCode(rawValue: $0.errorCode) }) {
+            [weak client] in
             switch $0 {
             case .failure(let error): completion(.failure(error))
             case .success(let response) where response.errorCode != 0:
                 completion(.failure(ClientError(response.errorCode, doing: "listing the groups of broker \(node)")))
             case .success(let response):
-                self?.listGroups(
+                client?.admin.groups.list(
                     at: nodes.dropFirst(), known + response.groups.map(ListedGroup.init), completion: completion)
             }
         }
     }
 
     /// Describes a group of either protocol.
-    public func describeGroup(
+    public func describe(
         _ name: String, completion: @escaping (Result<GroupDescription, ClientError>) -> Void
     ) {
         var request = ConsumerGroupDescribeRequest()
         request.groupIds = [name]
         let what = "describing group \(name)"
-        sendToCoordinator(
+        client.sendToCoordinator(
             of: .group(name), request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) }
-        ) { [weak self] result in
-            guard let self else { return }
+        ) { [weak client] result in
+            guard let client else { return }
             switch result {
             case .failure(let error) where error.code == .unsupportedVersion:
-                describeClassicGroup(name, completion: completion)
+                client.admin.groups.describeClassicGroup(name, completion: completion)
             case .failure(let error): completion(.failure(error))
             case .success(let response):
                 guard let row = response.groups.first else { return completion(.failure(.leftOut(name))) }
                 switch ErrorCode(rawValue: row.errorCode) {
                 case .none:
-                    completion(.success(GroupDescription(row, coordinator: coordinators[.group(name)] ?? -1)))
-                case .groupIdNotFound, .unsupportedVersion: describeClassicGroup(name, completion: completion)
+                    completion(
+                        .success(GroupDescription(row, coordinator: client.knownCoordinator(of: .group(name)) ?? -1)))
+                case .groupIdNotFound, .unsupportedVersion:
+                    client.admin.groups.describeClassicGroup(name, completion: completion)
                 case let error: completion(.failure(ClientError(error.rawValue, row.errorMessage, doing: what)))
                 }
             }
@@ -64,9 +72,9 @@ extension Client {
     ) {
         var request = DescribeGroupsRequest()
         request.groups = [name]
-        sendToCoordinator(
+        client.sendToCoordinator(
             of: .group(name), request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) }
-        ) { [weak self] result in
+        ) { [weak client] result in
             completion(
                 result.flatMap { response in
                     guard let row = response.groups.first else { return .failure(.leftOut(name)) }
@@ -76,16 +84,17 @@ extension Client {
                         // Brokers say the name again, and no more than the code.
                         return .failure(ClientError(code, doing: "describing group \(name)"))
                     }
-                    return .success(GroupDescription(row, coordinator: self?.coordinators[.group(name)] ?? -1))
+                    return .success(
+                        GroupDescription(row, coordinator: client?.knownCoordinator(of: .group(name)) ?? -1))
                 })
         }
     }
 
     /// Deletes a group without members, and its offsets.
-    public func deleteGroup(_ name: String, completion: @escaping (Result<Void, ClientError>) -> Void) {
+    public func delete(_ name: String, completion: @escaping (Result<Void, ClientError>) -> Void) {
         var request = DeleteGroupsRequest()
         request.groupsNames = [name]
-        sendToCoordinator(
+        client.sendToCoordinator(
             of: .group(name), request, refusal: { ErrorCode(rawValue: $0.results.first?.errorCode ?? 0) }
         ) { result in
             completion(
@@ -95,6 +104,61 @@ extension Client {
                         return .failure(ClientError(row.errorCode, doing: "deleting group \(name)"))
                     }
                     return .success(())
+                })
+        }
+    }
+
+    /// Sets offsets of a group that nobody is in.
+    ///
+    /// - Parameter completion: is given a response for each partition.
+    public func setOffsets(
+        of group: String, to offsets: [TopicPartition: GroupOffset],
+        completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void
+    ) {
+        var request = OffsetCommitRequest(offsets)
+        request.groupId = group
+        client.sendToCoordinator(
+            of: .group(group), request, versions: OffsetCommitRequest.byName,
+            refusal: { $0.firstRetriable }, completion: { completion($0.map { $0.outcomes(of: group) }) })
+    }
+
+    /// Takes offsets of a group away.
+    ///
+    /// - Parameter completion: is given a response for each partition.
+    public func deleteOffsets(
+        of group: String, in partitions: [TopicPartition],
+        completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void
+    ) {
+        var request = OffsetDeleteRequest()
+        request.groupId = group
+        request.topics = partitions.byTopic.map { topic, partitions in
+            var row = OffsetDeleteRequest.OffsetDeleteRequestTopic()
+            row.name = topic
+            row.partitions = partitions.map {
+                var partition = OffsetDeleteRequest.OffsetDeleteRequestPartition()
+                partition.partitionIndex = $0
+                return partition
+            }
+            return row
+        }
+        client.sendToCoordinator(of: .group(group), request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
+            completion(
+                result.flatMap { response in
+                    guard response.errorCode == 0 else {
+                        return .failure(
+                            ClientError(response.errorCode, doing: "deleting offsets of group \(group)"))
+                    }
+                    var outcomes: [TopicPartition: Result<Void, ClientError>] = [:]
+                    for topic in response.topics {
+                        for row in topic.partitions {
+                            let partition = TopicPartition(topic: topic.name, partition: row.partitionIndex)
+                            outcomes[partition] =
+                                row.errorCode == 0
+                                ? .success(())
+                                : .failure(ClientError(row.errorCode, doing: "deleting the offset of \(partition)"))
+                        }
+                    }
+                    return .success(outcomes)
                 })
         }
     }

@@ -1,14 +1,18 @@
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Mirroring
 import Runtime
 
-extension Client {
+/// Sends commands to the mirrors of Martlet's brokers.
+public struct MirrorAdmin {
+    package let client: Client
+
     /// Whether the brokers are Martlet's. Others close the connection when they are sent a command for mirrors.
-    public func hasMirrors(completion: @escaping (Result<Bool, ClientError>) -> Void) {
+    public func areSupported(completion: @escaping (Result<Bool, ClientError>) -> Void) {
         var request = DescribeClusterRequest()
         request.asksForMirrors = true
-        send(request) { result in
+        client.send(request) { result in
             if case .failure(let error) = result, error.code == .unsupportedVersion {
                 return completion(.success(false))
             }
@@ -23,7 +27,7 @@ extension Client {
     ) {
         var request = EnvelopeRequest()
         request.mirror = MirrorCommand(.dryRun, name, settings: settings.texts)
-        attempt(request, to: .controller, timeout: .seconds(600)) { result in
+        client.attempt(request, to: .controller, timeout: .seconds(600)) { result in
             completion(
                 result.flatMap { response in
                     response.mirrors.first.map(Result.success)
@@ -41,7 +45,7 @@ extension Client {
         var request = EnvelopeRequest()
         request.mirror = command
         var mirrors: [EnvelopeResponse.MirrorStatus] = []
-        change(request, subject: "the mirror", doing: what) { response in
+        client.change(request, subject: "the mirror", doing: what) { response in
             mirrors = response.mirrors
             return ChangeResult(response.errorCode, response.errorMessage)
         } completion: {

@@ -1,3 +1,4 @@
+import KafkaClientCore
 import KafkaConnections
 import KafkaMessages
 import KafkaProtocol
@@ -19,12 +20,12 @@ public struct RegisteredBroker: Sendable, Equatable {
     }
 }
 
-extension Client {
+extension ClusterAdmin {
     /// Describes the brokers of the cluster, ordered by id. Brokers before Kafka 4.0 leave out those that are fenced.
     public func describeBrokers(completion: @escaping (Result<[RegisteredBroker], ClientError>) -> Void) {
         var request = DescribeClusterRequest()
         request.includeFencedBrokers = true
-        send(
+        client.send(
             request, adapt: { (request, version) in if version < 2 { request.includeFencedBrokers = false } },
             refusal: { ErrorCode(rawValue: $0.errorCode) }
         ) { result in
@@ -44,7 +45,7 @@ extension Client {
     public func unregisterBroker(_ id: Int32, completion: @escaping (Result<Void, ClientError>) -> Void) {
         var request = UnregisterBrokerRequest()
         request.brokerId = id
-        change(
+        client.change(
             request, subject: "broker \(id)", doing: "removing broker \(id)",
             answer: { ChangeResult($0.errorCode, $0.errorMessage) }, completion: completion)
     }

@@ -1,4 +1,5 @@
 import Bytes
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Runtime
@@ -58,15 +59,15 @@ public struct GroupHistory: Sendable, Equatable {
     public let awaitedUntil: Int64?
 }
 
-extension Client {
+extension GroupAdmin {
     /// Asks what happened to a group. Nil from brokers that do not remember: Martlet's do, Kafka's do not.
-    public func groupHistory(
+    public func history(
         of name: String, completion: @escaping (Result<GroupHistory?, ClientError>) -> Void
     ) {
         var request = DescribeGroupsRequest()
         request.groups = [name]
         request.includeHistory = true
-        sendToCoordinator(
+        client.sendToCoordinator(
             of: .group(name), request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) },
             completion: { result in
                 completion(

@@ -1,16 +1,17 @@
 import Bytes
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 
-extension Client {
+extension TransactionAdmin {
     /// Asks the leaders of partitions which transactions are open in their logs. Partitions that do not exist have none.
     public func openTransactions(
         in partitions: Set<TopicPartition>, completion: @escaping (Result<OpenTransactions, ClientError>) -> Void
     ) {
-        retrying(
+        client.retrying(
             refusal: { $0.problems.contains(where: \.isRetriable) ? .leaderNotAvailable : .none },
             round: { answered in
-                self.describeCluster(topics: Set(partitions.map(\.topic)).sorted()) { result in
+                self.client.describeCluster(topics: Set(partitions.map(\.topic)).sorted()) { result in
                     result.onSuccess(else: answered) { self.askLeaders(of: partitions, in: $0, completion: answered) }
                 }
             }, completion: completion)
@@ -34,7 +35,7 @@ extension Client {
         marker.topics = [topic]
         var request = WriteTxnMarkersRequest()
         request.markers = [marker]
-        attempt(request, to: .leader(partition), timeout: configuration.callTimeout) { result in
+        client.attempt(request, to: .leader(partition), timeout: client.configuration.callTimeout) { result in
             completion(
                 result.flatMap { response in
                     switch response.markers.first?.topics.first?.partitions.first?.errorCode {
@@ -48,7 +49,7 @@ extension Client {
 
     private func askLeaders(
         of partitions: Set<TopicPartition>, in cluster: ClusterMetadata,
-        completion: @escaping Completion<OpenTransactions>
+        completion: @escaping AdminCompletion<OpenTransactions>
     ) {
         var problems = cluster.topicErrors.filter { $0.value != .unknownTopicOrPartition }.map {
             ClientError($0.value.rawValue, doing: "finding topic \($0.key)")
@@ -67,7 +68,8 @@ extension Client {
         }
         // Few partitions at a time, since the response has every producer of each.
         let requests = byLeader.flatMap { node, led in led.chunks(ofCount: 100).map { (node: node, partitions: $0) } }
-        collect(requests[...], ask: { self.describeProducers($0.partitions, at: $0.node, completion: $1) }) { result in
+        client.collect(requests[...], ask: { self.describeProducers($0.partitions, at: $0.node, completion: $1) }) {
+            result in
             completion(
                 result.map { parts in
                     let found = parts.flatMap(\.transactions)
@@ -79,7 +81,7 @@ extension Client {
     }
 
     private func describeProducers(
-        _ partitions: [TopicPartition], at node: Int32, completion: @escaping Completion<[OpenTransactions]>
+        _ partitions: [TopicPartition], at node: Int32, completion: @escaping AdminCompletion<[OpenTransactions]>
     ) {
         var request = DescribeProducersRequest()
         request.topics = partitions.byTopic.map { name, indexes in
@@ -87,7 +89,7 @@ extension Client {
             (topic.name, topic.partitionIndexes) = (name, indexes)
             return topic
         }
-        attempt(request, to: .node(node), timeout: configuration.callTimeout) { result in
+        client.attempt(request, to: .node(node), timeout: client.configuration.callTimeout) { result in
             completion(
                 result.map { response in
                     response.topics.flatMap { topic in topic.partitions.map { OpenTransactions($0, of: topic.name) } }

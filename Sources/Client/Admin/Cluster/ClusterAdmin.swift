@@ -1,4 +1,5 @@
 import Bytes
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Runtime
@@ -48,10 +49,13 @@ public enum EtcdProblem: String, Sendable, CaseIterable {
     case notFollowed = "etcd:not_followed"
 }
 
-extension Client {
+/// Describes the brokers, their features and their log directories.
+public struct ClusterAdmin {
+    package let client: Client
+
     /// Asks a broker for its problems with etcd. Kafka's brokers have none.
     public func etcdProblems(of broker: Int32, completion: @escaping (Result<[EtcdProblem], ClientError>) -> Void) {
-        send(
+        client.send(
             DescribeQuorumRequest.ofMetadata, to: .node(broker),
             completion: { result in
                 completion(
@@ -66,7 +70,7 @@ extension Client {
     /// Asks for the time on the controller's clock, at some moment between question and answer; nil from brokers that do
     /// not tell (before Kafka 3.3).
     public func controllerTime(completion: @escaping (Result<ControllerTime?, ClientError>) -> Void) {
-        send(DescribeQuorumRequest.ofMetadata, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
+        client.send(DescribeQuorumRequest.ofMetadata, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
             completion(
                 result.map { response in
                     guard let row = response.topics.first?.partitions.first, row.errorCode == 0 else { return nil }
@@ -84,7 +88,7 @@ extension Client {
     public func metadataOffset(
         of broker: Int32, timeout: Interval, completion: @escaping (Result<Int64, ClientError>) -> Void
     ) {
-        send(
+        client.send(
             DescribeQuorumRequest.ofMetadata, to: .node(broker), timeout: timeout,
             refusal: { ErrorCode(rawValue: $0.errorCode) }
         ) {
@@ -103,7 +107,7 @@ extension Client {
         var request = ApiVersionsRequest()
         request.clientSoftwareName = "martlet"
         request.clientSoftwareVersion = "1"
-        send(request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
+        client.send(request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
             completion(
                 result.flatMap { response -> Result<[ClusterFeature], ClientError> in
                     guard response.errorCode == 0 else {
@@ -123,7 +127,8 @@ extension Client {
     ) {
         var request = DescribeLogDirsRequest()
         request.topics = nil
-        send(request, to: .node(broker), timeout: timeout, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
+        client.send(request, to: .node(broker), timeout: timeout, refusal: { ErrorCode(rawValue: $0.errorCode) }) {
+            result in
             completion(
                 result.flatMap { response -> Result<[DescribedLogDirectory], ClientError> in
                     guard response.errorCode == 0 else {

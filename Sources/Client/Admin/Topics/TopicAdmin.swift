@@ -1,4 +1,5 @@
 import Bytes
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Runtime
@@ -32,19 +33,22 @@ public struct CreatedTopic: Sendable, Equatable {
     public let replicationFactor: Int16
 }
 
-extension Client {
+/// Creates, extends and deletes topics.
+public struct TopicAdmin {
+    package let client: Client
+
     /// Creates topics. Each is reported by itself, in the order given: one may fail while others are created.
     ///
     /// - Parameter validateOnly: only says what would happen.
-    public func createTopics(
+    public func create(
         _ topics: [NewTopic], validateOnly: Bool = false,
         completion: @escaping ([(name: String, result: Result<CreatedTopic, ClientError>)]) -> Void
     ) {
         var request = CreateTopicsRequest()
-        request.timeoutMs = Int32(clamping: configuration.requestTimeout.milliseconds)
+        request.timeoutMs = Int32(clamping: client.configuration.requestTimeout.milliseconds)
         request.validateOnly = validateOnly
         request.topics = topics.map(CreateTopicsRequest.CreatableTopic.init)
-        send(request, to: .controller, refusal: { retriableError($0.topics.map(\.errorCode)) }) { result in
+        client.send(request, to: .controller, refusal: { retriableError($0.topics.map(\.errorCode)) }) { result in
             completion(
                 topics.map { topic in
                     let answer = result.flatMap { response -> Result<CreatedTopic, ClientError> in
@@ -59,12 +63,12 @@ extension Client {
     }
 
     /// Deletes topics. Each is reported by itself, in the order given.
-    public func deleteTopics(
+    public func delete(
         _ names: [String], completion: @escaping ([(name: String, result: Result<Void, ClientError>)]) -> Void
     ) {
         var request = DeleteTopicsRequest()
-        request.timeoutMs = Int32(clamping: configuration.requestTimeout.milliseconds)
-        send(
+        request.timeoutMs = Int32(clamping: client.configuration.requestTimeout.milliseconds)
+        client.send(
             request, to: .controller,
             adapt: { (request, version) in
                 if version >= 6 {
@@ -74,7 +78,7 @@ extension Client {
                 }
             },
             refusal: { retriableError($0.responses.map(\.errorCode)) }
-        ) { [weak self] result in
+        ) { [weak client] result in
             completion(
                 names.map { name in
                     let answer = result.flatMap { response -> Result<Void, ClientError> in
@@ -89,30 +93,10 @@ extension Client {
                                     found.errorCode, isUnknown ? nil : found.errorMessage,
                                     doing: "deleting topic \(name)"))
                         }
-                        self?.forget(topic: name)
+                        client?.forget(topic: name)
                         return .success(())
                     }
                     return (name, answer)
-                })
-        }
-    }
-
-    /// Describes the cluster and its topics: those named, or all. Nothing is created by asking.
-    ///
-    /// - Parameter completion: gets a picture that holds what was asked for; `topicErrors` says what is not there.
-    public func describeCluster(
-        topics names: [String]? = nil, completion: @escaping (Result<ClusterMetadata, ClientError>) -> Void
-    ) {
-        var request = MetadataRequest()
-        request.allowAutoTopicCreation = false
-        request.topics = names.map { $0.map(MetadataRequest.MetadataRequestTopic.init(name:)) }
-        send(request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { [weak self] result in
-            completion(
-                result.map { response in
-                    var picture = ClusterMetadata()
-                    picture.update(with: response)
-                    self?.learn(response)
-                    return picture
                 })
         }
     }
@@ -147,7 +131,7 @@ extension DeleteTopicsRequest.DeleteTopicState {
 }
 
 extension CreateTopicsResponse.CreatableTopicResult {
-    var result: Result<CreatedTopic, ClientError> {
+    package var result: Result<CreatedTopic, ClientError> {
         guard errorCode == 0 else {
             return .failure(ClientError(errorCode, errorMessage, doing: "creating topic \(name)"))
         }

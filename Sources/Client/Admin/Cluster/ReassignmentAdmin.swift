@@ -1,4 +1,5 @@
 import Bytes
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Runtime
@@ -20,17 +21,20 @@ public struct OngoingReassignment: Sendable, Equatable {
     public var target: [Int32] { replicas.filter { !removing.contains($0) } }
 }
 
-extension Client {
+/// Moves partitions between brokers, and elects their leaders.
+public struct ReassignmentAdmin {
+    package let client: Client
+
     /// Moves partitions to other replicas, the preferred leader first; nil cancels what is under way. The brokers copy the
-    /// records, which takes its time: `listReassignments` tells when that is over.
+    /// records, which takes its time: `list` tells when that is over.
     ///
     /// - Parameter completion: gets a result for each partition.
-    public func alterReassignments(
+    public func alter(
         _ targets: [TopicPartition: [Int32]?],
         completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void
     ) {
         var request = AlterPartitionReassignmentsRequest()
-        request.timeoutMs = Int32(clamping: configuration.requestTimeout.milliseconds)
+        request.timeoutMs = Int32(clamping: client.configuration.requestTimeout.milliseconds)
         request.topics = targets.keys.byTopic.map { topic, partitions in
             var entry = AlterPartitionReassignmentsRequest.ReassignableTopic()
             entry.name = topic
@@ -43,7 +47,7 @@ extension Client {
             return entry
         }
         let what = "moving partitions"
-        send(
+        client.send(
             request, to: .controller, refusal: { ErrorCode(rawValue: $0.errorCode).retriedByAdministration }
         ) { result in
             completion(
@@ -62,14 +66,14 @@ extension Client {
     /// Lists the partitions whose replicas move at present.
     ///
     /// - Parameter destination: who is asked. Other brokers than the controller may learn of a move a moment later.
-    public func listReassignments(
+    public func list(
         at destination: Destination = .controller,
         completion: @escaping (Result<[TopicPartition: OngoingReassignment], ClientError>) -> Void
     ) {
         var request = ListPartitionReassignmentsRequest()
-        request.timeoutMs = Int32(clamping: configuration.requestTimeout.milliseconds)
+        request.timeoutMs = Int32(clamping: client.configuration.requestTimeout.milliseconds)
         request.topics = nil
-        send(
+        client.send(
             request, to: destination, refusal: { ErrorCode(rawValue: $0.errorCode).retriedByAdministration }
         ) { result in
             completion(
@@ -99,7 +103,7 @@ extension Client {
         completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void
     ) {
         var request = ElectLeadersRequest()
-        request.timeoutMs = Int32(clamping: configuration.requestTimeout.milliseconds)
+        request.timeoutMs = Int32(clamping: client.configuration.requestTimeout.milliseconds)
         request.topicPartitions = partitions.byTopic.map { topic, partitions in
             var entry = ElectLeadersRequest.TopicPartitions()
             entry.topic = topic
@@ -107,7 +111,7 @@ extension Client {
             return entry
         }
         let what = "electing leaders"
-        send(
+        client.send(
             request, to: .controller, refusal: { ErrorCode(rawValue: $0.errorCode).retriedByAdministration }
         ) { result in
             completion(

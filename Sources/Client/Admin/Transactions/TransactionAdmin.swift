@@ -1,4 +1,5 @@
 import Bytes
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 
@@ -10,14 +11,17 @@ public enum TransactionFilter: Sendable {
     case producers(Set<Int64>)
 }
 
-extension Client {
+/// Describes and aborts transactions.
+public struct TransactionAdmin {
+    package let client: Client
+
     private static let stateTopic = "__transaction_state"
 
     /// Describes one transactional id.
-    public func describeTransaction(
+    public func describe(
         _ id: String, completion: @escaping (Result<TransactionDescription, ClientError>) -> Void
     ) {
-        sendToCoordinator(
+        client.sendToCoordinator(
             of: .transaction(id), DescribeTransactionsRequest([id]),
             refusal: { ErrorCode(rawValue: $0.transactionStates.first?.errorCode ?? 0) }
         ) { result in
@@ -25,32 +29,33 @@ extension Client {
                 result.flatMap { response in
                     guard let row = response.transactionStates.first else { return .failure(.leftOut(id)) }
                     if let error = row.error { return .failure(error) }
-                    return .success(TransactionDescription(row, coordinator: self.coordinators[.transaction(id)] ?? -1))
+                    return .success(
+                        TransactionDescription(row, coordinator: client.knownCoordinator(of: .transaction(id)) ?? -1))
                 })
         }
     }
 
     /// Describes transactional ids of all coordinators, in no order. It fails if a coordinator cannot be asked, so an id
     /// that is left out is known to none.
-    public func describeTransactions(
+    public func describeAll(
         _ filter: TransactionFilter, completion: @escaping (Result<[TransactionDescription], ClientError>) -> Void
     ) {
-        retrying(round: { self.askCoordinators(filter, completion: $0) }, completion: completion)
+        client.retrying(round: { self.askCoordinators(filter, completion: $0) }, completion: completion)
     }
 
     /// Fences the producer of a transactional id, which aborts the transaction that it has open.
     public func fenceProducer(
         of transaction: TransactionDescription, completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
-        initProducerId(transaction.id, timeoutMs: transaction.timeoutMs) { completion($0.map { _ in }) }
+        client.initProducerId(transaction.id, timeoutMs: transaction.timeoutMs) { completion($0.map { _ in }) }
     }
 
     private func askCoordinators(
-        _ filter: TransactionFilter, completion: @escaping Completion<[TransactionDescription]>
+        _ filter: TransactionFilter, completion: @escaping AdminCompletion<[TransactionDescription]>
     ) {
-        describeCluster(topics: [Client.stateTopic]) { [self] result in
+        client.describeCluster(topics: [Self.stateTopic]) { [self] result in
             result.onSuccess(else: completion) { cluster in
-                collect(cluster.brokers.keys.sorted()[...], ask: { self.list(filter, at: $0, completion: $1) }) {
+                client.collect(cluster.brokers.keys.sorted()[...], ask: { self.list(filter, at: $0, completion: $1) }) {
                     found in
                     self.checkCoordinators(against: cluster) { completion($0.flatMap { found }) }
                 }
@@ -59,26 +64,26 @@ extension Client {
     }
 
     /// Brokers list only what they coordinate at that moment: nobody tells of ids that are offline or have just moved.
-    private func checkCoordinators(against earlier: ClusterMetadata, completion: @escaping Completion<Void>) {
-        let before = earlier.topics[Client.stateTopic]?.partitions ?? []
-        describeCluster(topics: [Client.stateTopic]) { result in
+    private func checkCoordinators(against earlier: ClusterMetadata, completion: @escaping AdminCompletion<Void>) {
+        let before = earlier.topics[Self.stateTopic]?.partitions ?? []
+        client.describeCluster(topics: [Self.stateTopic]) { result in
             result.onSuccess(else: completion) { cluster in
-                let after = cluster.topics[Client.stateTopic]?.partitions ?? []
+                let after = cluster.topics[Self.stateTopic]?.partitions ?? []
                 let isStable = before.elementsEqual(after) {
                     $0.leader.flatMap { earlier.brokers[$0] } != nil && $0.leaderEpoch == $1.leaderEpoch
                 }
-                let message = "not all transactions are known: a partition of \(Client.stateTopic) has no stable leader"
+                let message = "not all transactions are known: a partition of \(Self.stateTopic) has no stable leader"
                 completion(isStable ? .success(()) : .failure(ClientError(.leaderUnavailable, message)))
             }
         }
     }
 
     private func list(
-        _ filter: TransactionFilter, at node: Int32, completion: @escaping Completion<[TransactionDescription]>
+        _ filter: TransactionFilter, at node: Int32, completion: @escaping AdminCompletion<[TransactionDescription]>
     ) {
         var request = ListTransactionsRequest()
         if case .open = filter { request.stateFilters = TransactionDescription.openStates }
-        attempt(request, to: .node(node), timeout: configuration.callTimeout) { [self] result in
+        client.attempt(request, to: .node(node), timeout: client.configuration.callTimeout) { [self] result in
             result.onSuccess(else: completion) { response in
                 guard response.errorCode == 0 else {
                     let what = "listing the transactions of broker \(node)"
@@ -87,15 +92,18 @@ extension Client {
                 var rows = response.transactionStates
                 // Filtered here, since there may be more producers than a request can name.
                 if case .producers(let wanted) = filter { rows.removeAll { !wanted.contains($0.producerId) } }
-                collect(
+                client.collect(
                     rows.map(\.transactionalId).chunks(ofCount: 1_000)[...],
                     ask: { self.describe($0, at: node, completion: $1) }, completion: completion)
             }
         }
     }
 
-    private func describe(_ ids: [String], at node: Int32, completion: @escaping Completion<[TransactionDescription]>) {
-        attempt(DescribeTransactionsRequest(ids), to: .node(node), timeout: configuration.callTimeout) { result in
+    private func describe(
+        _ ids: [String], at node: Int32, completion: @escaping AdminCompletion<[TransactionDescription]>
+    ) {
+        client.attempt(DescribeTransactionsRequest(ids), to: .node(node), timeout: client.configuration.callTimeout) {
+            result in
             result.onSuccess(else: completion) { response in
                 // An id may have expired since it was listed.
                 let rows = response.transactionStates.filter {

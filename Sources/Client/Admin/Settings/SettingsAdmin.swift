@@ -1,4 +1,5 @@
 import Bytes
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Runtime
@@ -52,10 +53,13 @@ public struct SettingOverride: Sendable, Equatable {
     }
 }
 
-extension Client {
+/// Reads and changes the settings of topics, groups and brokers.
+public struct SettingsAdmin {
+    package let client: Client
+
     /// Describes settings: those named, or all. Each resource is reported by itself, in the order given; all of them have
     /// to be answered by the same broker (a broker answers for itself, for topics and for groups).
-    public func describeSettings(
+    public func describe(
         of resources: [SettingsOwner], names: [String]? = nil,
         completion: @escaping ([Result<[DescribedSetting], ClientError>]) -> Void
     ) {
@@ -67,7 +71,7 @@ extension Client {
             entry.configurationKeys = names
             return entry
         }
-        send(request, to: resources.first?.destination ?? .any) { result in
+        client.send(request, to: resources.first?.destination ?? .any) { result in
             completion(
                 resources.map { resource in
                     result.flatMap { response -> Result<[DescribedSetting], ClientError> in
@@ -88,7 +92,7 @@ extension Client {
     }
 
     /// Changes settings of one resource: all of them or, where one is refused, none.
-    public func alterSettings(
+    public func alter(
         of resource: SettingsOwner, _ changes: [SettingOverride],
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
@@ -122,7 +126,7 @@ extension Client {
             return config
         }
         request.resources = [entry]
-        change(
+        client.change(
             request, to: resource.destination == .any ? .controller : resource.destination, subject: "\(resource)",
             doing: what,
             answer: { $0.responses.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)

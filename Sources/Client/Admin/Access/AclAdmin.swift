@@ -1,27 +1,31 @@
 import Authorization
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
-public import Metadata
+import Metadata
 
-extension Client {
+/// Reads and changes ACLs.
+public struct AclAdmin {
+    package let client: Client
+
     /// Describes the rules for one type of resource; with nil, for all types that Kafka has.
     ///
     /// - Parameter observer: a broker of Martlet that is asked instead for the rules that would allow what it has observed.
-    public func describeAcls(
+    public func describe(
         of type: ResourceType? = nil, suggestedBy observer: Int32? = nil,
         completion: @escaping (Result<[AclBinding], ClientError>) -> Void
     ) {
         var request = DescribeAclsRequest(allOf: type)
         request.suggested = observer != nil
-        describeAcls(request, at: observer.map(Destination.node) ?? .controller) { completion($0.map(\.rules)) }
+        describe(request, at: observer.map(Destination.node) ?? .controller) { completion($0.map(\.rules)) }
     }
 
-    func describeAcls(
+    package func describe(
         _ request: DescribeAclsRequest, at destination: Destination,
         completion: @escaping (Result<DescribeAclsResponse, ClientError>) -> Void
     ) {
         var answer = DescribeAclsResponse()
-        change(request, to: destination, subject: "the ACLs", doing: "reading the ACLs") { response in
+        client.change(request, to: destination, subject: "the ACLs", doing: "reading the ACLs") { response in
             answer = response
             return ChangeResult(response.errorCode, response.errorMessage)
         } completion: {
@@ -30,10 +34,10 @@ extension Client {
     }
 
     /// Adds up to 10,000 rules. After a failure the others may have been added.
-    public func createAcls(_ rules: [AclBinding], completion: @escaping (Result<Void, ClientError>) -> Void) {
+    public func create(_ rules: [AclBinding], completion: @escaping (Result<Void, ClientError>) -> Void) {
         var request = CreateAclsRequest()
         request.creations = rules.map { .init($0) }
-        change(request, subject: "the ACLs", doing: "adding ACLs") { response in
+        client.change(request, subject: "the ACLs", doing: "adding ACLs") { response in
             let failed = response.results.first { $0.errorCode != 0 }
             return ChangeResult(failed?.errorCode ?? 0, failed?.errorMessage)
         } completion: {
@@ -42,11 +46,11 @@ extension Client {
     }
 
     /// Removes rules, and gives those of them that existed.
-    public func deleteAcls(_ rules: [AclBinding], completion: @escaping (Result<[AclBinding], ClientError>) -> Void) {
+    public func delete(_ rules: [AclBinding], completion: @escaping (Result<[AclBinding], ClientError>) -> Void) {
         var request = DeleteAclsRequest()
         request.filters = rules.map { .init(exactly: $0) }
         var removed: [AclBinding] = []
-        change(request, subject: "the ACLs", doing: "removing ACLs") { response in
+        client.change(request, subject: "the ACLs", doing: "removing ACLs") { response in
             removed = zip(rules, response.filterResults).filter { !$1.matchingAcls.isEmpty }.map(\.0)
             let failed = response.filterResults.first { $0.errorCode != 0 }
             return ChangeResult(failed?.errorCode ?? 0, failed?.errorMessage)

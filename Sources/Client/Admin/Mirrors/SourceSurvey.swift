@@ -1,26 +1,29 @@
 import Authorization
 import Bytes
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Metadata
 import Mirroring
 
-/// What a mirror asks its source, and the commands that copy or compare topics.
-extension Client {
+/// What a mirror reads from its source, and so do the commands that copy or compare topics.
+public struct SourceSurvey {
+    package let client: Client
+
     /// The id of the cluster, and the topics that are selected, by name, with their settings.
-    public func survey(
+    public func topics(
         _ selection: TopicSelection,
         completion: @escaping (Result<(cluster: ClusterMetadata, topics: [SourceTopic]), ClientError>) -> Void
     ) {
-        survey(where: selection.selects, completion: completion)
+        topics(where: selection.selects, completion: completion)
     }
 
     /// The same for the topics whose names meet a condition.
-    public func survey(
+    public func topics(
         where isSelected: @escaping (String) -> Bool,
         completion: @escaping (Result<(cluster: ClusterMetadata, topics: [SourceTopic]), ClientError>) -> Void
     ) {
-        describeCluster { [weak self] result in
+        client.describeCluster { [weak client] result in
             switch result {
             case .failure(let error): completion(.failure(error))
             case .success(let cluster):
@@ -30,7 +33,7 @@ extension Client {
                             name: $0.name, id: $0.id, partitionCount: Int32(clamping: $0.partitions.count),
                             replicationFactor: Int16(clamping: $0.partitions.map(\.replicas.count).min() ?? 1))
                     }
-                self?.addSettings(to: topics[...], []) { completion($0.map { (cluster, $0) }) }
+                client?.admin.survey.addSettings(to: topics[...], []) { completion($0.map { (cluster, $0) }) }
             }
         }
     }
@@ -41,7 +44,7 @@ extension Client {
     ) {
         let (some, known) = (rest.prefix(200), done)
         guard !some.isEmpty else { return completion(.success(known)) }
-        describeSettings(of: some.map { .topic($0.name) }) { [weak self] results in
+        client.admin.settings.describe(of: some.map { .topic($0.name) }) { [weak client] results in
             var described = known
             for (var topic, result) in zip(some, results) {
                 switch result {
@@ -54,7 +57,7 @@ extension Client {
                     described.append(topic)
                 }
             }
-            self?.addSettings(to: rest.dropFirst(some.count), described, completion: completion)
+            client?.admin.survey.addSettings(to: rest.dropFirst(some.count), described, completion: completion)
         }
     }
 
@@ -65,13 +68,13 @@ extension Client {
             @escaping (Result<[String: Result<[TopicPartition: GroupOffset], ClientError>], ClientError>) -> Void
     ) {
         guard !groups.isEmpty else { return completion(.success([:])) }
-        listGroups { [weak self] listed in
+        client.admin.groups.list { [weak client] listed in
             guard case .success(let all) = listed else { return completion(listed.map { _ in [:] }) }
             var rest = Set(all.filter { $0.type?.lowercased() != "share" }.map(\.name).filter(groups.matches))
             var (found, count) = ([String: Result<[TopicPartition: GroupOffset], ClientError>](), rest.count)
             func askNext() {
                 guard let group = rest.popFirst() else { return }
-                self?.committedOffsets(of: group) { result in
+                client?.committedOffsets(of: group) { result in
                     found[group] = result
                     count -= 1
                     if count == 0 { completion(.success(found)) } else { askNext() }
@@ -83,12 +86,12 @@ extension Client {
     }
 
     /// All ACLs of the types that Kafka has, and the origins of those that a mirror of Martlet has copied.
-    public func allAcls(
+    public func acls(
         completion: @escaping (Result<(acls: [AclBinding], origins: [MirroredRule: Origins]), ClientError>) -> Void
     ) {
         var request = DescribeAclsRequest(allOf: nil)
         request.asksForOrigins = true
-        describeAcls(request, at: .controller) { result in
+        client.admin.acls.describe(request, at: .controller) { result in
             completion(
                 result.map { response in
                     let all = response.rulesWithOrigins
@@ -100,13 +103,13 @@ extension Client {
     }
 
     /// All quotas as Martlet's metadata has them, and the origins of those that a mirror of Martlet has copied.
-    public func allQuotas(
+    public func quotas(
         completion:
             @escaping (
                 Result<(quotas: [ClientQuotaEntity: [String: Double]], origins: [MirroredRule: Origins]), ClientError>
             ) -> Void
     ) {
-        describeQuotas(of: [:], asksForOrigins: true) { result in
+        client.admin.quotas.describe(of: [:], asksForOrigins: true) { result in
             completion(
                 result.map { all in
                     var quotas: [ClientQuotaEntity: [String: Double]] = [:]
@@ -132,7 +135,7 @@ extension Client {
     public func registryOrigins(completion: @escaping (Result<Origins, ClientError>) -> Void) {
         var request = DescribeClusterRequest()
         request.asksForMirrors = true
-        send(request) { result in
+        client.send(request) { result in
             if case .failure(let error) = result, error.code == .unsupportedVersion {
                 return completion(.success(Origins(nil)))
             }

@@ -1,4 +1,5 @@
 import Bytes
+import KafkaClientCore
 
 /// What a partition's leader knows of a transaction that has records in its log, and no marker yet.
 public struct OpenTransaction: Sendable, Equatable {

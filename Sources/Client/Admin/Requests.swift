@@ -1,9 +1,44 @@
 import Bytes
+import KafkaClientCore
 import KafkaProtocol
 
+public typealias AdminCompletion<Value> = (Result<Value, ClientError>) -> Void
+
+extension Client {
+
+    /// Asks for one item after another and joins the responses. The first error ends it.
+    func collect<Item, Row>(
+        _ items: ArraySlice<Item>, after earlier: [[Row]] = [],
+        ask: @escaping (Item, @escaping AdminCompletion<[Row]>) -> Void, completion: @escaping AdminCompletion<[Row]>
+    ) {
+        guard let item = items.first else { return completion(.success(Array(earlier.joined()))) }
+        ask(item) { result in
+            result.onSuccess(else: completion) {
+                self.collect(items.dropFirst(), after: earlier + [$0], ask: ask, completion: completion)
+            }
+        }
+    }
+}
+
+extension Result {
+    /// Continues with the value, or hands the error to `completion`.
+    func onSuccess<Other>(else completion: (Result<Other, Failure>) -> Void, _ body: (Success) -> Void) {
+        switch self {
+        case .success(let value): body(value)
+        case .failure(let error): completion(.failure(error))
+        }
+    }
+}
+
+extension Array {
+    func chunks(ofCount size: Int) -> [[Element]] {
+        stride(from: 0, to: count, by: size).map { Array(self[$0...].prefix(size)) }
+    }
+}
+
 /// What a broker answers to a change of one thing.
-struct ChangeResult {
-    let errorCode: Int16
+package struct ChangeResult {
+    package let errorCode: Int16
     let errorMessage: String?
 
     init(_ errorCode: Int16, _ errorMessage: String?) {
@@ -19,7 +54,7 @@ extension Client {
     ///   - subject: what is changed, for messages.
     ///   - what: what is done to it, for messages.
     ///   - answer: reads the one row of the response; nil when it has none.
-    func change<Request: KafkaRequest>(
+    package func change<Request: KafkaRequest>(
         _ request: Request, to destination: Destination = .controller, subject: String, doing what: String,
         answer: @escaping (Request.Response) -> ChangeResult?,
         completion: @escaping (Result<Void, ClientError>) -> Void
@@ -45,12 +80,5 @@ extension ErrorCode {
     /// Itself where a broker did nothing and may do it a little later, otherwise `none`.
     var retriedByAdministration: ErrorCode {
         self == .notController || self == .throttlingQuotaExceeded ? self : .none
-    }
-}
-
-extension ClientError {
-    /// A response that does not say what became of `subject`.
-    static func leftOut(_ subject: String) -> ClientError {
-        ClientError(.malformedResponse, "the response leaves out \(subject)")
     }
 }

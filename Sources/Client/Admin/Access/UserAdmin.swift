@@ -1,14 +1,18 @@
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import SASL
 
-extension Client {
+/// Reads and changes the users who log in with a password.
+public struct UserAdmin {
+    package let client: Client
+
     /// The users who have a password, with the mechanisms that it is kept for.
-    public func describeUsers(completion: @escaping (Result<[String: [ScramMechanism]], ClientError>) -> Void) {
+    public func describe(completion: @escaping (Result<[String: [ScramMechanism]], ClientError>) -> Void) {
         var request = DescribeUserScramCredentialsRequest()
         // Empty means all.
         request.users = []
-        send(request) { result in
+        client.send(request) { result in
             completion(
                 result.flatMap { response -> Result<[String: [ScramMechanism]], ClientError> in
                     guard response.errorCode == 0 else {
@@ -51,7 +55,7 @@ extension Client {
         _ user: String, _ request: AlterUserScramCredentialsRequest, doing what: String,
         _ completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
-        change(
+        client.change(
             request, subject: "the user \(user)", doing: what,
             answer: { $0.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }

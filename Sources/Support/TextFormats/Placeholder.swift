@@ -1,16 +1,16 @@
 /// `${PROVIDER:KEY}` or `${PROVIDER:PATH:KEY}` in a value (KIP-297, KIP-421).
 public struct Placeholder: Equatable, Sendable {
-    let provider: String
+    package let provider: String
     /// Empty if there is none.
-    let path: String
-    let key: String
+    package let path: String
+    package let key: String
     /// Where it stands in the value.
-    let range: Range<String.Index>
+    package let range: Range<String.Index>
 
     /// Whether a value has a placeholder.
     public static func occurs(in text: String) -> Bool { !all(in: text).isEmpty }
 
-    static func all(in text: String) -> [Placeholder] {
+    package static func all(in text: String) -> [Placeholder] {
         braces(in: text).compactMap { content, range in
             let parts = content.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false).map { String($0) }
             guard parts.count > 1 else { return nil }
@@ -20,7 +20,7 @@ public struct Placeholder: Equatable, Sendable {
     }
 
     /// Whether a value has a shell's `${NAME}`, which no provider replaces.
-    static func hasShellVariable(_ text: String) -> Bool {
+    package static func hasShellVariable(_ text: String) -> Bool {
         braces(in: text).contains { content, _ in
             !content.isEmpty && content.allSatisfy { $0 == "_" || $0.properties.isAlphabetic || "0"..."9" ~= $0 }
         }

@@ -1,9 +1,10 @@
 import Bytes
+import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Runtime
 
-extension Client {
+extension TopicAdmin {
     /// Gives a topic more partitions; brokers choose where they go.
     ///
     /// - Parameter count: of partitions altogether.
@@ -11,13 +12,13 @@ extension Client {
         of topic: String, count: Int32, completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         var request = CreatePartitionsRequest()
-        request.timeoutMs = Int32(clamping: configuration.requestTimeout.milliseconds)
+        request.timeoutMs = Int32(clamping: client.configuration.requestTimeout.milliseconds)
         var entry = CreatePartitionsRequest.CreatePartitionsTopic()
         entry.name = topic
         entry.count = count
         entry.assignments = nil
         request.topics = [entry]
-        change(
+        client.change(
             request, subject: topic, doing: "adding partitions to topic \(topic)",
             answer: { $0.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
@@ -35,7 +36,7 @@ extension Client {
             topic.name = name
             return topic
         }
-        send(
+        client.send(
             request,
             completion: { result in
                 var awaited: [TopicPartition: [Int32]] = [:]

@@ -1,9 +1,10 @@
 import Bytes
+import KafkaClientCore
 import KafkaConnections
 import KafkaProtocol
 import Runtime
 
-extension Client {
+extension GroupAdmin {
     /// Finds out when the first record from an offset on was written, by a fetch of its batch.
     ///
     /// - Parameters:
@@ -15,8 +16,8 @@ extension Client {
         at offsets: [TopicPartition: Int64], timeout: Interval? = nil,
         completion: @escaping ([TopicPartition: Int64]) -> Void
     ) {
-        let search = RecordTimeReader(self, offsets, completion)
-        search.start(timeout: timeout ?? configuration.callTimeout)
+        let search = RecordTimeReader(client, offsets, completion)
+        search.start(timeout: timeout ?? client.configuration.callTimeout)
     }
 }
 
