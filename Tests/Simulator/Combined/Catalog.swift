@@ -1,3 +1,4 @@
+import Admin
 import Bytes
 import KafkaClientCore
 import Metadata
@@ -35,7 +36,8 @@ struct Catalog {
         let number = entries.count
         entries.append((kind, .inDoubt))
         switch kind {
-        case .right: try site.client.call { [rule = rule(number)] in $0.client.createAcls([rule], completion: $1) }
+        case .right:
+            try site.client.call { [rule = rule(number)] in $0.client.admin.acls.create([rule], completion: $1) }
         case .schema:
             let schema = #"{\"type\":\"fixed\",\"name\":\"\#(subject(number))\",\"size\":1}"#
             try member.askRegistry("POST", "subjects/\(subject(number))/versions", #"{"schema":"\#(schema)"}"#, driver)
@@ -51,7 +53,8 @@ struct Catalog {
         guard let number = oldest else { return }
         entries[number].state = .inDoubt
         switch kind {
-        case .right: try site.client.call { [rule = rule(number)] in $0.client.deleteAcls([rule], completion: $1) }
+        case .right:
+            try site.client.call { [rule = rule(number)] in $0.client.admin.acls.delete([rule], completion: $1) }
         case .schema: try member.askRegistry("DELETE", "subjects/\(subject(number))", "", driver)
         }
         entries[number].state = .removed
@@ -61,7 +64,7 @@ struct Catalog {
     ///
     /// - Parameter holder: this site, or one with a mirror of it, which has the schemas in a context of this site's name.
     func check(in holder: Site, _ driver: SimulationDriver) throws {
-        let rules: [AclBinding] = try holder.client.call { $0.client.describeAcls(completion: $1) }
+        let rules: [AclBinding] = try holder.client.call { $0.client.admin.acls.describe(completion: $1) }
         let context = holder === site ? "" : ":.\(site.name):"
         let subjects = try holder.members[0].askRegistry("GET", "subjects", query: ["subjectPrefix": ":*:"], "", driver)
         for (number, (kind, state)) in entries.enumerated() {

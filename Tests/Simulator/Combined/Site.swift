@@ -1,3 +1,4 @@
+import Admin
 import Bytes
 import KafkaClientCore
 import KafkaMessages
@@ -146,7 +147,9 @@ extension Site {
         for member in others { try stop(member) }
         members.removeLast(others.count)
         for id in others.map(\.node.rawValue) {
-            try driver.eventually("shrinking") { try client.call { $0.client.unregisterBroker(id, completion: $1) } }
+            try driver.eventually("shrinking") {
+                try client.call { $0.client.admin.cluster.unregisterBroker(id, completion: $1) }
+            }
         }
         metadata = nil
         try driver.eventually("shrinking") { try client.set("martlet.metadata.store", nil, of: .broker(first)) }

@@ -1,3 +1,4 @@
+import Admin
 import Bytes
 import KafkaClientCore
 import KafkaConnections
@@ -93,17 +94,19 @@ final class SiteClient {
     }
 
     func createTopic(_ topic: NewTopic) throws {
-        try call { links, done in links.client.createTopics([topic]) { done($0[0].result.map { _ in }) } }
+        try call { links, done in links.client.admin.topics.create([topic]) { done($0[0].result.map { _ in }) } }
     }
 
     func set(_ name: String, _ value: String?, of owner: SettingsOwner) throws {
-        try call { $0.client.alterSettings(of: owner, [SettingOverride(name: name, value: value)], completion: $1) }
+        try call {
+            $0.client.admin.settings.alter(of: owner, [SettingOverride(name: name, value: value)], completion: $1)
+        }
     }
 
     /// Begins a reassignment.
     func move(_ partition: TopicPartition, to replicas: [Int32]) throws {
         try call { links, done in
-            links.client.alterReassignments([partition: replicas]) {
+            links.client.admin.reassignments.alter([partition: replicas]) {
                 done($0.flatMap { $0[partition] ?? .success(()) })
             }
         }
@@ -125,7 +128,7 @@ final class SiteClient {
 
     @discardableResult
     func send(_ command: EnvelopeRequest.MirrorCommand) throws -> [EnvelopeResponse.MirrorStatus] {
-        try call { $0.client.send(command, doing: "a mirror's command", completion: $1) }
+        try call { $0.client.admin.mirrors.send(command, doing: "a mirror's command", completion: $1) }
     }
 }
 

@@ -6,6 +6,7 @@ import Partitions
 import Quotas
 import Replication
 import Runtime
+import SASL
 import TLS
 
 /// The connections of one shard, from their acceptance to the end of their sessions. The first shard accepts the

@@ -4,6 +4,7 @@ import LogStorage
 import MartletConfiguration
 import Partitions
 import Runtime
+import SASL
 
 /// The settings and services that all threads of a broker share. Immutable. A class, because every request reads it and
 /// would copy a structure.

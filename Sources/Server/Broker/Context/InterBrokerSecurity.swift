@@ -1,6 +1,7 @@
 import KafkaConnections
 import MartletConfiguration
 import Runtime
+import SASL
 import TLS
 
 /// How this broker connects to the others: by the protocol, the certificates and the login of its listener for them.
@@ -33,6 +34,6 @@ struct InterBrokerSecurity: Sendable {
 extension SocketClientLoop {
     /// For connections to the other brokers.
     convenience init(_ shard: EventLoop, _ context: BrokerContext) {
-        self.init(shard: shard, resolvers: context.resolvers, security: context.interBroker.links)
+        self.init(eventLoop: shard, resolvers: context.resolvers, security: context.interBroker.links)
     }
 }

@@ -1,3 +1,4 @@
+import Admin
 import Bytes
 import Controller
 import KafkaClientCore
@@ -150,7 +151,7 @@ final class MirrorReconciler {
 
     private func surveyTopics(_ round: Round, _ client: Client) {
         let copied = desk.view.image.copies(of: name).filter { !$0.copy.isPromoted }.map(\.copy.sourceName)
-        client.survey(
+        client.admin.survey.topics(
             where: { [settings, copied = Set(copied)] in settings.topics.selects($0) || copied.contains($0) },
             completion: orFinish(round) { [self] cluster, topics in
                 (round.survey.sourceCluster, round.survey.topics) = (cluster.clusterId ?? "", topics)
@@ -165,7 +166,7 @@ final class MirrorReconciler {
 
     private func surveyGroups(_ round: Round, _ client: Client) {
         let selected = Set(round.survey.topics.map(\.name))
-        client.committedOffsets(
+        client.admin.survey.committedOffsets(
             matching: settings.groups,
             completion: orFinish(round) { [self] groups in
                 for (group, result) in groups.sorted(by: { $0.key < $1.key }) {
@@ -185,11 +186,11 @@ final class MirrorReconciler {
 
     private func surveyRules(_ round: Round, _ client: Client) {
         guard settings.rules != .none else { return copySchemas(round) }
-        client.allAcls(
+        client.admin.survey.acls(
             completion: ifTold(round, "ACLs") { [self] found in
                 (round.survey.acls, round.survey.origins) = (found?.acls, found?.origins ?? [:])
                 guard settings.rules == .all else { return copySchemas(round) }
-                client.allQuotas(
+                client.admin.survey.quotas(
                     completion: ifTold(round, "quotas") { [self] found in
                         round.survey.quotas = found?.quotas
                         round.survey.origins.merge(found?.origins ?? [:]) { $1 }

@@ -1,3 +1,4 @@
+import Admin
 import Controller
 import KafkaClientCore
 import KafkaMessages
@@ -90,7 +91,7 @@ final class SchemaMirror {
     /// - Parameter then: is told whether the source's registry is a copy of this cluster's.
     private func checkOrigins(failed: @escaping (String?) -> Void, then: @escaping (Bool) -> Void) {
         guard settings.schemaContext ?? "." == "." else { return then(false) }
-        client.registryOrigins { [self] result in
+        client.admin.survey.registryOrigins { [self] result in
             guard !hasEnded else { return }
             let origins: Origins
             do { origins = try result.get() } catch { return failed("\(error)") }

@@ -1,6 +1,7 @@
 import KafkaConnections
 import MartletConfiguration
 import Metadata
+import SASL
 
 /// By which listeners brokers reach each other.
 struct InterBrokerListeners {

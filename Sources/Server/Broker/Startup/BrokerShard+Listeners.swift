@@ -2,6 +2,7 @@ import MartletConfiguration
 import MartletLogging
 import Metadata
 import Runtime
+import SASL
 import TLS
 
 extension BrokerShard {

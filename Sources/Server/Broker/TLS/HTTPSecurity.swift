@@ -2,6 +2,7 @@ import HTTPServer
 import MartletConfiguration
 import MartletLogging
 import Runtime
+import SASL
 import TLS
 
 /// The certificate of all addresses with `https://`. Its settings are those that a listener named HTTPS would have.

@@ -1,4 +1,5 @@
 import MartletConfiguration
+import SASL
 import TLS
 
 /// What a listener with TLS needs for new connections. Making one reads files.
