@@ -76,6 +76,7 @@ let supportTargets: [Target] = [
     tests("Support/MartletMetrics"),
     library("Support/TextFormats"),
     tests("Support/TextFormats"),
+    library("Support/PlainText", []),
     library("Support/RegularExpressions", ["CRe2"]),
     library("Support/Cryptography", ["COpenSSL"], links: openSSL),
     library("Support/Files", ["Bytes", "CMartletSystem"]),
@@ -244,7 +245,7 @@ let clientTargets: [Target] = [
         "Client/Admin",
         [
             "Authorization", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
-            "Metadata", "Mirroring", "Runtime", "SASL",
+            "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Runtime", "SASL", "TextFormats",
         ]),
 ]
 
@@ -258,14 +259,14 @@ let cliTargets: [Target] = [
             "Admin", "ArgumentParsing", "Authorization", "Broker", "Bytes", "CProgram", "Cryptography", "EtcdGateway",
             "EtcdStore", "Files", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
             "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring",
-            "ProtobufSchemas", "Records", "RegularExpressions", "Runtime", "SASL", "SchemaCore", "SchemaRegistry",
-            "TLS", "TextFormats",
+            "PlainText", "ProtobufSchemas", "Records", "RegularExpressions", "Runtime", "SASL", "SchemaCore",
+            "SchemaRegistry", "TLS", "TextFormats",
         ], exclude: ["README.md"]),
     tests(
         "CLI/martlet",
         [
             "Admin", "ArgumentParsing", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
-            "MartletConfiguration", "MartletTesting", "ReferenceKafka", "Runtime",
+            "MartletConfiguration", "MartletTesting", "PlainText", "ReferenceKafka", "Runtime",
         ]),
 ]
 

@@ -82,3 +82,10 @@ extension ErrorCode {
         self == .notController || self == .throttlingQuotaExceeded ? self : .none
     }
 }
+
+/// Returns a completion that continues with `body`, or hands the error to `completion`.
+package func orFail<Value, Other>(
+    _ completion: @escaping AdminCompletion<Other>, _ body: @escaping (Value) -> Void
+) -> AdminCompletion<Value> {
+    { $0.onSuccess(else: completion, body) }
+}

@@ -2,6 +2,7 @@ import ArgumentParsing
 import Bytes
 import KafkaClientCore
 import KafkaProtocol
+import PlainText
 import Runtime
 
 struct BenchLatencyCommand: ParsableCommand {

@@ -1,3 +1,5 @@
+import PlainText
+
 /// The results of a benchmark.
 struct BenchReport: Sendable {
     /// `produce`, `consume` or `latency`.

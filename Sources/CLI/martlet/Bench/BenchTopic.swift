@@ -47,7 +47,7 @@ final class BenchTopic {
         let topic = NewTopic(
             name: name, partitionCount: options.partitions, replicationFactor: options.replicationFactor,
             configuration: options.settings.map { ($0.key, $0.value) })
-        session.client.admin.topics.create([topic]) { results in
+        session.admin.topics.create([topic]) { results in
             if case .failure(let error)? = results.first?.result { return self.session.fail(error) }
             self.describe(completion)
         }
@@ -92,7 +92,7 @@ final class BenchTopic {
             saying()
             return session.finish(code)
         }
-        session.client.admin.topics.delete([name]) { results in
+        session.admin.topics.delete([name]) { results in
             saying()
             guard case .failure(let error)? = results.first?.result,
                 error.code != .broker(.unknownTopicOrPartition)

@@ -1,3 +1,4 @@
+import PlainText
 import Runtime
 
 /// The times at which records are to be sent: the first at `start`, the others at equal intervals after it. They do not

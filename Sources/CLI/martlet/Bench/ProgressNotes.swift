@@ -1,4 +1,5 @@
 import ArgumentParsing
+import PlainText
 import Runtime
 
 /// Prints the throughput and latency of a running benchmark every few seconds.

@@ -1,6 +1,7 @@
 import ArgumentParsing
 import Glibc
 import MartletConfiguration
+import PlainText
 import RegularExpressions
 
 extension BrokerOptions {

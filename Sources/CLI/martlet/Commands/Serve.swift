@@ -3,6 +3,7 @@ import Broker
 import Glibc
 import MartletConfiguration
 import MartletLogging
+import PlainText
 import Runtime
 
 /// Runs a broker until SIGTERM, SIGINT or SIGHUP, then stops it cleanly.

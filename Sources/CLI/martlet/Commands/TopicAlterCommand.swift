@@ -44,7 +44,7 @@ struct TopicAlterCommand: ParsableCommand {
         try ClusterSession.run(connection) { session in
             guard !changes.isEmpty else { return addPartitions(session) }
             let resource = SettingsOwner.topic(topic)
-            session.client.admin.settings.alter(of: resource, changes) { result in
+            session.admin.settings.alter(of: resource, changes) { result in
                 switch result {
                 case .failure(let error):
                     session.report(error, changing: changes.map(\.name), of: resource)
@@ -59,7 +59,7 @@ struct TopicAlterCommand: ParsableCommand {
 
     private func addPartitions(_ session: ClusterSession) {
         guard let partitions else { return session.finish() }
-        session.client.admin.topics.createPartitions(of: topic, count: partitions) { result in
+        session.admin.topics.createPartitions(of: topic, count: partitions) { result in
             switch result {
             case .failure(let error): session.fail(error)
             case .success:

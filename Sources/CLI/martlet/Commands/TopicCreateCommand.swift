@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import KafkaClientCore
 import KafkaProtocol
+import PlainText
 
 struct TopicCreateCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -45,7 +46,7 @@ struct TopicCreateCommand: ParsableCommand {
                 configuration: settings.map { ($0.key, $0.value) })
         }
         try ClusterSession.run(connection) { session in
-            session.client.admin.topics.create(newTopics) { results in
+            session.admin.topics.create(newTopics) { results in
                 var hasFailed = false
                 for (name, result) in results {
                     switch result {

@@ -25,7 +25,7 @@ struct TopicDeleteCommand: ParsableCommand {
         try confirmation.confirmDeletion(
             of: "\(listed("topic", topics)) with all records", at: connection.bootstrap.argumentText)
         try ClusterSession.run(connection) { session in
-            session.client.admin.topics.delete(topics) { results in
+            session.admin.topics.delete(topics) { results in
                 var hasFailed = false
                 for (name, result) in results {
                     switch result {

@@ -3,6 +3,7 @@ import ArgumentParsing
 import Bytes
 import KafkaClientCore
 import KafkaProtocol
+import PlainText
 import TextFormats
 
 struct TopicDescribeCommand: ParsableCommand {
@@ -23,71 +24,28 @@ struct TopicDescribeCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.describeCluster(topics: topics.isEmpty ? nil : topics) { result in
-                switch result {
-                case .failure(let error): session.fail(error)
-                case .success(let cluster):
-                    let there = cluster.topics.keys.sorted()
-                    addSettings(of: there[...], to: [:], session) { settings in
-                        session.client.admin.topics.awaitedBrokers(of: json ? [] : cluster.offlineTopics) {
-                            show(cluster, settings: settings, awaited: $0, session)
-                        }
-                    }
-                }
-            }
+            session.admin.topics.describe(
+                topics.isEmpty ? nil : topics, withAwaitedBrokers: !json,
+                completion: session.orFail { show($0, session) })
         }
     }
 
-    /// The number of topics whose settings are requested at a time. A broker returns about forty settings for each.
-    private static let topicsPerRequest = 200
-
-    private typealias TopicSettings = Result<[DescribedSetting], ClientError>
-
-    /// Requests the settings that are set for the topics themselves.
-    private func addSettings(
-        of topics: ArraySlice<String>, to known: [String: TopicSettings], _ session: ClusterSession,
-        completion: @escaping ([String: TopicSettings]) -> Void
-    ) {
-        let some = topics.prefix(TopicDescribeCommand.topicsPerRequest)
-        if some.isEmpty { return completion(known) }
-        let resources = some.map(SettingsOwner.topic)
-        session.client.admin.settings.describe(of: resources) { results in
-            var found = known
-            for (index, name) in some.enumerated() {
-                found[name] = results[index].map { $0.filter { $0.isOwn(of: resources[index]) } }
-            }
-            addSettings(of: topics.dropFirst(some.count), to: found, session, completion: completion)
-        }
-    }
-
-    private func show(
-        _ cluster: ClusterMetadata, settings: [String: TopicSettings], awaited: [TopicPartition: [Int32]],
-        _ session: ClusterSession
-    ) {
-        let names = topics.isEmpty ? cluster.topics.keys.sorted() : topics
-        var output: [UInt8] = []
+    private func show(_ results: [Result<TopicDescription, ClientError>], _ session: ClusterSession) {
+        var output = ""
         var hasFailed = false
-        for name in names {
-            var problem: ClientError?
-            if let topic = cluster.topics[name] {
-                var own: [DescribedSetting] = []
-                switch settings[name] {
-                case .success(let found)?: own = found
-                case .failure(let error)?: problem = error
-                case nil: break
-                }
-                json
-                    ? output.appendDescription(of: topic, own)
-                    : output.append(contentsOf: description(topic, own, session.terminal.outputStyle).utf8)
-                output.append(contentsOf: advice(on: name, awaited, session).utf8)
-            } else {
-                let code = cluster.topicErrors[name]?.rawValue ?? -1
-                problem = ClientError(code, doing: "describing topic \(name)")
+        for result in results {
+            let problem: ClientError?
+            switch result {
+            case .success(let found):
+                output += json ? found.jsonLine : description(found.topic, found.settings, session.terminal.outputStyle)
+                output += advice(on: found.topic.name, found.awaitedBrokers, session)
+                problem = found.settingsError
+            case .failure(let error): problem = error
             }
             if let problem {
                 hasFailed = true
                 session.write(output)
-                output = []
+                output = ""
                 session.report(problem)
             }
         }
@@ -112,7 +70,7 @@ struct TopicDescribeCommand: ParsableCommand {
 
     /// What the topic's partitions without a leader wait for, and the way out.
     private func advice(on topic: String, _ awaited: [TopicPartition: [Int32]], _ session: ClusterSession) -> String {
-        let offline = awaited.filter { $0.key.topic == topic }.sorted { $0.key < $1.key }
+        let offline = awaited.sorted { $0.key < $1.key }
         guard !offline.isEmpty else { return "" }
         var lines = offline.map { OfflinePartitions.state($0.key, awaited: $0.value) }
         lines.append("If no broker with all records comes back, another replica can lead. This may lose records:")
@@ -121,26 +79,4 @@ struct TopicDescribeCommand: ParsableCommand {
     }
 
     private func list(_ ids: [Int32]) -> String { ids.map { "\($0)" }.joined(separator: ",") }
-}
-
-extension [UInt8] {
-    fileprivate mutating func appendDescription(of topic: ClusterMetadata.Topic, _ own: [DescribedSetting]) {
-        append(contentsOf: "{\"topic\":".utf8)
-        appendJSON(topic.name.utf8)
-        append(contentsOf: ",\"id\":\"\(topic.id)\",\"internal\":\(topic.isInternal),\"config\":{".utf8)
-        appendList(own) { output, setting in
-            output.appendJSON(setting.name.utf8)
-            output.append(UInt8(ascii: ":"))
-            output.appendJSON(optional: setting.value)
-        }
-        append(contentsOf: "},\"partitions\":[".utf8)
-        appendList(topic.partitions) { output, partition in
-            let leader = partition.leader.map { "\($0)" } ?? "null"
-            output.append(contentsOf: "{\"partition\":\(partition.index),\"leader\":\(leader)".utf8)
-            output.append(contentsOf: ",\"leaderEpoch\":\(partition.leaderEpoch)".utf8)
-            output.append(
-                contentsOf: ",\"replicas\":\(partition.replicas),\"inSync\":\(partition.inSyncReplicas)}".utf8)
-        }
-        append(contentsOf: "]}\n".utf8)
-    }
 }

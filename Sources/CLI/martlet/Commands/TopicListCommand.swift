@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import KafkaClientCore
 import TextFormats
@@ -20,29 +21,11 @@ struct TopicListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.describeCluster { result in
-                switch result {
-                case .failure(let error): session.fail(error)
-                case .success(let cluster):
-                    var output: [UInt8] = []
-                    for topic in cluster.topics.values.sorted(by: { $0.name < $1.name }) {
-                        guard self.internal || !topic.isInternal else { continue }
-                        json ? output.appendSummary(of: topic) : output.append(contentsOf: topic.name.utf8)
-                        output.append(UInt8(ascii: "\n"))
-                    }
-                    session.write(output)
-                    session.finish()
-                }
+            session.call(session.admin.topics.list) { all in
+                let topics = all.filter { self.internal || !$0.isInternal }
+                session.write(json ? topics.jsonLines : topics.map { "\($0.name)\n" }.joined())
+                session.finish()
             }
         }
-    }
-}
-
-extension [UInt8] {
-    fileprivate mutating func appendSummary(of topic: ClusterMetadata.Topic) {
-        append(contentsOf: "{\"topic\":".utf8)
-        appendJSON(topic.name.utf8)
-        append(contentsOf: ",\"id\":\"\(topic.id)\",\"partitions\":\(topic.partitions.count)".utf8)
-        append(contentsOf: ",\"internal\":\(topic.isInternal)}".utf8)
     }
 }

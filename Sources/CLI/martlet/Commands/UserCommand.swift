@@ -5,6 +5,7 @@ import Glibc
 import KafkaClientCore
 import KafkaConnections
 import KafkaProtocol
+import PlainText
 import SASL
 import TextFormats
 
@@ -39,7 +40,7 @@ struct UserAddCommand: ParsableCommand {
             session.change(ScramMechanism.allCases[...], saying: "the user \(user.printable) has the password now") {
                 mechanism, then in
                 let salting = ScramSalting(randomBytes: .secureRandom(count: 17))
-                session.client.admin.users.setPassword(password, of: user, for: mechanism, salting, completion: then)
+                session.admin.users.setPassword(password, of: user, for: mechanism, salting, completion: then)
             }
         }
     }
@@ -67,22 +68,18 @@ struct UserListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.admin.users.describe(completion: session.orFail { show($0, session) })
+            session.call(session.admin.users.list) { show($0, session) }
         }
     }
 
-    private func show(_ users: [String: [ScramMechanism]], _ session: ClusterSession) {
-        let rows = users.mapValues { $0.map(\.sasl.rawValue).sorted() }.sorted { $0.key < $1.key }
+    private func show(_ users: [UserSummary], _ session: ClusterSession) {
         if json {
-            for (user, mechanisms) in rows {
-                let row = JSON(members: ["user": .string(user), "mechanisms": .array(mechanisms.map(JSON.string))])
-                session.write("\(row)\n")
-            }
-        } else if rows.isEmpty {
+            session.write(users.jsonLines)
+        } else if users.isEmpty {
             session.terminal.writeError("there is no user\n")
         } else {
             var table = TextTable(["user", "mechanisms"])
-            for (user, mechanisms) in rows { table.append([user, mechanisms.joined(separator: ", ")]) }
+            for user in users { table.append([user.name, user.mechanisms.joined(separator: ", ")]) }
             session.write(table.text)
         }
         session.finish()
@@ -118,14 +115,14 @@ struct UserDeleteCommand: ParsableCommand {
     func run() throws {
         try confirmOwnDeletion()
         try ClusterSession.run(connection) { session in
-            session.client.admin.users.describe(
+            session.admin.users.describe(
                 completion: session.orFail { users in
                     guard let mechanisms = users[user] else {
                         return session.fail(
                             ClientError(.broker(.resourceNotFound), "there is no user \(user.printable)"))
                     }
                     session.change(mechanisms[...], saying: "deleted the user \(user.printable)") {
-                        session.client.admin.users.deletePassword(of: user, for: $0, completion: $1)
+                        session.admin.users.deletePassword(of: user, for: $0, completion: $1)
                     }
                 })
         }

@@ -96,7 +96,7 @@ final class ConsumeRun: ConsumerDelegate {
     /// Says so if the output will end at an open transaction.
     private func noteHeldRecords(then: @escaping () -> Void) {
         guard isolationLevel == .readCommitted else { return then() }
-        session.client.admin.transactions.openTransactions(in: Set(ends.keys)) { [self] result in
+        session.admin.transactions.openTransactions(in: Set(ends.keys)) { [self] result in
             if let open = try? result.get().transactions.first(where: { $0.startOffset == ends[$0.partition] }) {
                 session.terminal.writeError(
                     "an open transaction holds \(open.partition) back from offset \(open.startOffset) on: "

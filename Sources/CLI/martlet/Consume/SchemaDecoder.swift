@@ -1,6 +1,7 @@
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
+import PlainText
 import SchemaCore
 import SchemaRegistry
 import TextFormats

@@ -1,5 +1,6 @@
 import ArgumentParsing
 import KafkaClientCore
+import PlainText
 
 /// Where to start reading, as given on the command line.
 enum StartArgument: ExpressibleByArgument, Equatable {

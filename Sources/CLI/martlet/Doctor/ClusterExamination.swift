@@ -52,9 +52,9 @@ final class ClusterExamination {
     }
 
     private func askFenced(_ cluster: ClusterMetadata) {
-        session.client.admin.cluster.describeBrokers { result in
+        session.admin.cluster.describeBrokers { result in
             if case .success(let brokers) = result { self.facts.fenced = brokers.filter(\.isFenced) }
-            self.session.client.admin.acls.describe { result in
+            self.session.admin.acls.describe { result in
                 self.facts.acls = (try? result.get()) ?? []
                 self.askMinimums(cluster)
             }
@@ -67,9 +67,9 @@ final class ClusterExamination {
     }
 
     private func askMinimums(_ cluster: ClusterMetadata) {
-        session.readMinimums(of: cluster.topics.keys.sorted()) { minimums in
+        session.admin.topics.minimumInSyncReplicas(of: cluster.topics.keys.sorted()) { minimums in
             self.facts.partitions = ClusterFacts.Partitions(cluster, minimums: minimums)
-            self.session.client.admin.topics.awaitedBrokers(of: cluster.offlineTopics) { awaited in
+            self.session.admin.topics.awaitedBrokers(of: cluster.offlineTopics) { awaited in
                 self.facts.partitions.awaited = awaited
                 self.askTime()
             }
@@ -78,7 +78,7 @@ final class ClusterExamination {
 
     private func askTime() {
         let (sentAt, sentTime) = (MonotonicTime.current(), session.eventLoop.wallClockMs)
-        session.client.admin.cluster.controllerTime { result in
+        session.admin.cluster.controllerTime { result in
             if case .success(let answer?) = result {
                 let half = (MonotonicTime.current() - sentAt).milliseconds / 2
                 self.facts.skew = ClusterFacts.Skew(

@@ -1,7 +1,7 @@
+import Admin
 import ArgumentParsing
+import PlainText
 import TextFormats
-
-// MARK: - For people
 
 extension Diagnosis {
     func text(_ style: Style) -> String {
@@ -36,39 +36,5 @@ extension Style {
         case .warning: yellow(severity.rawValue)
         case .note: cyan(severity.rawValue)
         }
-    }
-}
-
-// MARK: - For programs
-
-extension Diagnosis {
-    var json: [UInt8] {
-        var output = Array("{\"errors\":\(count(.error)),\"warnings\":\(count(.warning))".utf8)
-        output.append(contentsOf: ",\"notes\":\(count(.note)),\"observations\":[".utf8)
-        output.appendList(observations) { output, observation in
-            output.appendJSON(members: [("subject", observation.subject), ("state", observation.state)])
-        }
-        output.append(contentsOf: "],\"findings\":[".utf8)
-        output.appendList(findings) { output, finding in
-            output.appendJSON(members: [
-                ("code", finding.code), ("severity", finding.severity.rawValue), ("what", finding.what),
-                ("why", finding.why), ("fix", finding.fix),
-            ])
-        }
-        output.append(contentsOf: "]}\n".utf8)
-        return output
-    }
-}
-
-extension [UInt8] {
-    /// Appends a JSON object of strings.
-    fileprivate mutating func appendJSON(members: [(name: String, value: String)]) {
-        for (index, member) in members.enumerated() {
-            append(UInt8(ascii: index == 0 ? "{" : ","))
-            appendJSON(member.name.utf8)
-            append(UInt8(ascii: ":"))
-            appendJSON(member.value.utf8)
-        }
-        append(UInt8(ascii: "}"))
     }
 }

@@ -1,5 +1,7 @@
+import Admin
 import ArgumentParsing
 import MartletConfiguration
+import PlainText
 import Runtime
 
 struct DoctorCommand: ParsableCommand {
@@ -53,7 +55,7 @@ struct DoctorCommand: ParsableCommand {
             diagnosis.examine(try ClusterExamination.facts(connection))
         }
         let terminal = Terminal.current()
-        try terminal.write(json ? diagnosis.json : Array(diagnosis.text(terminal.outputStyle).utf8))
+        try terminal.write(json ? diagnosis.jsonLine : diagnosis.text(terminal.outputStyle))
         if !diagnosis.isHealthy(isStrict: strict) { throw ExitCode.failure }
     }
 }

@@ -5,6 +5,7 @@ import KafkaProtocol
 import MartletConfiguration
 import Metadata
 import Mirroring
+import PlainText
 
 extension CheckList {
     private static let allowsEveryone = "allow.everyone.if.no.acl.found"

@@ -4,6 +4,7 @@ import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Mirroring
+import PlainText
 
 /// What an import will bring, how long it takes, and what has to be done by hand. It follows from the facts alone.
 struct CheckList {

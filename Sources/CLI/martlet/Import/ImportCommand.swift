@@ -3,6 +3,7 @@ import ArgumentParsing
 import KafkaClientCore
 import KafkaMessages
 import Mirroring
+import PlainText
 
 struct ImportCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -76,7 +77,7 @@ struct ImportCommand: ParsableCommand {
         then: @escaping () -> Void
     ) {
         guard let (owner, setting) = changes.first else { return then() }
-        session.client.admin.settings.alter(of: owner, [setting]) { result in
+        session.admin.settings.alter(of: owner, [setting]) { result in
             switch result {
             case .success: session.write(setting.report(for: owner).dropLast().printable + "\n")
             case .failure(let error): session.write("\(setting.name) is not set: \(error)".printable + "\n")

@@ -119,7 +119,7 @@ final class ImportExamination {
 
     private func askForDryRun(_ next: @escaping () -> Void) {
         guard facts.status == nil else { return next() }
-        session.client.admin.mirrors.dryRun(
+        session.admin.mirrors.dryRun(
             mirror: facts.mirror.name, facts.mirror.settings,
             completion: note(.dryRun, of: \.target, next) { self.facts.dryRun = $0 })
     }

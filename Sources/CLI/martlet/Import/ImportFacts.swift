@@ -4,6 +4,7 @@ import KafkaClientCore
 import KafkaMessages
 import Metadata
 import Mirroring
+import PlainText
 
 /// What an import has found out about the two clusters. A fact that a cluster did not tell is nil or empty, and `unanswered` says why.
 struct ImportFacts {

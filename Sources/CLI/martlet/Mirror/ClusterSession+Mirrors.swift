@@ -4,6 +4,7 @@ import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Mirroring
+import PlainText
 import Runtime
 
 extension ClusterSession {
@@ -13,7 +14,7 @@ extension ClusterSession {
     /// Runs a command that only Martlet's brokers can serve.
     static func runOnMirrors(_ options: ConnectionOptions, _ body: @escaping (ClusterSession) -> Void) throws {
         try run(options) { session in
-            session.client.admin.mirrors.areSupported(
+            session.admin.mirrors.areSupported(
                 completion: session.orFail { hasMirrors in
                     if hasMirrors { return body(session) }
                     session.refuse(

@@ -1,6 +1,8 @@
+import Admin
 import ArgumentParsing
 import KafkaMessages
 import Mirroring
+import PlainText
 
 struct MirrorCreateCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

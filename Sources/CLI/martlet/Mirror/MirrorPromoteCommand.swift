@@ -4,6 +4,7 @@ import Bytes
 import KafkaClientCore
 import KafkaMessages
 import Mirroring
+import PlainText
 import Runtime
 
 struct MirrorPromoteCommand: ParsableCommand {
@@ -120,7 +121,7 @@ private final class Promotion {
             let partitions = all.rows.filter { $0.partition.mirroringState != .promoted }.map {
                 TopicPartition(topic: $1.name, partition: $2.index)
             }
-            session.client.admin.transactions.openTransactions(
+            session.admin.transactions.openTransactions(
                 in: Set(partitions),
                 completion: session.orFail { [self] found in
                     let torn = found.transactions.filter { open in

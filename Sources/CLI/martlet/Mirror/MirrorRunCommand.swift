@@ -4,6 +4,7 @@ import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Mirroring
+import PlainText
 import Runtime
 
 struct MirrorRunCommand: ParsableCommand {
@@ -43,7 +44,7 @@ struct MirrorRunCommand: ParsableCommand {
         let mirror = try NewMirror(
             name, topics: topics, source, options, defaults: [.isAttended: "true", .state: "running"])
         try ClusterSession.run(connection) { session in
-            session.client.admin.mirrors.areSupported(
+            session.admin.mirrors.areSupported(
                 completion: session.orFail { hasMirrors in
                     if hasMirrors { return AttendedMirror(mirror, untilEnd: untilEnd, session).start() }
                     let client = session.connect(to: source.addresses ?? [], source, of: mirror.name)
@@ -102,7 +103,7 @@ private final class AttendedMirror {
     /// Brokers that are away for a while do not end the command.
     private func attend() {
         guard !isEnding else { return }
-        session.client.admin.mirrors.send(MirrorCommand(.attend, mirror.name), doing: "mirror \(mirror.name)") {
+        session.admin.mirrors.send(MirrorCommand(.attend, mirror.name), doing: "mirror \(mirror.name)") {
             [self] result in
             guard !isEnding else { return }
             switch result {

@@ -1,6 +1,7 @@
 import ArgumentParsing
 import KafkaClientCore
 import KafkaProtocol
+import PlainText
 
 /// Ends the transactions of `martlet produce`, and tracks which lines of the input are committed.
 final class LineTransactions {

@@ -1,5 +1,6 @@
 import ArgumentParsing
 import KafkaClientCore
+import PlainText
 import Records
 import Runtime
 import SchemaRegistry

@@ -3,6 +3,7 @@ import Bytes
 import Glibc
 import KafkaClientCore
 import KafkaProtocol
+import PlainText
 import Runtime
 
 /// Reads lines from standard input and writes them as records until the input ends.

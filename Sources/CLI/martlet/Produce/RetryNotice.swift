@@ -1,6 +1,7 @@
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
+import PlainText
 import Runtime
 
 /// Prints on standard error that a partition cannot be written to: once after five seconds of retries, and once when

@@ -1,5 +1,6 @@
 import Bytes
 import HTTPClient
+import PlainText
 import Runtime
 import SchemaCore
 import SchemaRegistry

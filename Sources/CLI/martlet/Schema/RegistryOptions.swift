@@ -27,7 +27,7 @@ struct RegistryOptions: ParsableArguments {
         try ClusterSession.run(connection) { session in
             func ask(_ brokers: ArraySlice<(id: Int32, address: BrokerAddress)>) {
                 guard found == nil, let broker = brokers.first else { return session.finish() }
-                session.client.admin.settings.describe(of: [.broker(broker.id)], names: [setting]) { results in
+                session.admin.settings.describe(of: [.broker(broker.id)], names: [setting]) { results in
                     let listeners = (try? results.first?.get())?.first?.value ?? ""
                     if case .failure(let error) = results.first, error.code == .broker(.clusterAuthorizationFailed) {
                         isRefused = true

@@ -1,5 +1,6 @@
 import ArgumentParsing
 import Bytes
+import PlainText
 import SchemaRegistry
 import TextFormats
 

@@ -1,4 +1,5 @@
 import ArgumentParsing
+import PlainText
 import SchemaRegistry
 import TextFormats
 

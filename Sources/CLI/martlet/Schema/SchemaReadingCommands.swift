@@ -1,4 +1,5 @@
 import ArgumentParsing
+import PlainText
 import SchemaCore
 import SchemaRegistry
 import TextFormats

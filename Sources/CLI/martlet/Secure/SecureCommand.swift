@@ -1,5 +1,6 @@
 import ArgumentParsing
 import EtcdGateway
+import PlainText
 import Runtime
 import TLS
 

@@ -1,4 +1,5 @@
 import EtcdGateway
+import PlainText
 import Runtime
 import TLS
 

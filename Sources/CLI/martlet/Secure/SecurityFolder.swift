@@ -2,6 +2,7 @@ import Cryptography
 import Files
 import Glibc
 import MartletConfiguration
+import PlainText
 import Runtime
 import SASL
 import TLS

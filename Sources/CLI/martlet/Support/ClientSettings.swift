@@ -2,6 +2,7 @@ import ArgumentParsing
 import KafkaConnections
 import MartletConfiguration
 import Mirroring
+import PlainText
 import TLS
 
 /// A file with the properties of Kafka's clients. Those that commands have no use for are ignored.

@@ -2,6 +2,7 @@ import Admin
 import Bytes
 import KafkaClientCore
 import Metadata
+import PlainText
 
 extension ClusterSession {
     /// Prints a note if the cluster has no password for a user, whose name may be misspelt. Certificates and tokens name users

@@ -1,8 +1,10 @@
+import Admin
 import ArgumentParsing
 import Glibc
 import KafkaClientCore
 import KafkaConnections
 import KafkaProtocol
+import PlainText
 import Runtime
 
 /// The connection of one command to a cluster: an event loop on the main thread, a client, and the exit status.
@@ -38,6 +40,8 @@ final class ClusterSession {
         client.onConnectionChange = outage.connectionChanged
         client.onRefusal = { [weak self] in self?.refused($0) }
     }
+
+    var admin: AdminClient { client.admin }
 
     /// Runs `body`, then the loop until `finish` is called.
     ///
@@ -102,6 +106,11 @@ final class ClusterSession {
         finish(.failure)
     }
 
+    /// Makes a call, and continues with its result. An error ends the command.
+    func call<Value>(_ call: (@escaping AdminCompletion<Value>) -> Void, _ then: @escaping (Value) -> Void) {
+        call(orFail(then))
+    }
+
     /// Returns a completion that continues with `body`, or fails the command.
     func orFail<Value>(_ body: @escaping (Value) -> Void) -> (Result<Value, ClientError>) -> Void {
         { result in
@@ -110,6 +119,13 @@ final class ClusterSession {
             case .failure(let error): self.fail(error)
             }
         }
+    }
+
+    /// Prints why the command does nothing, and ends it.
+    func refuse(_ reason: String, _ advice: String?) {
+        terminal.writeError("\(terminal.errorStyle.red("error")): \(reason)\n")
+        if let advice { terminal.writeError("\(advice)\n") }
+        finish(.failure)
     }
 
     /// Prints an error with advice.

@@ -1,5 +1,6 @@
 import ArgumentParsing
 import Glibc
+import PlainText
 import TextFormats
 
 /// The file `profiles.toml`: clusters by name, and which of them commands use. It holds no secrets.

@@ -1,4 +1,5 @@
 import ArgumentParsing
+import PlainText
 import Runtime
 
 /// Shows the progress of long work on a terminal, in one line that is overwritten.
@@ -44,25 +45,4 @@ final class ProgressLine {
         if isShown { session.terminal.writeError(Terminal.lineEraser) }
         isShown = false
     }
-}
-
-/// `1 record`, `12,345 records`.
-func counted(_ count: some BinaryInteger, _ noun: String) -> String {
-    "\(grouped(count)) \(noun)\(count == 1 ? "" : "s")"
-}
-
-/// The first few names, and how many more there are.
-func named(_ names: [String]) -> String {
-    let shown = names.prefix(5).joined(separator: ", ")
-    return names.count > 5 ? "\(shown) and \(grouped(names.count - 5)) more" : shown
-}
-
-/// A number with commas between thousands.
-func grouped(_ number: some BinaryInteger) -> String {
-    var text = ""
-    for (index, digit) in String(number).reversed().enumerated() {
-        if index > 0, index % 3 == 0, digit != "-" { text.append(",") }
-        text.append(digit)
-    }
-    return String(text.reversed())
 }

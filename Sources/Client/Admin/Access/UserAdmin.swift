@@ -2,6 +2,7 @@ import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import SASL
+import TextFormats
 
 /// Reads and changes the users who log in with a password.
 public struct UserAdmin {
@@ -23,6 +24,18 @@ public struct UserAdmin {
                         ($0.user, $0.credentialInfos.compactMap { ScramMechanism(rawValue: $0.mechanism) })
                     }
                     return .success(Dictionary(users, uniquingKeysWith: +))
+                })
+        }
+    }
+
+    /// The same, sorted by name.
+    package func list(completion: @escaping AdminCompletion<[UserSummary]>) {
+        describe { result in
+            completion(
+                result.map { users in
+                    users.sorted { $0.key < $1.key }.map {
+                        UserSummary(name: $0, mechanisms: $1.map(\.sasl.rawValue).sorted())
+                    }
                 })
         }
     }
@@ -58,5 +71,20 @@ public struct UserAdmin {
         client.change(
             request, subject: "the user \(user)", doing: what,
             answer: { $0.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
+    }
+}
+
+/// A user who has a password.
+package struct UserSummary {
+    package let name: String
+    /// Sorted.
+    package let mechanisms: [String]
+}
+
+extension UserSummary: JSONRepresentable {
+    package var json: JSON {
+        JSON(members: [
+            "user": .string(name), "mechanisms": .array(mechanisms.map(JSON.string)),
+        ])
     }
 }

@@ -102,6 +102,18 @@ public struct ClusterAdmin {
         }
     }
 
+    /// The `metadataOffset` of each of these brokers that responds within three seconds.
+    package func metadataOffsets(
+        of brokers: ArraySlice<Int32>, known: [Int32: Int64] = [:], completion: @escaping ([Int32: Int64]) -> Void
+    ) {
+        guard let broker = brokers.first else { return completion(known) }
+        metadataOffset(of: broker, timeout: .seconds(3)) { result in
+            var known = known
+            known[broker] = try? result.get()
+            metadataOffsets(of: brokers.dropFirst(), known: known, completion: completion)
+        }
+    }
+
     /// Asks a broker for features, sorted by name; there are none from brokers that do not tell.
     public func describeFeatures(completion: @escaping (Result<[ClusterFeature], ClientError>) -> Void) {
         var request = ApiVersionsRequest()

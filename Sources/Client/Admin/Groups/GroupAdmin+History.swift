@@ -2,7 +2,9 @@ import Bytes
 import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
+import PlainText
 import Runtime
+import TextFormats
 
 /// What a group's coordinator remembers of it. Times are milliseconds since 1970.
 public struct GroupHistory: Sendable, Equatable {
@@ -117,3 +119,28 @@ extension GroupHistory.Member {
 
 /// A time that is not known is told as -1.
 private func known(_ time: Int64) -> Int64? { time < 0 ? nil : time }
+
+extension GroupHistory.Event: JSONRepresentable {
+    package var json: JSON {
+        JSON(members: [
+            "time": instant(time), "generation": .integer(generation), "event": .string(kind),
+            "member": text(member?.id), "instance": text(member?.instanceId), "client": text(member?.clientId),
+            "host": text(member?.host), "reason": .string(reason), "count": .integer(count),
+            "firstTime": instant(firstTime),
+        ])
+    }
+}
+
+extension GroupHistory.Awaited: JSONRepresentable {
+    package var json: JSON {
+        JSON(members: [
+            "event": .string("awaited"), "member": text(member.id), "instance": text(member.instanceId),
+            "client": text(member.clientId), "host": text(member.host), "task": .string(task), "since": instant(since),
+            "lastHeard": instant(lastHeard), "deadline": instant(deadline), "sessionEnd": instant(sessionEnd),
+        ])
+    }
+}
+
+private func text(_ value: String?) -> JSON { .nullable(value.flatMap { $0.isEmpty ? nil : $0 }) }
+
+private func instant(_ time: Int64?) -> JSON { .nullable(time.map(Instant.text)) }

@@ -1,4 +1,5 @@
 import Bytes
+import TextFormats
 
 /// A group as a broker lists it.
 public struct ListedGroup: Sendable, Equatable {
@@ -47,4 +48,25 @@ public struct GroupDescription: Sendable, Equatable {
     public let coordinator: Int32
     /// In the order of their ids.
     public let members: [Member]
+}
+
+extension ListedGroup: JSONRepresentable {
+    package var json: JSON {
+        JSON(members: [
+            "group": .string(name), "type": .nullable(type), "state": .nullable(state),
+            "protocolType": .string(protocolType),
+        ])
+    }
+}
+
+extension GroupDescription.Member: JSONRepresentable {
+    package var json: JSON {
+        func list(_ partitions: [TopicPartition]) -> JSON {
+            .array(partitions.map { JSON(members: ["topic": .string($0.topic), "partition": .integer($0.partition)]) })
+        }
+        return JSON(members: [
+            "member": .string(id), "instance": .nullable(instanceId), "client": .string(clientId),
+            "host": .string(host), "assignment": list(assignment), "target": target.map(list),
+        ])
+    }
 }

@@ -2,6 +2,7 @@ import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Runtime
+import TextFormats
 
 /// A part of what a quota holds for. A user and a client id may stand together; an address stands alone.
 public enum QuotaEntityKind: String, Sendable, CaseIterable {
@@ -98,4 +99,23 @@ extension DescribedQuotas {
         values = Dictionary(entry.values.map { ($0.key, $0.value) }, uniquingKeysWith: { first, _ in first })
         for row in entry.values where !row.origins.isEmpty { origins[row.key] = row.origins }
     }
+}
+
+extension DescribedQuotas: JSONRepresentable {
+    package var json: JSON {
+        let parts = QuotaEntityKind.allCases.compactMap { kind in
+            entity[kind].map { JSON.Member(kind.rawValue, .nullable($0)) }
+        }
+        let quotas = values.sorted { $0.key < $1.key }.map { key, value in
+            JSON.Member(key, value.isFinite ? .number(value.quotaText) : .null)
+        }
+        return JSON(members: [
+            "entity": .object(parts), "quotas": .object(quotas),
+        ])
+    }
+}
+
+extension Double {
+    /// The number as text, without a point if it is whole.
+    package var quotaText: String { Int64(exactly: self).map { "\($0)" } ?? "\(self)" }
 }

@@ -3,6 +3,7 @@ import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Runtime
+import TextFormats
 
 /// What has settings of its own.
 public enum SettingsOwner: Sendable, Hashable {
@@ -183,5 +184,44 @@ extension DescribedSetting {
         source = Source(rawValue: config.configSource) ?? .unknown
         isReadOnly = config.readOnly
         isSensitive = config.isSensitive
+    }
+}
+
+extension DescribedSetting {
+    /// Whether the setting is set for the resource itself.
+    package func isOwn(of resource: SettingsOwner) -> Bool {
+        switch resource {
+        case .topic: source == .topic
+        case .group: source == .group
+        case .broker: source == .broker || source == .startOfBroker
+        case .brokerDefaults: source == .brokerDefaults
+        case .brokerLoggers: source == .brokerLogger
+        }
+    }
+}
+
+extension DescribedSetting: JSONRepresentable {
+    package var json: JSON {
+        JSON(members: [
+            "name": .string(name), "value": .nullable(value), "source": .string(source.kafkaName),
+            "readOnly": .bool(isReadOnly), "sensitive": .bool(isSensitive),
+        ])
+    }
+}
+
+extension DescribedSetting.Source {
+    /// Kafka's name of the source.
+    fileprivate var kafkaName: String {
+        switch self {
+        case .unknown: "UNKNOWN"
+        case .topic: "DYNAMIC_TOPIC_CONFIG"
+        case .broker: "DYNAMIC_BROKER_CONFIG"
+        case .brokerDefaults: "DYNAMIC_DEFAULT_BROKER_CONFIG"
+        case .startOfBroker: "STATIC_BROKER_CONFIG"
+        case .builtIn: "DEFAULT_CONFIG"
+        case .brokerLogger: "DYNAMIC_BROKER_LOGGER_CONFIG"
+        case .clientMetrics: "DYNAMIC_CLIENT_METRICS_CONFIG"
+        case .group: "DYNAMIC_GROUP_CONFIG"
+        }
     }
 }

@@ -23,6 +23,25 @@ extension TopicAdmin {
             answer: { $0.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
 
+    /// Looks up the offset of a position in each partition. It fails if one of them fails.
+    package func offsets(
+        of partitions: some Sequence<TopicPartition>, at position: StartPosition,
+        isolationLevel: IsolationLevel = .readUncommitted,
+        completion: @escaping AdminCompletion<[TopicPartition: Int64]>
+    ) {
+        let wanted = Dictionary(uniqueKeysWithValues: partitions.map { ($0, position) })
+        client.listOffsets(wanted, isolationLevel: isolationLevel) { results in
+            var offsets: [TopicPartition: Int64] = [:]
+            for (partition, result) in results {
+                switch result {
+                case .success(let found): offsets[partition] = found.offset
+                case .failure(let error): return completion(.failure(error))
+                }
+            }
+            completion(.success(offsets))
+        }
+    }
+
     /// Asks which brokers the partitions without a leader wait for. Any one of them leads when it is back; an empty list
     /// means that no replica is known to have all records.
     ///

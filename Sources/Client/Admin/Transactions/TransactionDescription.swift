@@ -1,5 +1,6 @@
 import Bytes
 import KafkaMessages
+import TextFormats
 
 /// What a coordinator knows of a transactional id.
 public struct TransactionDescription: Sendable, Equatable {
@@ -37,5 +38,32 @@ extension TransactionDescription {
             startTimeMs: isOpen && row.transactionStartTimeMs >= 0 ? row.transactionStartTimeMs : nil,
             partitions: isOpen ? Set(partitions) : [], clientId: row.clientId.isEmpty ? nil : row.clientId,
             clientHost: row.clientHost.isEmpty ? nil : row.clientHost)
+    }
+}
+
+extension TransactionDescription {
+    /// For how many milliseconds the transaction has been open.
+    package func age(now: Int64) -> Int64? { startTimeMs.map { max(0, now - $0) } }
+
+    /// - Parameter open: what is open in its partitions, of any producer, ordered by offset; nil leaves the offsets out.
+    package func json(_ open: [TopicPartition: [OpenTransaction]]? = nil, now: Int64) -> JSON {
+        let rows = partitions.sorted().map { partition in
+            let place = open.map { self.place(among: $0[partition] ?? []) }
+            return JSON(members: [
+                "topic": .string(partition.topic), "partition": .integer(partition.partition),
+                "startOffset": place.map { .nullable($0.offset) },
+                "holdsLastStableOffset": place.map { .bool($0.isOldest) },
+            ])
+        }
+        return JSON(members: [
+            "transactionalId": .string(id), "state": .string(state), "producerId": .integer(producerId),
+            "producerEpoch": .integer(producerEpoch), "coordinator": .integer(coordinator),
+            "timeoutMs": .integer(timeoutMs), "startTimeMs": .nullable(startTimeMs), "openMs": .nullable(age(now: now)),
+            "client": .nullable(clientId), "host": .nullable(clientHost), "partitions": .array(rows),
+        ])
+    }
+
+    package func place(among open: [OpenTransaction]) -> (offset: Int64?, isOldest: Bool) {
+        (open.first { $0.producerId == producerId }?.startOffset, open.first?.producerId == producerId)
     }
 }

@@ -2,6 +2,7 @@ import ArgumentParsing
 import KafkaClientCore
 import Testing
 
+@testable import PlainText
 @testable import martlet
 
 private func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }

@@ -3,6 +3,7 @@ import ArgumentParsing
 import Authorization
 import Bytes
 import Metadata
+import PlainText
 import Runtime
 
 extension Principal: ExpressibleByArgument {

@@ -4,6 +4,7 @@ import Authorization
 import Bytes
 import KafkaClientCore
 import Metadata
+import PlainText
 
 struct AclGrantCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -83,7 +84,7 @@ struct AclRevokeCommand: ParsableCommand {
                 }
                 session.finish(removed == rules ? .success : .failure)
             }
-            session.client.admin.acls.delete(rules, completion: done)
+            session.admin.acls.delete(rules, completion: done)
         }
     }
 }
@@ -107,25 +108,13 @@ struct AclSuggestCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            AccessPolicy.read(session) { policy in
+            session.readPolicy { policy in
                 guard policy.isOfMartlet else {
                     session.terminal.writeError("error: only brokers of Martlet observe what they would refuse\n")
                     return session.finish(.failure)
                 }
-                collect(from: policy.brokers[...], [], session) {
-                    suggest(Authorizer(policy.authorizer.acls).missing(of: $0), session)
-                }
+                session.admin.acls.suggestions(for: policy, completion: session.orFail { suggest($0, session) })
             }
-        }
-    }
-
-    private func collect(
-        from brokers: ArraySlice<Int32>, _ found: [AclBinding], _ session: ClusterSession,
-        then: @escaping ([AclBinding]) -> Void
-    ) {
-        guard let broker = brokers.first else { return then(found) }
-        session.readRules(withSubjects: true, suggestedBy: broker) {
-            collect(from: brokers.dropFirst(), found + $0, session, then: then)
         }
     }
 
@@ -136,21 +125,6 @@ struct AclSuggestCommand: ParsableCommand {
         if apply { return session.add(safe) { session.finish() } }
         for rule in safe { session.write(session.hint("martlet acl grant \(rule.arguments)") + "\n") }
         session.finish()
-    }
-}
-
-extension AclBinding {
-    /// Clients choose what is observed. So a name must not be read as a wider pattern or as an option, and no right may
-    /// lead to others.
-    fileprivate var isSafeToSuggest: Bool {
-        let name = pattern.name.text
-        guard principal != .anonymous, !name.contains("*"), name.first != "-" else { return false }
-        switch pattern.type {
-        case .cluster: return [.describe, .describeConfigs, .idempotentWrite].contains(operation)
-        case .topic: return name.first != "_"
-        case .group, .transactionalID, .subject: return true
-        case .user, .delegationToken: return false
-        }
     }
 }
 

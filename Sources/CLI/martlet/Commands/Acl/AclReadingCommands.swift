@@ -1,7 +1,9 @@
+import Admin
 import ArgumentParsing
 import Authorization
 import Bytes
 import Metadata
+import PlainText
 import TextFormats
 
 struct AclListCommand: ParsableCommand {
@@ -20,7 +22,7 @@ struct AclListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            AccessPolicy.read(session) { policy in
+            session.readPolicy { policy in
                 let headings = ["permission", "principal", "operation", "type", "pattern", "host"]
                 var table = TextTable(headings)
                 for rule in policy.rules.sorted()
@@ -30,9 +32,7 @@ struct AclListCommand: ParsableCommand {
                         rule.pattern.text, rule.host.text,
                     ]
                     table.append(cells)
-                    if json {
-                        session.write("\(JSON.object(zip(headings, cells).map { JSON.Member($0, .string($1)) }))\n")
-                    }
+                    if json { session.write(rule.jsonLine) }
                 }
                 if !json, table.isEmpty { session.terminal.writeError("no rules\n") }
                 if !json, !table.isEmpty { session.write(table.text) }
@@ -71,7 +71,7 @@ struct AclExplainCommand: ParsableCommand {
         let groups = memberOf.map { Principal(type: "Group", name: Name($0)) }
         let requester = Requester(principal, groups: groups, hosts: try scope.hostSpellings())
         try ClusterSession.run(connection) { session in
-            AccessPolicy.read(session) { policy in
+            session.readPolicy { policy in
                 let authorizer = policy.authorizer
                 let rulings = resources.map { authorizer.decide(requester, operation, $0) }
                 for (resource, ruling) in zip(resources, rulings) { explain(ruling, on: resource, session) }
@@ -91,5 +91,18 @@ struct AclExplainCommand: ParsableCommand {
             "grant " + AclBinding(.allow, principal, operation, ResourcePattern(guarded.type, guarded.name)).arguments
         if case .rule(let rule) = ruling { command = "revoke --deny \(rule.arguments)" }
         if !ruling.isAllowed { session.write("  to change that: \(session.hint("martlet acl \(command)"))\n") }
+    }
+}
+
+extension ClusterSession {
+    /// Reads the policy, or fails the command.
+    func readPolicy(then: @escaping (AccessPolicy) -> Void) {
+        call(admin.acls.policy) { [self] policy in
+            if !policy.isOfMartlet {
+                terminal.writeError(
+                    "note: the broker's settings are not known, so super users and subjects are left out\n")
+            }
+            then(policy)
+        }
     }
 }

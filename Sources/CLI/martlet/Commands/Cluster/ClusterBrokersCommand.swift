@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import KafkaClientCore
 import KafkaConnections
+import PlainText
 import Runtime
 import TextFormats
 
@@ -31,13 +32,13 @@ struct ClusterBrokersCommand: ParsableCommand {
     }
 
     private func show(_ session: ClusterSession, _ notice: WaitNotice) {
-        ClusterLayout.read(session) { layout in
+        session.call(session.admin.cluster.layout) { layout in
             if wait, !layout.shortcomings.isEmpty {
                 notice.tell(layout.shortcomings)
                 session.eventLoop.schedule(after: .seconds(1)) { show(session, notice) }
                 return
             }
-            session.write(json ? layout.brokerLines : Array(layout.brokerTable.text.utf8))
+            session.write(json ? layout.brokerSummaries.jsonLines : layout.brokerTable.text)
             session.finish()
         }
     }
@@ -45,30 +46,15 @@ struct ClusterBrokersCommand: ParsableCommand {
 
 extension ClusterLayout {
     fileprivate var brokerTable: TextTable {
-        let loads = loads
         var table = TextTable(["broker", "address", "rack", "leads", "partitions", "size", "behind", ""])
-        for broker in brokers {
-            let load = loads[broker.id] ?? BrokerLoad()
+        for summary in brokerSummaries {
+            let (broker, load) = (summary.broker, summary.load)
             table.append([
                 "\(broker.id)", "\(broker.endpoint)", broker.rack ?? "-", "\(load.leaders)",
-                "\(partitionCount(of: broker.id))",
+                "\(summary.partitionCount)",
                 byteCountText(load.size), "\(load.behind)", broker.isFenced ? "fenced" : "",
             ])
         }
         return table
-    }
-
-    fileprivate var brokerLines: [UInt8] {
-        let loads = loads
-        return brokers.reduce(into: []) { output, broker in
-            let load = loads[broker.id] ?? BrokerLoad()
-            output.append(contentsOf: "{\"id\":\(broker.id),\"host\":".utf8)
-            output.appendJSON(broker.endpoint.host.utf8)
-            output.append(contentsOf: ",\"port\":\(broker.endpoint.port),\"rack\":".utf8)
-            output.appendJSON(optional: broker.rack)
-            output.append(contentsOf: ",\"fenced\":\(broker.isFenced),\"leads\":\(load.leaders)".utf8)
-            output.append(contentsOf: ",\"partitions\":\(partitionCount(of: broker.id)),\"size\":\(load.size)".utf8)
-            output.append(contentsOf: ",\"behind\":\(load.behind)}\n".utf8)
-        }
     }
 }

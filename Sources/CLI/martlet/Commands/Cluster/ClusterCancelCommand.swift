@@ -16,12 +16,12 @@ struct ClusterCancelCommand: ParsableCommand {
     }
 
     @Argument(isRequired: false, valueName: "TOPIC[:N,…]", help: "Topics, or some partitions of them. (default: all)")
-    var topics: [PartitionsArgument]
+    var topics: [PartitionSelection]
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.ask({ session.client.describeCluster(topics: topics.map(\.topic), completion: $0) }) { cluster in
+            session.call({ session.client.describeCluster(topics: topics.map(\.topic), completion: $0) }) { cluster in
                 for argument in topics {
                     let existing = cluster.topics[argument.topic]?.partitions.map(\.index) ?? []
                     if let absence = argument.absence(among: existing) {
@@ -34,7 +34,7 @@ struct ClusterCancelCommand: ParsableCommand {
     }
 
     private func cancelMoving(_ session: ClusterSession) {
-        session.ask({ session.client.admin.reassignments.list(completion: $0) }) { moving in
+        session.call({ session.admin.reassignments.list(completion: $0) }) { moving in
             let chosen = topics.isEmpty ? Array(moving.keys) : topics.flatMap { $0.chosen(from: moving.keys) }
             guard !chosen.isEmpty else {
                 session.write("no partition is moving\n")
@@ -47,7 +47,7 @@ struct ClusterCancelCommand: ParsableCommand {
     /// - Parameter areAll: whether no other partition is moving.
     private func cancel(_ partitions: Set<TopicPartition>, areAll: Bool, _ session: ClusterSession) {
         let targets = Dictionary(uniqueKeysWithValues: partitions.map { ($0, [Int32]?.none) })
-        session.ask({ session.client.admin.reassignments.alter(targets, completion: $0) }) { outcomes in
+        session.call({ session.admin.reassignments.alter(targets, completion: $0) }) { outcomes in
             var hasFailed = false
             for (partition, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
                 switch outcome {
@@ -68,9 +68,11 @@ struct ClusterCancelCommand: ParsableCommand {
     private func unlimit(
         _ partitions: Set<TopicPartition>, areAll: Bool, _ session: ClusterSession, then: @escaping () -> Void
     ) {
-        session.ask(session.client.admin.cluster.describeBrokers) { brokers in
+        session.call(session.admin.cluster.describeBrokers) { brokers in
             let running = areAll ? brokers.filter { !$0.isFenced }.map(\.id) : []
-            session.change(ReassignmentThrottle.remove(topics: partitions.map(\.topic), brokers: running)[...]) {
+            session.admin.settings.apply(
+                ReassignmentThrottle.remove(topics: partitions.map(\.topic), brokers: running)[...]
+            ) {
                 errors in
                 for error in errors { session.report(error) }
                 then()

@@ -6,6 +6,7 @@ import Files
 import LogStorage
 import MartletConfiguration
 import Metadata
+import PlainText
 
 struct ClusterExportCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -46,7 +46,7 @@ struct ClusterGrowCommand: ParsableCommand {
             return session.finish(.failure)
         }
         let change = SettingOverride(name: "martlet.metadata.store", value: store)
-        session.client.admin.settings.alter(of: .broker(broker), [change]) { result in
+        session.admin.settings.alter(of: .broker(broker), [change]) { result in
             switch result {
             case .failure(let error): session.fail(error)
             case .success:

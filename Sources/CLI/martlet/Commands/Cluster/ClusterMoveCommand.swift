@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
@@ -20,7 +21,7 @@ struct ClusterMoveCommand: ParsableCommand {
     }
 
     @Argument(isRequired: true, valueName: "TOPIC[:N,…]", help: "Topics, or some partitions of them.")
-    var topics: [PartitionsArgument]
+    var topics: [PartitionSelection]
     @Option(valueName: "NODE,…", help: "The brokers, by their node.id.")
     var to: BrokersArgument
     @OptionGroup var plan: PlanOptions
@@ -42,7 +43,7 @@ struct ClusterMoveCommand: ParsableCommand {
     }
 }
 
-extension PartitionsArgument {
+extension PartitionSelection {
     /// Says what the argument names that does not exist; nil if all of it exists.
     ///
     /// - Parameter existing: partitions that the topic has.

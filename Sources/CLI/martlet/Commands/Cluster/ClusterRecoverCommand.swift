@@ -72,7 +72,7 @@ struct ClusterRecoverCommand: ParsableCommand {
                 switch result {
                 case .success(let cluster):
                     let brokers = cluster.brokers.keys.sorted()
-                    readOffsets(of: brokers[...], session) { choose(among: brokers, $0, session) }
+                    session.admin.cluster.metadataOffsets(of: brokers[...]) { choose(among: brokers, $0, session) }
                 case .failure(let error) where error.isOfConnection:
                     session.refuse(
                         "no broker answers: \(error)",
@@ -81,18 +81,6 @@ struct ClusterRecoverCommand: ParsableCommand {
                 case .failure(let error): session.fail(error)
                 }
             }
-        }
-    }
-
-    private func readOffsets(
-        of brokers: ArraySlice<Int32>, _ session: ClusterSession, known: Offsets = [:],
-        then: @escaping (Offsets) -> Void
-    ) {
-        guard let broker = brokers.first else { return then(known) }
-        session.client.admin.cluster.metadataOffset(of: broker, timeout: .seconds(3)) { result in
-            var known = known
-            known[broker] = try? result.get()
-            readOffsets(of: brokers.dropFirst(), session, known: known, then: then)
         }
     }
 
@@ -127,13 +115,13 @@ struct ClusterRecoverCommand: ParsableCommand {
     }
 
     private func store(from broker: Int32, isTrial: Bool, _ session: ClusterSession, then: @escaping () -> Void) {
-        session.ask({ session.client.admin.settings.recoverMetadata(from: broker, isTrial: isTrial, completion: $0) }) {
+        session.call({ session.admin.settings.recoverMetadata(from: broker, isTrial: isTrial, completion: $0) }) {
             then()
         }
     }
 
     private func wait(for brokers: [Int32], toPass offset: Int64, until end: MonotonicTime, _ session: ClusterSession) {
-        readOffsets(of: brokers[...], session) { offsets in
+        session.admin.cluster.metadataOffsets(of: brokers[...]) { offsets in
             let behind = brokers.filter { offsets[$0, default: offset] <= offset }
             guard let late = behind.first else {
                 session.write("the brokers follow the metadata in etcd again\n")

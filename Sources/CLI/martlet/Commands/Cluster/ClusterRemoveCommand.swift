@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import KafkaClientCore
+import PlainText
 
 struct ClusterRemoveCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -19,14 +20,14 @@ struct ClusterRemoveCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            ClusterLayout.read(session) { layout in
+            session.call(session.admin.cluster.layout) { layout in
                 let count = layout.partitionCount(of: node)
                 guard count == 0 else {
                     return session.refuse(
                         "broker \(node) has \(counted(count, "partition"))",
                         "Move them to other brokers first: \(session.hint("martlet cluster drain \(node)"))")
                 }
-                session.ask({ session.client.admin.cluster.unregisterBroker(node, completion: $0) }) {
+                session.call({ session.admin.cluster.unregisterBroker(node, completion: $0) }) {
                     session.write("removed broker \(node)\n")
                     session.finish()
                 }

@@ -1,6 +1,8 @@
 import Admin
 import ArgumentParsing
 import KafkaClientCore
+import KafkaConnections
+import PlainText
 
 struct ClusterShowCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -23,44 +25,56 @@ struct ClusterShowCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.describeCluster(topics: []) { result in
-                switch result {
-                case .failure(let error): session.fail(error)
-                case .success(let cluster): askFurther(cluster, session)
-                }
-            }
-        }
-    }
-
-    private func askFurther(_ cluster: ClusterMetadata, _ session: ClusterSession) {
-        session.client.admin.cluster.describeFeatures { result in
-            switch result {
-            case .failure(let error): session.fail(error)
-            case .success(let features):
-                let brokers = cluster.brokers.values.sorted { $0.nodeId < $1.nodeId }
-                let report = ClusterDescription(
-                    id: cluster.clusterId, controller: cluster.controllerId, brokers: brokers, features: features)
-                addDirectories(of: brokers[...], to: report, session)
-            }
-        }
-    }
-
-    /// Asks one broker after another for its log directories. If a broker does not answer, the others are shown all the
-    /// same.
-    private func addDirectories(
-        of brokers: ArraySlice<ClusterMetadata.Broker>, to report: ClusterDescription, _ session: ClusterSession
-    ) {
-        guard let broker = brokers.first else { return show(report, session) }
-        session.client.admin.cluster.describeLogDirectories(of: broker.nodeId) { result in
-            var report = report
-            report.directories[broker.nodeId] = result
-            addDirectories(of: brokers.dropFirst(), to: report, session)
+            session.call(session.admin.cluster.describe) { show($0, session) }
         }
     }
 
     private func show(_ report: ClusterDescription, _ session: ClusterSession) {
-        session.write(json ? report.json : Array(report.text(session.terminal.outputStyle).utf8))
+        session.write(json ? report.jsonLine : report.text(session.terminal.outputStyle))
         for problem in report.problems { session.report(problem) }
         session.finish(report.problems.isEmpty ? .success : .failure)
+    }
+}
+
+extension ClusterDescription {
+    func text(_ style: Style) -> String {
+        var sections = ["\(style.bold("cluster"))  \(id ?? "without id")\n", brokerTable.text]
+        if !features.isEmpty { sections.append(featureTable.text) }
+        if !directoryTable.isEmpty { sections.append(directoryTable.text) }
+        return sections.joined(separator: "\n")
+    }
+
+    private var brokerTable: TextTable {
+        var table = TextTable(["broker", "address", "rack", ""])
+        for broker in brokers {
+            table.append([
+                "\(broker.nodeId)", "\(broker.endpoint)", broker.rack ?? "-",
+                broker.nodeId == controller ? "controller" : "",
+            ])
+        }
+        return table
+    }
+
+    private var featureTable: TextTable {
+        var table = TextTable(["feature", "level", "supported"])
+        for feature in features {
+            let supported = feature.supported.map { "\($0.lowerBound) to \($0.upperBound)" } ?? "no"
+            table.append([feature.name, feature.level.map { "\($0)" } ?? "off", supported])
+        }
+        return table
+    }
+
+    private var directoryTable: TextTable {
+        var table = TextTable(["broker", "log directory", "partitions", "size", "free", "of", ""])
+        for broker in brokers {
+            for directory in directories(of: broker) {
+                table.append([
+                    "\(broker.nodeId)", directory.path, "\(directory.partitionCount)", byteCountText(directory.size),
+                    directory.space.map { byteCountText($0.usable) } ?? "-",
+                    directory.space.map { byteCountText($0.total) } ?? "-", directory.error == nil ? "" : "out of use",
+                ])
+            }
+        }
+        return table
     }
 }

@@ -23,7 +23,8 @@ struct ClusterShrinkCommand: ParsableCommand {
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
     func run() throws {
-        try ClusterSession.run(connection) { session in ClusterLayout.read(session) { take($0, session) } }
+        try ClusterSession.run(connection) { session in session.call(session.admin.cluster.layout) { take($0, session) }
+        }
     }
 
     private func take(_ layout: ClusterLayout, _ session: ClusterSession) {
@@ -52,7 +53,7 @@ struct ClusterShrinkCommand: ParsableCommand {
 
     private func remove(_ brokers: ArraySlice<Int32>, _ session: ClusterSession) {
         guard let broker = brokers.first else { return leaveEtcd(session) }
-        session.ask({ session.client.admin.cluster.unregisterBroker(broker, completion: $0) }) {
+        session.call({ session.admin.cluster.unregisterBroker(broker, completion: $0) }) {
             session.write("removed broker \(broker)\n")
             remove(brokers.dropFirst(), session)
         }
@@ -62,8 +63,8 @@ struct ClusterShrinkCommand: ParsableCommand {
         // Nobody could create topics otherwise.
         let factor = SettingOverride(name: "default.replication.factor", value: "1")
         let store = SettingOverride(name: "martlet.metadata.store", value: nil)
-        session.ask({ session.client.admin.settings.alter(of: .brokerDefaults, [factor], completion: $0) }) {
-            session.ask({ session.client.admin.settings.alter(of: .broker(to), [store], completion: $0) }) {
+        session.call({ session.admin.settings.alter(of: .brokerDefaults, [factor], completion: $0) }) {
+            session.call({ session.admin.settings.alter(of: .broker(to), [store], completion: $0) }) {
                 session.write(
                     """
                     broker \(to) is alone now: its metadata is in its own log directory, and it needs no etcd

@@ -3,6 +3,7 @@ import Bytes
 import EtcdStore
 import MartletCollections
 import Metadata
+import PlainText
 
 extension CopyComparison {
     /// A table of the copies, and a line for everything that is missing.

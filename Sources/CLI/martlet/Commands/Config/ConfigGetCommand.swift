@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import KafkaClientCore
 import KafkaProtocol
+import PlainText
 import TextFormats
 
 struct ConfigGetCommand: ParsableCommand {
@@ -35,7 +36,7 @@ struct ConfigGetCommand: ParsableCommand {
         let resource = target.resource
         try ClusterSession.run(connection) { session in
             session.reach(resource) {
-                session.client.admin.settings.describe(of: [resource], names: keys.isEmpty ? nil : keys) { results in
+                session.admin.settings.describe(of: [resource], names: keys.isEmpty ? nil : keys) { results in
                     switch results[0] {
                     case .failure(let error): session.fail(error)
                     case .success(let settings): show(settings, of: resource, session)
@@ -49,9 +50,7 @@ struct ConfigGetCommand: ParsableCommand {
         let isComplete = all || !keys.isEmpty
         let shown = settings.filter { isComplete || $0.isOwn(of: resource) }
         if json {
-            var output: [UInt8] = []
-            for setting in shown { output.appendSetting(setting) }
-            session.write(output)
+            session.write(shown.jsonLines)
         } else if !shown.isEmpty {
             session.write(table(shown))
         }
@@ -79,17 +78,6 @@ struct ConfigGetCommand: ParsableCommand {
 }
 
 extension DescribedSetting {
-    /// Whether the setting is set for the resource itself.
-    func isOwn(of resource: SettingsOwner) -> Bool {
-        switch resource {
-        case .topic: source == .topic
-        case .group: source == .group
-        case .broker: source == .broker || source == .startOfBroker
-        case .brokerDefaults: source == .brokerDefaults
-        case .brokerLoggers: source == .brokerLogger
-        }
-    }
-
     /// The value as readable text.
     var shownValue: String { isSensitive ? "(secret)" : value.map { $0.isEmpty ? "(empty)" : $0 } ?? "(none)" }
 }
@@ -108,31 +96,5 @@ extension DescribedSetting.Source {
         case .clientMetrics: "client metrics"
         case .group: "group"
         }
-    }
-
-    /// Kafka's name of the source.
-    fileprivate var kafkaName: String {
-        switch self {
-        case .unknown: "UNKNOWN"
-        case .topic: "DYNAMIC_TOPIC_CONFIG"
-        case .broker: "DYNAMIC_BROKER_CONFIG"
-        case .brokerDefaults: "DYNAMIC_DEFAULT_BROKER_CONFIG"
-        case .startOfBroker: "STATIC_BROKER_CONFIG"
-        case .builtIn: "DEFAULT_CONFIG"
-        case .brokerLogger: "DYNAMIC_BROKER_LOGGER_CONFIG"
-        case .clientMetrics: "DYNAMIC_CLIENT_METRICS_CONFIG"
-        case .group: "DYNAMIC_GROUP_CONFIG"
-        }
-    }
-}
-
-extension [UInt8] {
-    fileprivate mutating func appendSetting(_ setting: DescribedSetting) {
-        append(contentsOf: "{\"name\":".utf8)
-        appendJSON(setting.name.utf8)
-        append(contentsOf: ",\"value\":".utf8)
-        appendJSON(optional: setting.value)
-        append(contentsOf: ",\"source\":\"\(setting.source.kafkaName)\",\"readOnly\":\(setting.isReadOnly)".utf8)
-        append(contentsOf: ",\"sensitive\":\(setting.isSensitive)}\n".utf8)
     }
 }

@@ -23,7 +23,7 @@ struct GroupDeleteCommand: ParsableCommand {
 
     private func delete(_ names: ArraySlice<String>, _ session: ClusterSession, hasFailed: Bool) {
         guard let name = names.first else { return session.finish(hasFailed ? .failure : .success) }
-        session.client.admin.groups.delete(name) { result in
+        session.admin.groups.delete(name) { result in
             switch result {
             case .success: session.write("deleted \(name)\n")
             case .failure(let error): session.report(error)

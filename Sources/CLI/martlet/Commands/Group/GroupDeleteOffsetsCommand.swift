@@ -17,7 +17,7 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
     @Argument(valueName: "GROUP", help: "The name of the group.")
     var group: String
     @Option(name: .long(short: "t"), valueName: "TOPIC[:N,…]", help: "A topic, or some partitions of it.")
-    var topic: [PartitionsArgument]
+    var topic: [PartitionSelection]
     @OptionGroup var confirmation: ConfirmationOptions
     @OptionGroup(title: "Connection options") var connection: ConnectionOptions
 
@@ -30,7 +30,7 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
             of: "the offsets of \(group) in \(listed("topic", topic.map(\.argumentText)))",
             at: connection.bootstrap.argumentText)
         try ClusterSession.run(connection) { session in
-            session.client.admin.groups.describe(group) { result in
+            session.admin.groups.describe(group) { result in
                 if case .failure(let error) = result { return session.fail(error) }
                 session.client.committedOffsets(of: group) { result in
                     switch result {
@@ -53,7 +53,7 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
             chosen.formUnion(found)
         }
         let partitions = chosen.sorted()
-        session.client.admin.groups.deleteOffsets(of: group, in: partitions) { result in
+        session.admin.groups.deleteOffsets(of: group, in: partitions) { result in
             switch result {
             case .failure(let error): session.fail(error)
             case .success(let outcomes):
@@ -86,18 +86,14 @@ extension ClusterSession {
     }
 }
 
-/// A topic, or some partitions of it: `orders`, `orders:0,3`.
-struct PartitionsArgument: ExpressibleByArgument, Equatable {
-    let topic: String
-    /// Nil for all partitions.
-    let partitions: [Int32]?
-
-    init(argument: String) throws(InvalidArgument) {
+/// `orders`, or `orders:0,3`.
+extension PartitionSelection: ExpressibleByArgument {
+    package init(argument: String) throws(InvalidArgument) {
         let parts = argument.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-        topic = String(parts[0])
+        let topic = String(parts[0])
         guard !topic.isEmpty else { throw InvalidArgument("must be TOPIC or TOPIC:N,N") }
         guard parts.count > 1 else {
-            partitions = nil
+            self.init(topic: topic, partitions: nil)
             return
         }
         var numbers: [Int32] = []
@@ -105,15 +101,10 @@ struct PartitionsArgument: ExpressibleByArgument, Equatable {
             guard let number = Int32(part), number >= 0 else { throw InvalidArgument("must be TOPIC or TOPIC:N,N") }
             numbers.append(number)
         }
-        partitions = numbers
+        self.init(topic: topic, partitions: numbers)
     }
 
-    var argumentText: String {
+    package var argumentText: String {
         partitions.map { "\(topic):\($0.map(String.init).joined(separator: ","))" } ?? topic
-    }
-
-    /// Returns the partitions of `all` that this argument names.
-    func chosen(from all: some Sequence<TopicPartition>) -> [TopicPartition] {
-        all.filter { $0.topic == topic && (partitions?.contains($0.partition) ?? true) }
     }
 }

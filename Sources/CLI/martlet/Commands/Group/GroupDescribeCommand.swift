@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
+import PlainText
 
 struct GroupDescribeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -29,7 +30,7 @@ struct GroupDescribeCommand: ParsableCommand {
     func run() throws {
         try ClusterSession.run(connection) { session in
             guard groups.isEmpty else { return describe(groups[...], session, hasFailed: false) }
-            session.client.admin.groups.list { result in
+            session.admin.groups.list { result in
                 switch result {
                 case .failure(let error): session.fail(error)
                 case .success(let all):
@@ -44,14 +45,11 @@ struct GroupDescribeCommand: ParsableCommand {
     /// Describes one group after another, so that many groups do not burden the brokers.
     private func describe(_ names: ArraySlice<String>, _ session: ClusterSession, hasFailed: Bool) {
         guard let name = names.first else { return session.finish(hasFailed ? .failure : .success) }
-        session.examine(name) { result in
+        session.admin.groups.report(on: name) { result in
             var hasFailed = hasFailed
             switch result {
             case .success(let report):
-                var output: [UInt8] = []
-                json
-                    ? output.appendReport(report)
-                    : output.append(contentsOf: report.text(session.terminal.outputStyle).utf8)
+                let output = json ? report.jsonLine : report.text(session.terminal.outputStyle)
                 guard session.write(output) else { return session.finish() }
                 if session.reportProblems(of: report) { hasFailed = true }
             case .failure(let error):
@@ -90,6 +88,16 @@ extension GroupReport {
         return text
     }
 
+    /// A text about the partitions that the lag does not include; nil if every partition has a committed offset.
+    var uncommittedText: String? {
+        let count = rows.count { $0.committed == nil }
+        guard count > 0 else { return nil }
+        return """
+            \(counted(count, "partition")) \(count == 1 ? "is" : "are") read without a committed offset: \
+            \(counted(uncommitted, "record")) to read if auto.offset.reset is earliest, none if it is latest
+            """
+    }
+
     /// The table has a column for instance IDs only if a member has one.
     private var table: String {
         let hasInstances = description.members.contains { $0.instanceId != nil }
@@ -113,5 +121,17 @@ extension GroupDescription.Member {
     var whereabouts: String {
         let instance = instanceId.map { ", instance \($0)" } ?? ""
         return "\(clientId) on \(host)\(instance)".printable
+    }
+}
+
+extension ClusterSession {
+    /// Prints the errors in a report.
+    ///
+    /// - Returns: whether there were any errors.
+    func reportProblems(of report: GroupReport) -> Bool {
+        for problem in report.problems {
+            terminal.writeError("\(terminal.errorStyle.red("error")): \(problem)\n")
+        }
+        return !report.problems.isEmpty
     }
 }

@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import KafkaClientCore
 import KafkaProtocol
+import PlainText
 import TextFormats
 
 struct GroupExplainCommand: ParsableCommand {
@@ -32,7 +33,7 @@ struct GroupExplainCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.admin.groups.history(of: group) { result in
+            session.admin.groups.history(of: group) { result in
                 switch result {
                 case .failure(let error): session.fail(error)
                 case .success(let history): json ? write(history, session) : examine(history, session)
@@ -43,14 +44,14 @@ struct GroupExplainCommand: ParsableCommand {
 
     private func write(_ history: GroupHistory?, _ session: ClusterSession) {
         guard let history else { return notThere(session) }
-        session.write(history.events.reduce(into: []) { $0.appendEvent($1) })
-        session.write(history.awaited.reduce(into: []) { $0.appendAwaited($1) })
+        session.write(history.events.jsonLines)
+        session.write(history.awaited.jsonLines)
         session.finish()
     }
 
     /// Prints why there is no history: the group does not exist, or its broker keeps no history.
     private func notThere(_ session: ClusterSession) {
-        session.client.admin.groups.describe(group) { result in
+        session.admin.groups.describe(group) { result in
             switch result {
             case .failure(let error): session.fail(error)
             case .success:
@@ -60,7 +61,7 @@ struct GroupExplainCommand: ParsableCommand {
     }
 
     private func examine(_ history: GroupHistory?, _ session: ClusterSession) {
-        session.examine(group) { result in
+        session.admin.groups.report(on: group) { result in
             switch result {
             case .success(let report):
                 tell(history, report, session)
@@ -77,47 +78,5 @@ struct GroupExplainCommand: ParsableCommand {
         session.write(story.text(session.terminal.outputStyle))
         let hasProblems = report.map(session.reportProblems) ?? false
         session.finish(hasProblems ? .failure : .success)
-    }
-}
-
-extension [UInt8] {
-    fileprivate mutating func appendEvent(_ event: GroupHistory.Event) {
-        append(
-            contentsOf: "{\"time\":\"\(Instant.text(event.time))\",\"generation\":\(event.generation),\"event\":".utf8)
-        appendJSON(event.kind.utf8)
-        appendMember(event.member)
-        append(contentsOf: ",\"reason\":".utf8)
-        appendJSON(event.reason.utf8)
-        append(contentsOf: ",\"count\":\(event.count)".utf8)
-        appendTime("firstTime", event.firstTime)
-        append(contentsOf: "}\n".utf8)
-    }
-
-    fileprivate mutating func appendAwaited(_ awaited: GroupHistory.Awaited) {
-        append(contentsOf: "{\"event\":\"awaited\"".utf8)
-        appendMember(awaited.member)
-        append(contentsOf: ",\"task\":".utf8)
-        appendJSON(awaited.task.utf8)
-        appendTime("since", awaited.since)
-        appendTime("lastHeard", awaited.lastHeard)
-        appendTime("deadline", awaited.deadline)
-        appendTime("sessionEnd", awaited.sessionEnd)
-        append(contentsOf: "}\n".utf8)
-    }
-
-    private mutating func appendMember(_ member: GroupHistory.Member?) {
-        let fields = [
-            ("member", member?.id), ("instance", member?.instanceId), ("client", member?.clientId),
-            ("host", member?.host),
-        ]
-        for (name, value) in fields {
-            append(contentsOf: ",\"\(name)\":".utf8)
-            appendJSON(optional: value.flatMap { $0.isEmpty ? nil : $0 })
-        }
-    }
-
-    private mutating func appendTime(_ name: String, _ time: Int64?) {
-        append(contentsOf: ",\"\(name)\":".utf8)
-        appendJSON(optional: time.map(Instant.text))
     }
 }

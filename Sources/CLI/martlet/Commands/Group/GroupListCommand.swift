@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import KafkaClientCore
+import PlainText
 import TextFormats
 
 struct GroupListCommand: ParsableCommand {
@@ -30,7 +31,7 @@ struct GroupListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.admin.groups.list { result in
+            session.admin.groups.list { result in
                 switch result {
                 case .failure(let error): session.fail(error)
                 case .success(let groups):
@@ -46,33 +47,11 @@ struct GroupListCommand: ParsableCommand {
             && (type?.names.contains(group.type?.lowercased() ?? "") ?? true)
     }
 
-    private func text(_ groups: [ListedGroup]) -> [UInt8] {
-        var output: [UInt8] = []
-        if json {
-            for group in groups { output.appendSummary(of: group) }
-        } else if long {
-            var table = TextTable(["group", "type", "state", "protocol"])
-            for group in groups {
-                table.append([group.name, group.type ?? "-", group.state ?? "-", group.protocolType])
-            }
-            if !table.isEmpty { output.append(contentsOf: table.text.utf8) }
-        } else {
-            for group in groups { output.append(contentsOf: "\(group.name.printable)\n".utf8) }
-        }
-        return output
-    }
-}
-
-extension [UInt8] {
-    fileprivate mutating func appendSummary(of group: ListedGroup) {
-        append(contentsOf: "{\"group\":".utf8)
-        appendJSON(group.name.utf8)
-        append(contentsOf: ",\"type\":".utf8)
-        appendJSON(optional: group.type)
-        append(contentsOf: ",\"state\":".utf8)
-        appendJSON(optional: group.state)
-        append(contentsOf: ",\"protocolType\":".utf8)
-        appendJSON(group.protocolType.utf8)
-        append(contentsOf: "}\n".utf8)
+    private func text(_ groups: [ListedGroup]) -> String {
+        if json { return groups.jsonLines }
+        guard long else { return groups.map { "\($0.name.printable)\n" }.joined() }
+        var table = TextTable(["group", "type", "state", "protocol"])
+        for group in groups { table.append([group.name, group.type ?? "-", group.state ?? "-", group.protocolType]) }
+        return table.isEmpty ? "" : table.text
     }
 }

@@ -1,6 +1,8 @@
+import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
+import PlainText
 import Runtime
 
 struct GroupResetOffsetsCommand: ParsableCommand {
@@ -36,7 +38,7 @@ struct GroupResetOffsetsCommand: ParsableCommand {
     @Argument(valueName: "GROUP", help: "The name of the group.")
     var group: String
     @Option(name: .long(short: "t"), valueName: "TOPIC[:N,…]", help: "A topic, or some partitions of it.")
-    var topic: [PartitionsArgument]
+    var topic: [PartitionSelection]
     @Flag(help: "All partitions for which the group has an offset.")
     var allTopics = false
     @OptionGroup(title: "Where to") var target: OffsetTargetOptions

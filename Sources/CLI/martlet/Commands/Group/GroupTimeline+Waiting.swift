@@ -1,5 +1,6 @@
 import Admin
 import KafkaClientCore
+import PlainText
 
 /// The members that a group waits for, as readable text.
 extension GroupTimeline {

@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
+import PlainText
 
 /// The history of a group as readable text.
 struct GroupTimeline {

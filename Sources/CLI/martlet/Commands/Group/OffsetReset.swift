@@ -3,6 +3,7 @@ import ArgumentParsing
 import Bytes
 import KafkaClientCore
 import KafkaProtocol
+import PlainText
 import TextFormats
 
 /// Looks up a group's present and new offsets, shows them, and sets the new ones if `executes` is true.
@@ -15,15 +16,14 @@ final class OffsetReset {
 
     private let session: ClusterSession
     private let group: String
-    private let topics: [PartitionsArgument]
+    private let topics: [PartitionSelection]
     private let target: OffsetTarget
     private let output: Output
     private let executes: Bool
-    private var committed: [TopicPartition: GroupOffset] = [:]
 
     /// - Parameter topics: if empty, all partitions for which the group has an offset.
     init(
-        session: ClusterSession, group: String, topics: [PartitionsArgument], target: OffsetTarget, output: Output,
+        session: ClusterSession, group: String, topics: [PartitionSelection], target: OffsetTarget, output: Output,
         executes: Bool
     ) {
         self.session = session
@@ -35,14 +35,14 @@ final class OffsetReset {
     }
 
     func start() {
-        session.client.admin.groups.describe(group) { result in
+        session.admin.groups.describe(group) { result in
             switch result {
             case .failure(let error) where error.code == .broker(.groupIdNotFound):
                 self.session.terminal.writeError(
                     "there is no group \(self.group): it \(self.executes ? "is" : "would be") created\n")
-                self.fetchCommitted()
+                self.plan()
             case .failure(let error): self.session.fail(error)
-            case .success(let group) where group.members.isEmpty: self.fetchCommitted()
+            case .success(let group) where group.members.isEmpty: self.plan()
             case .success(let group): self.refuse(group)
             }
         }
@@ -50,7 +50,7 @@ final class OffsetReset {
 
     private func refuse(_ group: GroupDescription) {
         let clients = Set(group.members.map(\.whereabouts)).sorted()
-        fail(
+        session.refuse(
             """
             group \(group.name) is in use: it has \(counted(group.members.count, "member")) \
             (\(group.stateText)), which would overwrite the new offsets
@@ -58,100 +58,15 @@ final class OffsetReset {
             "Stop them first: \(clients.prefix(5).joined(separator: ", "))\(clients.count > 5 ? ", …" : "").")
     }
 
-    private func fail(_ message: String, _ advice: String? = nil) {
-        session.terminal.writeError("\(session.terminal.errorStyle.red("error")): \(message)\n")
-        if let advice { session.terminal.writeError("\(advice)\n") }
-        session.finish(.failure)
-    }
-
-    private func fetchCommitted() {
-        session.client.committedOffsets(of: group) { result in
-            switch result {
-            case .failure(let error): self.session.fail(error)
-            case .success(let offsets):
-                self.committed = offsets
-                self.choose()
+    private func plan() {
+        let planned = session.orFail { [self] (plan: GroupAdmin.OffsetPlan) in
+            switch plan {
+            case .success(let moves): show(moves)
+            case .failure(let error):
+                session.refuse("\(error)", error == .noOffsets(group: group) ? "Name topics with --topic." : nil)
             }
         }
-    }
-
-    // MARK: Which partitions
-
-    private func choose() {
-        if case .listed(let offsets) = target {
-            guard !offsets.isEmpty else { return fail("the file has no line for group \(group)") }
-            return check(offsets.keys.sorted(), named: Set(offsets.keys.map(\.topic)).sorted())
-        }
-        if topics.isEmpty { return check(committed.keys.sorted(), named: Set(committed.keys.map(\.topic)).sorted()) }
-        check(nil, named: Set(topics.map(\.topic)).sorted())
-    }
-
-    /// Checks that all named topics and partitions exist.
-    ///
-    /// - Parameter partitions: nil for the partitions that the options name.
-    private func check(_ partitions: [TopicPartition]?, named names: [String]) {
-        guard !names.isEmpty else { return fail("group \(group) has no offsets", "Name topics with --topic.") }
-        session.client.describeCluster(topics: names) { result in
-            switch result {
-            case .failure(let error): self.session.fail(error)
-            case .success(let cluster):
-                for name in names where cluster.topics[name] == nil {
-                    let code = cluster.topicErrors[name]?.rawValue ?? -1
-                    return self.session.fail(ClientError(code, doing: "finding topic \(name)"))
-                }
-                let there = cluster.topics.values.flatMap { topic in
-                    topic.partitions.map { TopicPartition(topic: topic.name, partition: $0.index) }
-                }
-                let wanted = partitions ?? self.topics.flatMap { $0.named ?? $0.chosen(from: there) }
-                if let missing = wanted.first(where: { !there.contains($0) }) {
-                    return self.fail("topic \(missing.topic) has no partition \(missing.partition)")
-                }
-                self.measure(Set(wanted))
-            }
-        }
-    }
-
-    // MARK: Where to
-
-    private func measure(_ partitions: Set<TopicPartition>) {
-        look(up: .earliest, partitions) { earliest in
-            self.look(up: .latest, partitions) { latest in
-                guard case .time(let time) = self.target else { return self.plan(earliest, latest, [:]) }
-                self.look(up: .timestamp(time), partitions) { self.plan(earliest, latest, $0) }
-            }
-        }
-    }
-
-    private func look(
-        up position: StartPosition, _ partitions: Set<TopicPartition>,
-        _ completion: @escaping ([TopicPartition: Int64]) -> Void
-    ) {
-        session.client.listOffsets(Dictionary(uniqueKeysWithValues: partitions.map { ($0, position) })) { results in
-            var offsets: [TopicPartition: Int64] = [:]
-            for (partition, result) in results {
-                switch result {
-                case .success(let found): offsets[partition] = found.offset
-                case .failure(let error): return self.session.fail(error)
-                }
-            }
-            completion(offsets)
-        }
-    }
-
-    private func plan(
-        _ earliest: [TopicPartition: Int64], _ latest: [TopicPartition: Int64], _ atTime: [TopicPartition: Int64]
-    ) {
-        var bounds: [TopicPartition: OffsetBounds] = [:]
-        for (partition, start) in earliest {
-            bounds[partition] = OffsetBounds(
-                committed: committed[partition]?.offset, earliest: start, latest: latest[partition] ?? start,
-                atTime: atTime[partition])
-        }
-        do throws(OffsetPlanError) {
-            show(try target.plan(bounds))
-        } catch {
-            fail("\(error)")
-        }
+        session.admin.groups.planReset(of: group, in: topics, to: target, completion: planned)
     }
 
     private func show(_ moves: [OffsetMove]) {
@@ -166,12 +81,12 @@ final class OffsetReset {
                 do throws(UnwritableFile) {
                     try writeText(text, to: export)
                 } catch {
-                    return fail("\(error)")
+                    return session.refuse("\(error)", nil)
                 }
             }
         }
         if output.isJSON {
-            session.write(moves.reduce(into: []) { $0.appendMove($1) })
+            session.write(moves.jsonLines)
         } else if output.export != "-" {
             session.write(table(moves))
         }
@@ -195,7 +110,7 @@ final class OffsetReset {
 
     private func set(_ moves: [OffsetMove]) {
         let offsets = Dictionary(uniqueKeysWithValues: moves.map { ($0.partition, GroupOffset(offset: $0.to)) })
-        session.client.admin.groups.setOffsets(of: group, to: offsets) { result in
+        session.admin.groups.setOffsets(of: group, to: offsets) { result in
             switch result {
             case .failure(let error): self.session.fail(error)
             case .success(let outcomes):
@@ -209,23 +124,5 @@ final class OffsetReset {
                 self.session.finish(outcomes: outcomes, of: unsure) { "\($0)\n" }
             }
         }
-    }
-}
-
-extension PartitionsArgument {
-    /// The partitions that the argument names; nil if it names only a topic.
-    fileprivate var named: [TopicPartition]? {
-        partitions?.map { TopicPartition(topic: topic, partition: $0) }
-    }
-}
-
-extension [UInt8] {
-    fileprivate mutating func appendMove(_ move: OffsetMove) {
-        append(contentsOf: "{\"topic\":".utf8)
-        appendJSON(move.partition.topic.utf8)
-        append(contentsOf: ",\"partition\":\(move.partition.partition)".utf8)
-        append(contentsOf: ",\"from\":\(move.from.map { "\($0)" } ?? "null"),\"to\":\(move.to)".utf8)
-        if let wanted = move.wanted { append(contentsOf: ",\"wanted\":\(wanted)".utf8) }
-        append(contentsOf: "}\n".utf8)
     }
 }

@@ -1,4 +1,6 @@
+import Admin
 import ArgumentParsing
+import PlainText
 
 /// The options that say to which offsets a group is moved.
 struct OffsetTargetOptions: ParsableArguments {

@@ -1,6 +1,7 @@
 import ArgumentParsing
 import Files
 import LogStorage
+import PlainText
 import Records
 import Runtime
 import TextFormats

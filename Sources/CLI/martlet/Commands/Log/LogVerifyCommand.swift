@@ -2,6 +2,7 @@ import ArgumentParsing
 import Files
 import Glibc
 import LogStorage
+import PlainText
 import Runtime
 
 struct LogVerifyCommand: ParsableCommand {

@@ -1,4 +1,5 @@
 import ArgumentParsing
+import PlainText
 
 struct ProfileCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

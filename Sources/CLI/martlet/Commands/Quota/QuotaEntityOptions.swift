@@ -73,8 +73,3 @@ extension QuotaEntityKind {
         }
     }
 }
-
-extension Double {
-    /// The number as text, without a point if it is whole.
-    var quotaText: String { Int64(exactly: self).map { "\($0)" } ?? "\(self)" }
-}

@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import KafkaClientCore
+import PlainText
 import TextFormats
 
 struct QuotaGetCommand: ParsableCommand {
@@ -23,7 +24,7 @@ struct QuotaGetCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.admin.quotas.describe(of: target.entity) { result in
+            session.admin.quotas.describe(of: target.entity) { result in
                 switch result {
                 case .failure(let error): session.fail(error)
                 case .success(let quotas): show(quotas.sorted { $0.entity.text < $1.entity.text }, session)
@@ -34,9 +35,7 @@ struct QuotaGetCommand: ParsableCommand {
 
     private func show(_ quotas: [DescribedQuotas], _ session: ClusterSession) {
         if json {
-            var output: [UInt8] = []
-            for entry in quotas { output.appendQuotas(entry) }
-            session.write(output)
+            session.write(quotas.jsonLines)
         } else if quotas.isEmpty {
             session.terminal.writeError("no quota is set\n")
         } else {
@@ -49,25 +48,5 @@ struct QuotaGetCommand: ParsableCommand {
             session.write(table.text)
         }
         session.finish()
-    }
-}
-
-extension [UInt8] {
-    fileprivate mutating func appendQuotas(_ quotas: DescribedQuotas) {
-        append(contentsOf: "{\"entity\":{".utf8)
-        var isFirst = true
-        for kind in QuotaEntityKind.allCases {
-            guard let name = quotas.entity[kind] else { continue }
-            append(contentsOf: (isFirst ? "\"\(kind.rawValue)\":" : ",\"\(kind.rawValue)\":").utf8)
-            appendJSON(optional: name)
-            isFirst = false
-        }
-        append(contentsOf: "},\"quotas\":{".utf8)
-        appendList(quotas.values.sorted { $0.key < $1.key }) { output, entry in
-            let (key, value) = entry
-            output.appendJSON(key.utf8)
-            output.append(contentsOf: ":\(value.isFinite ? value.quotaText : "null")".utf8)
-        }
-        append(contentsOf: "}}\n".utf8)
     }
 }

@@ -2,12 +2,10 @@ import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
+import PlainText
 import TextFormats
 
 extension TransactionDescription {
-    /// For how many milliseconds the transaction has been open.
-    func age(now: Int64) -> Int64? { startTimeMs.map { max(0, now - $0) } }
-
     func ageText(now: Int64) -> String { age(now: now).map(Waiting.text) ?? "-" }
 
     /// The first few partitions.
@@ -36,32 +34,4 @@ extension TransactionDescription {
         }
         return table.isEmpty ? text : text + table.text
     }
-
-    /// - Parameter open: as for `text`; nil leaves the offsets out.
-    func json(_ open: [TopicPartition: [OpenTransaction]]? = nil, now: Int64) -> JSON {
-        let rows = partitions.sorted().map { partition in
-            let place = open.map { self.place(among: $0[partition] ?? []) }
-            return JSON(members: [
-                "topic": .string(partition.topic), "partition": .integer(partition.partition),
-                "startOffset": place.map { .nullable($0.offset) },
-                "holdsLastStableOffset": place.map { .bool($0.isOldest) },
-            ])
-        }
-        return JSON(members: [
-            "transactionalId": .string(id), "state": .string(state), "producerId": .integer(producerId),
-            "producerEpoch": .integer(producerEpoch), "coordinator": .integer(coordinator),
-            "timeoutMs": .integer(timeoutMs), "startTimeMs": .nullable(startTimeMs), "openMs": .nullable(age(now: now)),
-            "client": .nullable(clientId), "host": .nullable(clientHost), "partitions": .array(rows),
-        ])
-    }
-
-    private func place(among open: [OpenTransaction]) -> (offset: Int64?, isOldest: Bool) {
-        (open.first { $0.producerId == producerId }?.startOffset, open.first?.producerId == producerId)
-    }
-}
-
-extension JSON {
-    static func nullable(_ number: Int64?) -> JSON { number.map { .integer($0) } ?? .null }
-
-    static func nullable(_ text: String?) -> JSON { text.map { .string($0) } ?? .null }
 }

@@ -1,6 +1,7 @@
 import Admin
 import Bytes
 import KafkaClientCore
+import PlainText
 import TextFormats
 
 extension TransactionSurvey.Row {
@@ -18,26 +19,10 @@ extension TransactionSurvey.Row {
         return cells.map { $0 ?? "-" }
     }
 
-    func json(now: Int64) -> JSON {
-        JSON(members: [
-            "topic": .string(open.partition.topic), "partition": .integer(open.partition.partition),
-            "startOffset": .integer(open.startOffset), "transactionalId": .nullable(owner?.id),
-            "producerId": .integer(open.producerId), "producerEpoch": .integer(open.producerEpoch),
-            "state": .string(state), "startTimeMs": .nullable(transaction?.startTimeMs),
-            "openMs": .nullable(transaction?.age(now: now)), "lastTimestampMs": .nullable(open.lastTimestampMs),
-            "client": .nullable(owner?.clientId), "host": .nullable(owner?.clientHost),
-        ])
-    }
-
     var abortCommand: String {
         """
         martlet txn abort --topic \(open.partition.topic.shellWord) --partition \(open.partition.partition) \
         --start-offset \(open.startOffset)
         """
     }
-
-    /// The state and the start of a hanging transaction's owner are those of another transaction.
-    private var transaction: TransactionDescription? { isHanging ? nil : owner }
-
-    private var state: String { transaction?.state ?? "Hanging" }
 }

@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import Bytes
 import KafkaClientCore
+import PlainText
 
 struct TxnAbortCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -38,7 +39,7 @@ struct TxnAbortCommand: ParsableCommand {
     func run() throws {
         try ClusterSession.run(connection) { session in
             guard let id else { return session.survey(scope) { abortHanging($0, session) } }
-            session.client.admin.transactions.describe(id, completion: session.orFail { fence($0, session) })
+            session.admin.transactions.describe(id, completion: session.orFail { fence($0, session) })
         }
     }
 
@@ -53,7 +54,7 @@ struct TxnAbortCommand: ParsableCommand {
             session.write("fenced the producer of \(id), and aborted what it had not committed\n")
             session.finish()
         }
-        session.client.admin.transactions.fenceProducer(of: transaction, completion: fenced)
+        session.admin.transactions.fenceProducer(of: transaction, completion: fenced)
     }
 
     private func abortHanging(_ survey: TransactionSurvey, _ session: ClusterSession) {
@@ -77,7 +78,7 @@ struct TxnAbortCommand: ParsableCommand {
             session.write("aborted \(name)\n")
             session.finish()
         }
-        session.client.admin.transactions.writeAbortMarker(for: row.open, completion: written)
+        session.admin.transactions.writeAbortMarker(for: row.open, completion: written)
     }
 
     private func refuse(_ reason: String, _ advice: String, _ session: ClusterSession) {

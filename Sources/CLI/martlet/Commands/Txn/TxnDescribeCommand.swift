@@ -48,7 +48,7 @@ struct TxnDescribeCommand: ParsableCommand {
 
     private func describe(_ ids: ArraySlice<String>, _ session: ClusterSession, hasFailed: Bool) {
         guard let id = ids.first else { return session.finish(hasFailed ? .failure : .success) }
-        session.client.admin.transactions.describe(id) { result in
+        session.admin.transactions.describe(id) { result in
             switch result {
             case .failure(let error) where error.code == .closed || error.isOfConnection:
                 session.fail(error)
@@ -60,7 +60,7 @@ struct TxnDescribeCommand: ParsableCommand {
                     show(transaction, open, session)
                     describe(ids.dropFirst(), session, hasFailed: hasFailed || !open.problems.isEmpty)
                 }
-                session.client.admin.transactions.openTransactions(in: transaction.partitions, completion: found)
+                session.admin.transactions.openTransactions(in: transaction.partitions, completion: found)
             }
         }
     }

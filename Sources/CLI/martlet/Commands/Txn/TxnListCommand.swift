@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import KafkaClientCore
+import PlainText
 import Runtime
 import TextFormats
 
@@ -22,7 +23,7 @@ struct TxnListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.admin.transactions.describeAll(
+            session.admin.transactions.describeAll(
                 all ? .all : .open, completion: session.orFail { show($0, session) })
         }
     }

@@ -1,6 +1,8 @@
+import Admin
 import Authorization
 import Bytes
 import Metadata
+import PlainText
 import Runtime
 
 extension Diagnosis {

@@ -3,6 +3,7 @@ import Bytes
 import KafkaClientCore
 import KafkaConnections
 import KafkaProtocol
+import PlainText
 import Runtime
 
 /// Checks of a running cluster.

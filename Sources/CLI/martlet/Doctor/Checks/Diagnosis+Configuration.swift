@@ -1,5 +1,7 @@
+import Admin
 import ArgumentParsing
 import MartletConfiguration
+import PlainText
 
 /// Checks for settings that are invalid or conflict with each other.
 extension Diagnosis {

@@ -1,4 +1,6 @@
+import Admin
 import MartletConfiguration
+import PlainText
 
 /// Checks of a broker's log directories.
 extension Diagnosis {
@@ -213,15 +215,5 @@ extension DirectoryFacts {
         if partitionCount > 0 { text += ", \(counted(partitionCount, "partition"))" }
         if let medianSync { text += ", a sync takes \(durationText(medianSync))" }
         return text
-    }
-}
-
-/// A duration in nanoseconds as readable text: `830 ns`, `12.4 µs`, `3.1 ms`, `2.0 s`.
-func durationText(_ nanoseconds: Int64) -> String {
-    switch nanoseconds {
-    case ..<1_000: "\(nanoseconds) ns"
-    case ..<1_000_000: "\(tenths(Double(nanoseconds) / 1e3)) µs"
-    case ..<1_000_000_000: "\(tenths(Double(nanoseconds) / 1e6)) ms"
-    default: "\(tenths(Double(nanoseconds) / 1e9)) s"
     }
 }

@@ -1,5 +1,6 @@
 import Admin
 import KafkaClientCore
+import PlainText
 
 /// Checks of what the brokers of a cluster say about etcd.
 extension Diagnosis {

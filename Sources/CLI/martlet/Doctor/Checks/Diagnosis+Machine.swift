@@ -1,5 +1,7 @@
+import Admin
 import Broker
 import MartletConfiguration
+import PlainText
 import Runtime
 
 /// Checks of the machine on which a broker runs.
@@ -133,17 +135,4 @@ extension Diagnosis {
     /// The beginning of 2025, in milliseconds since 1970. The program is newer, so an earlier time is wrong.
     private static let earliestTime: Int64 = 1_735_689_600_000
     private static let slowClocks: Set = ["hpet", "acpi_pm", "jiffies", "refined-jiffies", "pit"]
-}
-
-/// The number with one digit after the point.
-func tenths(_ value: Double) -> String {
-    let tenths = Int64(clampingRounded: value * 10)
-    return "\(tenths / 10).\(abs(tenths % 10))"
-}
-
-extension Int64 {
-    /// The nearest whole number; 0 for NaN.
-    init(clampingRounded value: Double) {
-        self = value.isNaN ? 0 : value >= 9.2e18 ? .max : value <= -9.2e18 ? .min : Int64(value.rounded())
-    }
 }

@@ -1,3 +1,5 @@
+import Admin
+import PlainText
 import Runtime
 import TLS
 

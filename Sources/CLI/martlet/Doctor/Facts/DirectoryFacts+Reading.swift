@@ -2,6 +2,7 @@ import Files
 import Glibc
 import LogStorage
 import MartletConfiguration
+import PlainText
 
 extension DirectoryFacts {
     /// How many syncs are measured.

@@ -1,5 +1,6 @@
 import CProgram
 import Glibc
+import PlainText
 import Runtime
 
 extension MachineFacts {

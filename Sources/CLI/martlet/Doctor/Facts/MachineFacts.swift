@@ -1,3 +1,5 @@
+import PlainText
+
 /// The facts about the machine, as this process sees it. Unknown ones are nil.
 struct MachineFacts: Sendable {
     var processors = 1
@@ -63,14 +65,5 @@ extension MachineFacts {
     static func chosen(_ text: String) -> String? {
         guard let start = text.firstIndex(of: "["), let end = text[start...].firstIndex(of: "]") else { return nil }
         return String(text[text.index(after: start)..<end])
-    }
-}
-
-extension String {
-    /// The string without white space at its beginning and end.
-    var trimmingSpace: String {
-        guard let first = firstIndex(where: { !$0.isWhitespace }), let last = lastIndex(where: { !$0.isWhitespace })
-        else { return "" }
-        return String(self[first...last])
     }
 }

@@ -1,4 +1,5 @@
 import Glibc
+import PlainText
 
 extension ProcessName {
     static func of(_ id: Int32) -> ProcessName {

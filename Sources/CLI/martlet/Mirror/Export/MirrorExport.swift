@@ -3,6 +3,7 @@ import Bytes
 import KafkaClientCore
 import Metadata
 import Mirroring
+import PlainText
 import Runtime
 
 /// `mirror run` into a cluster that is not Martlet. An `ExportCopier` copies the records, and `ExportRound`s keep all else in line.

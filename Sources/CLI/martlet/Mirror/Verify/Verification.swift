@@ -2,6 +2,7 @@ import Bytes
 import KafkaClientCore
 import KafkaProtocol
 import Mirroring
+import PlainText
 import Runtime
 
 /// Reads partitions and their copies side by side, a few at a time, and holds back the side that is ahead.

@@ -6,6 +6,7 @@ import KafkaConnections
 import KafkaMessages
 import MartletConfiguration
 import Mirroring
+import PlainText
 
 /// Finds out which partitions `mirror verify` compares and how far, and has them compared.
 final class VerificationPlan {
@@ -29,7 +30,7 @@ final class VerificationPlan {
     }
 
     func start() {
-        session.client.admin.mirrors.areSupported(
+        session.admin.mirrors.areSupported(
             completion: session.orFail { [self] in if $0 { askMirror() } else { readJournal() } })
     }
 
@@ -83,7 +84,7 @@ final class VerificationPlan {
         source.admin.survey.topics(
             where: Set(copies.map(\.source.topic)).contains,
             completion: orFailAtSource { [self] cluster, originals in
-                session.client.admin.survey.topics(
+                session.admin.survey.topics(
                     where: known.contains,
                     completion: session.orFail { [self] own, topics in
                         guard cluster.clusterId == own.clusterId else {

@@ -1,6 +1,7 @@
 import ArgumentParsing
 import Bytes
 import Mirroring
+import PlainText
 import TextFormats
 
 /// What `mirror verify` has found.

@@ -2,6 +2,7 @@ import Foundation
 import MartletTesting
 import Testing
 
+@testable import PlainText
 @testable import martlet
 
 /// Tests of `martlet cluster` with a broker.

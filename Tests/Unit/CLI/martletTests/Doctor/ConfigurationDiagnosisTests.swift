@@ -2,6 +2,7 @@ import ArgumentParsing
 import MartletConfiguration
 import Testing
 
+@testable import Admin
 @testable import martlet
 
 /// The findings of `martlet doctor` about settings.

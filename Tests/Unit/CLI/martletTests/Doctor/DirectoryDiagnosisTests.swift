@@ -1,6 +1,8 @@
 import MartletConfiguration
 import Testing
 
+@testable import Admin
+@testable import PlainText
 @testable import martlet
 
 /// The findings of `martlet doctor` about log directories.

@@ -2,6 +2,7 @@ import Foundation
 import MartletTesting
 import Testing
 
+@testable import Admin
 @testable import martlet
 
 /// Tests of `martlet doctor` as a whole command.

@@ -2,6 +2,7 @@ import Glibc
 import Runtime
 import Testing
 
+@testable import Admin
 @testable import martlet
 
 /// The findings of `martlet doctor` about listeners.

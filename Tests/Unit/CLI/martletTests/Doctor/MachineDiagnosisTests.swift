@@ -1,6 +1,7 @@
 import MartletConfiguration
 import Testing
 
+@testable import Admin
 @testable import martlet
 
 /// The findings of `martlet doctor` about a machine.

@@ -5,6 +5,7 @@ import Testing
 
 @testable import Admin
 @testable import KafkaClientCore
+@testable import PlainText
 @testable import martlet
 
 struct GroupReportTests {
@@ -109,10 +110,8 @@ struct GroupReportTests {
                 none if it is latest
 
                 """)
-        var output: [UInt8] = []
-        output.appendReport(report)
         #expect(
-            String(decoding: output, as: UTF8.self) == """
+            report.jsonLine == """
                 {"group":"billing","state":"Stable","type":"classic","protocolType":"consumer","assignor":"range",\
                 "epoch":null,"coordinator":1,"lag":7,"lagSeconds":2.045,"uncommitted":2,"members":[{"member":"m1","instance":null,\
                 "client":"app","host":"127.0.0.1","assignment":[{"topic":"orders","partition":0},\

@@ -2,6 +2,7 @@ import ArgumentParsing
 import Bytes
 import Testing
 
+@testable import Admin
 @testable import martlet
 
 struct OffsetPlanTests {
@@ -100,11 +101,11 @@ struct OffsetFileTests {
 struct GroupArgumentTests {
     @Test func partitionsAreNamedBehindTheTopic() throws {
         let all = (0..<3).map { TopicPartition(topic: "orders", partition: $0) }
-        #expect(try PartitionsArgument(argument: "orders").chosen(from: all) == all)
-        #expect(try PartitionsArgument(argument: "orders:2,0").chosen(from: all) == [all[0], all[2]])
-        #expect(try PartitionsArgument(argument: "other").chosen(from: all).isEmpty)
+        #expect(try PartitionSelection(argument: "orders").chosen(from: all) == all)
+        #expect(try PartitionSelection(argument: "orders:2,0").chosen(from: all) == [all[0], all[2]])
+        #expect(try PartitionSelection(argument: "other").chosen(from: all).isEmpty)
         for text in ["", ":1", "orders:", "orders:-1", "orders:1,,2", "orders:x"] {
-            #expect(throws: InvalidArgument.self, "\(text)") { try PartitionsArgument(argument: text) }
+            #expect(throws: InvalidArgument.self, "\(text)") { try PartitionSelection(argument: text) }
         }
     }
 

@@ -1,7 +1,7 @@
 /// Durations as readable text.
-enum Waiting {
+package enum Waiting {
     /// The duration in its two largest units: `3.2 s`, `4 m 10 s`, `2 h 5 m`, `3 d 4 h`.
-    static func text(_ milliseconds: Int64) -> String {
+    package static func text(_ milliseconds: Int64) -> String {
         let seconds = milliseconds / 1_000
         switch seconds {
         case ..<1: return milliseconds == 0 ? "0 s" : "\(milliseconds) ms"

@@ -1,46 +1,48 @@
-import Admin
 import Bytes
 import KafkaClientCore
+import PlainText
 
 /// New replicas for some partitions of a cluster.
-struct ReassignmentPlan {
-    struct Move: Equatable {
-        let partition: TopicPartition
-        let from: [Int32]
-        let to: [Int32]
+package struct ReassignmentPlan {
+    package struct Move: Equatable {
+        package let partition: TopicPartition
+        package let from: [Int32]
+        package let to: [Int32]
         /// Bytes of one replica.
-        let size: Int64
+        package let size: Int64
 
         /// The brokers that have to copy the partition.
-        var added: [Int32] { to.filter { !from.contains($0) } }
-        var bytes: Int64 { size * Int64(added.count) }
+        package var added: [Int32] { to.filter { !from.contains($0) } }
+        package var bytes: Int64 { size * Int64(added.count) }
     }
 
     /// Why there is no plan.
-    struct Impossible: Error, Equatable {
-        let reason: String
-        let advice: String
+    package struct Impossible: Error, Equatable {
+        package let reason: String
+        package let advice: String
+
+        package init(reason: String, advice: String) { (self.reason, self.advice) = (reason, advice) }
     }
 
-    let before: ClusterLayout
-    private(set) var after: ClusterLayout
+    package let before: ClusterLayout
+    package private(set) var after: ClusterLayout
 
-    init(_ layout: ClusterLayout) {
+    package init(_ layout: ClusterLayout) {
         before = layout
         after = layout
     }
 
     /// The changes, ordered by partition.
-    var moves: [Move] {
+    package var moves: [Move] {
         before.sortedPartitions.compactMap { id, old in
             guard let new = after.partitions[id], new.replicas != old.replicas else { return nil }
             return Move(partition: id, from: old.replicas, to: new.replicas, size: old.size)
         }
     }
 
-    var bytes: Int64 { moves.reduce(0) { $0 + $1.bytes } }
+    package var bytes: Int64 { moves.reduce(0) { $0 + $1.bytes } }
 
-    mutating func place(_ partition: TopicPartition, on replicas: [Int32]) {
+    package mutating func place(_ partition: TopicPartition, on replicas: [Int32]) {
         after.partitions[partition]?.replicas = replicas
     }
 }
@@ -52,7 +54,7 @@ extension ReassignmentPlan {
     ///
     /// - Parameter isExact: whether the first broker is to be the preferred leader of each partition. Otherwise the brokers take
     ///   turns, and a partition that is on them already keeps its order.
-    mutating func move(_ partitions: [TopicPartition], to brokers: [Int32], isExact: Bool) throws(Impossible) {
+    package mutating func move(_ partitions: [TopicPartition], to brokers: [Int32], isExact: Bool) throws(Impossible) {
         if let unknown = brokers.first(where: { id in !before.brokers.contains { $0.id == id } }) {
             throw Impossible(
                 reason: "there is no broker \(unknown)",
@@ -74,7 +76,7 @@ extension ReassignmentPlan {
 
 extension ReassignmentPlan {
     /// Gives all replicas of a broker to others: to racks that have none of the partition, and to brokers with few partitions.
-    mutating func drain(_ broker: Int32) throws(Impossible) {
+    package mutating func drain(_ broker: Int32) throws(Impossible) {
         var counts = after.loads.mapValues(\.partitions)
         var stuck = 0
         for (id, state) in before.sortedPartitions where state.replicas.contains(broker) {
@@ -111,7 +113,7 @@ extension ReassignmentPlan {
 extension ReassignmentPlan {
     /// Gives the running brokers as many partitions each, and lets each be the preferred leader of as many: of every topic, since
     /// topics differ in their traffic, and of all together. It moves small partitions first, and leaves none on fewer racks than before.
-    mutating func balance() {
+    package mutating func balance() {
         let all = before.partitions.sorted { ($0.value.size, $0.key) < ($1.value.size, $1.key) }.map(\.key)
         let topics = Dictionary(grouping: all, by: \.topic).sorted { $0.key < $1.key }.map(\.value)
         for share in [Share.replicas, .leaders] {
@@ -181,51 +183,9 @@ extension ReassignmentPlan {
     }
 }
 
-// MARK: - For people
-
-extension ReassignmentPlan {
-    /// The number of moves that are shown one by one.
-    private static let shownMoves = 20
-
-    /// The moves, and what each broker has before and after them.
-    var text: String {
-        let moves = moves
-        var table = TextTable(["topic", "partition", "from", "to", "copies"])
-        for move in moves.prefix(ReassignmentPlan.shownMoves) {
-            table.append([
-                move.partition.topic, "\(move.partition.partition)", list(move.from), list(move.to),
-                move.added.isEmpty ? "nothing" : byteCountText(move.bytes),
-            ])
-        }
-        var text = table.text
-        if moves.count > ReassignmentPlan.shownMoves {
-            text += "and \(counted(moves.count - ReassignmentPlan.shownMoves, "more partition"))\n"
-        }
-        return "\(text)\n\(brokerTable.text)\n"
-    }
-
-    private var brokerTable: TextTable {
-        let (old, new) = (before.loads, after.loads)
-        let (oldLeaders, newLeaders) = (before.preferredLeaders, after.preferredLeaders)
-        var table = TextTable(["broker", "partitions", "leads", "size"])
-        for broker in before.brokers {
-            let (from, to) = (old[broker.id] ?? BrokerLoad(), new[broker.id] ?? BrokerLoad())
-            table.append([
-                "\(broker.id)", change("\(from.partitions)", "\(to.partitions)"),
-                change("\(oldLeaders[broker.id, default: 0])", "\(newLeaders[broker.id, default: 0])"),
-                change(byteCountText(from.size), byteCountText(to.size)),
-            ])
-        }
-        return table
-    }
-
-    private func change(_ from: String, _ to: String) -> String { from == to ? from : "\(from) -> \(to)" }
-    private func list(_ ids: [Int32]) -> String { ids.map { "\($0)" }.joined(separator: ",") }
-}
-
 extension ClusterLayout {
     /// The number of partitions that each broker leads as soon as the preferred replicas lead.
-    fileprivate var preferredLeaders: [Int32: Int] {
+    package var preferredLeaders: [Int32: Int] {
         partitions.values.reduce(into: [:]) { counts, state in
             if let first = state.replicas.first { counts[first, default: 0] += 1 }
         }

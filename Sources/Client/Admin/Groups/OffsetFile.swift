@@ -2,20 +2,20 @@ import Bytes
 
 /// Offsets of groups as `kafka-consumer-groups` exports them: lines of `topic,partition,offset`, or of
 /// `group,topic,partition,offset` where it exported several groups. Fields may stand in double quotes.
-enum OffsetFile {
-    struct Problem: Error, Equatable, CustomStringConvertible {
+package enum OffsetFile {
+    package struct Problem: Error, Equatable, CustomStringConvertible {
         /// The number of the line, from 1.
         let line: Int
-        let message: String
-        var description: String { "line \(line): \(message)" }
+        package let message: String
+        package var description: String { "line \(line): \(message)" }
     }
 
-    static func text(_ moves: [OffsetMove]) -> String {
+    package static func text(_ moves: [OffsetMove]) -> String {
         moves.map { "\(quoted($0.partition.topic)),\($0.partition.partition),\($0.to)\n" }.joined()
     }
 
     /// Reads the offsets of one group; lines of other groups are skipped.
-    static func offsets(_ text: String, of group: String) throws(Problem) -> [TopicPartition: Int64] {
+    package static func offsets(_ text: String, of group: String) throws(Problem) -> [TopicPartition: Int64] {
         var offsets: [TopicPartition: Int64] = [:]
         for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
             guard line.contains(where: { !$0.isWhitespace }) else { continue }

@@ -1,13 +1,11 @@
-import Admin
-import ArgumentParsing
 import Bytes
 import KafkaClientCore
 
 /// The settings that limit how fast the brokers copy partitions (KIP-73), as `kafka-reassign-partitions --throttle` has them.
-enum ReassignmentThrottle {
-    struct Change: Equatable {
-        var owner: SettingsOwner
-        var settings: [SettingOverride]
+package enum ReassignmentThrottle {
+    package struct Change: Equatable {
+        package var owner: SettingsOwner
+        package var settings: [SettingOverride]
     }
 
     /// Brokers that have a partition, and brokers that copy it.
@@ -45,7 +43,7 @@ enum ReassignmentThrottle {
             }
     }
 
-    static func remove(topics: some Sequence<String>, brokers: some Sequence<Int32>) -> [Change] {
+    package static func remove(topics: some Sequence<String>, brokers: some Sequence<Int32>) -> [Change] {
         Set(topics).sorted().map { topic in
             Change(owner: .topic(topic), settings: replicas.map { SettingOverride(name: $0, value: nil) })
         }
@@ -62,37 +60,19 @@ enum ReassignmentThrottle {
     }
 }
 
-extension ClusterSession {
+extension SettingsAdmin {
     /// Changes settings of one topic or broker after the other.
     ///
-    /// - Parameter then: gets the errors.
-    func change(
+    /// - Parameter completion: gets the errors.
+    package func apply(
         _ changes: ArraySlice<ReassignmentThrottle.Change>, _ errors: [ClientError] = [],
-        then: @escaping ([ClientError]) -> Void
+        completion: @escaping ([ClientError]) -> Void
     ) {
-        guard let change = changes.first else { return then(errors) }
-        client.admin.settings.alter(of: change.owner, change.settings) { result in
+        guard let change = changes.first else { return completion(errors) }
+        alter(of: change.owner, change.settings) { result in
             var errors = errors
             if case .failure(let error) = result { errors.append(error) }
-            self.change(changes.dropFirst(), errors, then: then)
+            apply(changes.dropFirst(), errors, completion: completion)
         }
     }
-}
-
-/// Bytes in a second: `50M` for 50 MiB.
-struct ByteRateArgument: ExpressibleByArgument, Equatable {
-    let bytesPerSecond: Int64
-
-    init(argument: String) throws(InvalidArgument) {
-        let shifts: [Character: Int64] = ["K": 10, "M": 20, "G": 30]
-        let shift = argument.last.flatMap { shifts[$0] }
-        let number = Int64(shift == nil ? argument[...] : argument.dropLast()) ?? 0
-        let (bytes, isTooLarge) = number.multipliedReportingOverflow(by: 1 << (shift ?? 0))
-        guard number > 0, !isTooLarge else {
-            throw InvalidArgument("must be a number of bytes such as 5000000, 500K or 50M")
-        }
-        bytesPerSecond = bytes
-    }
-
-    var argumentText: String { "\(bytesPerSecond)" }
 }

@@ -1,7 +1,7 @@
 import Glibc
 
 /// Returns an absolute path. An empty path stays empty.
-func absolutePath(_ path: String) -> String {
+package func absolutePath(_ path: String) -> String {
     guard !path.isEmpty, !path.hasPrefix("/"), let directory = getcwd(nil, 0) else { return path }
     defer { free(directory) }
     return "\(String(cString: directory))/\(path.hasPrefix("./") ? path.dropFirst(2) : path[...])"

@@ -1,19 +1,19 @@
 /// A table with headings. Each column is as wide as its widest cell.
-struct TextTable {
+package struct TextTable {
     private var rows: [[String]]
     private let indentation: String
 
-    init(_ headings: [String], indentation: Int = 0) {
+    package init(_ headings: [String], indentation: Int = 0) {
         rows = [headings]
         self.indentation = String(repeating: " ", count: indentation)
     }
 
-    var isEmpty: Bool { rows.count == 1 }
+    package var isEmpty: Bool { rows.count == 1 }
 
     /// Adds a row. It must have one cell for each heading.
-    mutating func append(_ row: [String]) { rows.append(row.map(\.printable)) }
+    package mutating func append(_ row: [String]) { rows.append(row.map(\.printable)) }
 
-    var text: String {
+    package var text: String {
         let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
         var text = ""
         for row in rows {

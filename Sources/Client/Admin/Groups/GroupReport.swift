@@ -1,28 +1,29 @@
-import Admin
-import ArgumentParsing
 import Bytes
 import KafkaClientCore
+import KafkaConnections
+import PlainText
 import Runtime
+import TextFormats
 
 /// The state of a group: its members, and how far it has read each partition.
-struct GroupReport: Equatable {
+package struct GroupReport: Equatable {
     /// A partition for which the group has committed an offset, or that is assigned to a member.
-    struct Row: Equatable {
-        let partition: TopicPartition
+    package struct Row: Equatable {
+        package let partition: TopicPartition
         /// The committed offset; nil if there is none.
-        let committed: GroupOffset?
+        package let committed: GroupOffset?
         /// The first offset of the log. Only known for partitions without a committed offset.
-        let start: Int64?
+        package let start: Int64?
         /// The offset that the next record gets; nil if unknown, for example because the topic was deleted.
-        let end: Int64?
+        package let end: Int64?
         /// The timestamp of the oldest unread record, in milliseconds since 1970; nil if there is none, or if it is
         /// unknown.
         let oldestUnread: Int64?
-        let member: GroupDescription.Member?
+        package let member: GroupDescription.Member?
 
         /// The number of unread records; nil if unknown. Below 0 if the committed offset is beyond the log's end,
         /// because the topic was deleted and created again.
-        var lag: Int64? {
+        package var lag: Int64? {
             guard let committed, let end else { return nil }
             let (lag, overflow) = end.subtractingReportingOverflow(committed.offset)
             return overflow ? nil : lag
@@ -37,20 +38,20 @@ struct GroupReport: Equatable {
         }
 
         /// The age of the oldest unread record in milliseconds; 0 if there is none, nil if unknown.
-        func lagMilliseconds(now: Int64) -> Int64? {
+        package func lagMilliseconds(now: Int64) -> Int64? {
             guard let lag else { return nil }
             guard lag > 0 else { return 0 }
             return oldestUnread.map { max(0, now - $0) }
         }
     }
 
-    let description: GroupDescription
+    package let description: GroupDescription
     /// Ordered by topic and partition.
-    let rows: [Row]
+    package let rows: [Row]
     /// The errors for partitions whose end is unknown.
-    let unknownEnds: [TopicPartition: ClientError]
+    package let unknownEnds: [TopicPartition: ClientError]
     /// The time of the report, in milliseconds since 1970.
-    let now: Int64
+    package let now: Int64
 
     init(
         _ description: GroupDescription, committed: [TopicPartition: GroupOffset],
@@ -72,7 +73,7 @@ struct GroupReport: Equatable {
     }
 
     /// The number of unread records in all partitions whose lag is known.
-    var lag: Int64 {
+    package var lag: Int64 {
         rows.reduce(0) { sum, row in
             let (sum, overflow) = sum.addingReportingOverflow(max(0, row.lag ?? 0))
             return overflow ? .max : sum
@@ -80,25 +81,15 @@ struct GroupReport: Equatable {
     }
 
     /// The number of records in assigned partitions without a committed offset, as far as known.
-    var uncommitted: Int64 {
+    package var uncommitted: Int64 {
         rows.reduce(0) { sum, row in
             let (sum, overflow) = sum.addingReportingOverflow(row.uncommitted ?? 0)
             return overflow ? .max : sum
         }
     }
 
-    /// A text about the partitions that the lag does not include; nil if every partition has a committed offset.
-    var uncommittedText: String? {
-        let count = rows.count { $0.committed == nil }
-        guard count > 0 else { return nil }
-        return """
-            \(counted(count, "partition")) \(count == 1 ? "is" : "are") read without a committed offset: \
-            \(counted(uncommitted, "record")) to read if auto.offset.reset is earliest, none if it is latest
-            """
-    }
-
     /// Error messages about partitions whose end is unknown, one for each kind of error.
-    var problems: [String] {
+    package var problems: [String] {
         var byCode: [(code: ClientError.Code, partitions: [TopicPartition])] = []
         for partition in unknownEnds.keys.sorted() {
             guard let code = unknownEnds[partition]?.code else { continue }
@@ -116,34 +107,17 @@ struct GroupReport: Equatable {
     }
 
     /// The age of the oldest unread record in all partitions, in milliseconds; nil if unknown.
-    var lagMilliseconds: Int64? { rows.compactMap { $0.lagMilliseconds(now: now) }.max() }
+    package var lagMilliseconds: Int64? { rows.compactMap { $0.lagMilliseconds(now: now) }.max() }
 }
 
-extension ClusterSession {
-    /// Collects the report about a group.
-    func examine(_ group: String, completion: @escaping (Result<GroupReport, ClientError>) -> Void) {
-        client.admin.groups.describe(group) { result in
-            switch result {
-            case .failure(let error): completion(.failure(error))
-            case .success(let description):
-                self.client.committedOffsets(of: group) { result in
-                    switch result {
-                    case .failure(let error): completion(.failure(error))
-                    case .success(let committed): self.measure(description, committed) { completion(.success($0)) }
-                    }
-                }
-            }
+extension GroupAdmin {
+    /// Gathers what the report about a group is computed from.
+    package func report(on group: String, completion: @escaping AdminCompletion<GroupReport>) {
+        let described = orFail(completion) { (description: GroupDescription) in
+            client.committedOffsets(
+                of: group, completion: orFail(completion) { measure(description, $0) { completion(.success($0)) } })
         }
-    }
-
-    /// Prints the errors in a report.
-    ///
-    /// - Returns: whether there were any errors.
-    func reportProblems(of report: GroupReport) -> Bool {
-        for problem in report.problems {
-            terminal.writeError("\(terminal.errorStyle.red("error")): \(problem)\n")
-        }
-        return !report.problems.isEmpty
+        describe(group, completion: described)
     }
 
     private func measure(
@@ -151,20 +125,20 @@ extension ClusterSession {
         completion: @escaping (GroupReport) -> Void
     ) {
         let assigned = Set(description.members.flatMap(\.assignment))
-        list(.latest, assigned.union(committed.keys)) { ends in
-            self.list(.earliest, assigned.subtracting(committed.keys)) { starts in
+        listOffsets(.latest, assigned.union(committed.keys)) { ends in
+            listOffsets(.earliest, assigned.subtracting(committed.keys)) { starts in
                 let unread = committed.mapValues(\.offset).filter { $0.value < (try? ends[$0.key]?.get()) ?? .min }
-                self.client.admin.groups.recordTimes(at: unread) { times in
+                recordTimes(at: unread) { times in
                     completion(
                         GroupReport(
                             description, committed: committed, starts: starts.compactMapValues { try? $0.get() },
-                            ends: ends, oldestUnread: times, now: self.eventLoop.wallClockMs))
+                            ends: ends, oldestUnread: times, now: client.loop.wallClockMs))
                 }
             }
         }
     }
 
-    private func list(
+    private func listOffsets(
         _ position: StartPosition, _ partitions: Set<TopicPartition>,
         completion: @escaping ([TopicPartition: Result<Int64, ClientError>]) -> Void
     ) {
@@ -173,4 +147,32 @@ extension ClusterSession {
             completion(results.mapValues { $0.map(\.offset) })
         }
     }
+}
+
+extension GroupReport: JSONRepresentable {
+    package var json: JSON {
+        let group = description
+        let partitions = rows.map { row in
+            JSON(members: [
+                "topic": .string(row.partition.topic), "partition": .integer(row.partition.partition),
+                "committed": .nullable(row.committed?.offset), "end": .nullable(row.end), "lag": .nullable(row.lag),
+                "uncommitted": .nullable(row.uncommitted), "lagSeconds": seconds(row.lagMilliseconds(now: now)),
+                "member": .nullable(row.member?.id), "metadata": .nullable(row.committed?.metadata),
+            ])
+        }
+        return JSON(members: [
+            "group": .string(group.name), "state": .string(group.state), "type": .string(group.kind.rawValue),
+            "protocolType": .string(group.protocolType), "assignor": .string(group.assignor),
+            "epoch": .nullable(group.epoch), "coordinator": .integer(group.coordinator), "lag": .integer(lag),
+            "lagSeconds": seconds(lagMilliseconds), "uncommitted": .integer(uncommitted),
+            "members": .array(group.members.map(\.json)), "partitions": .array(partitions),
+        ])
+    }
+}
+
+/// Milliseconds as seconds with three decimals.
+private func seconds(_ milliseconds: Int64?) -> JSON {
+    guard let milliseconds else { return .null }
+    let fraction = "\(milliseconds % 1_000 + 1_000)".dropFirst()
+    return .number("\(milliseconds / 1_000).\(fraction)")
 }

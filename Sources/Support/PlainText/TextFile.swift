@@ -1,7 +1,7 @@
 import Glibc
 
 /// Reads a whole text file. Also works for files in `/proc`, whose reported size is 0.
-func readText(_ path: String) throws(UnreadableFile) -> String {
+package func readText(_ path: String) throws(UnreadableFile) -> String {
     guard let file = fopen(path, "r") else {
         throw UnreadableFile(path: path, reason: String(cString: strerror(errno)))
     }
@@ -19,14 +19,19 @@ func readText(_ path: String) throws(UnreadableFile) -> String {
     return String(decoding: bytes, as: UTF8.self)
 }
 
-struct UnreadableFile: Error, CustomStringConvertible {
-    let path: String
-    let reason: String
-    var description: String { "\(path) cannot be read: \(reason)" }
+package struct UnreadableFile: Error, CustomStringConvertible {
+    package let path: String
+    package let reason: String
+
+    package init(path: String, reason: String) {
+        self.path = path
+        self.reason = reason
+    }
+    package var description: String { "\(path) cannot be read: \(reason)" }
 }
 
 /// Writes a file with this text. Replaces an existing file.
-func writeText(_ text: String, to path: String) throws(UnwritableFile) {
+package func writeText(_ text: String, to path: String) throws(UnwritableFile) {
     guard let file = fopen(path, "w") else {
         throw UnwritableFile(path: path, reason: String(cString: strerror(errno)))
     }
@@ -37,8 +42,8 @@ func writeText(_ text: String, to path: String) throws(UnwritableFile) {
     }
 }
 
-struct UnwritableFile: Error, CustomStringConvertible {
-    let path: String
-    let reason: String
-    var description: String { "\(path) cannot be written: \(reason)" }
+package struct UnwritableFile: Error, CustomStringConvertible {
+    package let path: String
+    package let reason: String
+    package var description: String { "\(path) cannot be written: \(reason)" }
 }

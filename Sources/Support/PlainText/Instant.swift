@@ -1,8 +1,8 @@
 /// Converts between times as text and milliseconds since 1970.
-enum Instant {
+package enum Instant {
     /// Parses `2026-11-25T20:45:56Z`. Fractions of a second (`.192`) and another zone (`+01:00`) are possible; the
     /// seconds, the whole time, or the zone (then UTC) may be omitted.
-    static func milliseconds(_ text: String) -> Int64? {
+    package static func milliseconds(_ text: String) -> Int64? {
         var reader = FieldReader(text)
         guard let year = reader.number(4), reader.take("-"), let month = reader.number(2), reader.take("-"),
             let day = reader.number(2), (1...12).contains(month), (1...daysIn(month, year)).contains(day)
@@ -26,7 +26,7 @@ enum Instant {
     }
 
     /// Parses a duration such as `90s`, `15m`, `2h` or `7d`. Returns milliseconds.
-    static func duration(_ text: String) -> Int64? {
+    package static func duration(_ text: String) -> Int64? {
         let units: [Character: Int64] = ["s": 1_000, "m": 60_000, "h": 3_600_000, "d": 86_400_000]
         guard let last = text.last, let unit = units[last], let count = Int64(text.dropLast()), count >= 0 else {
             return nil
@@ -36,7 +36,7 @@ enum Instant {
     }
 
     /// Parses an ISO 8601 duration: `P1DT2H3M4S`, or only some of its parts. Returns milliseconds.
-    static func durationOfISO8601(_ text: String) -> Int64? {
+    package static func durationOfISO8601(_ text: String) -> Int64? {
         guard text.first == "P" else { return nil }
         var units: [(Character, Int64)] = [("D", 86_400_000)]
         var total: Int64 = 0
@@ -68,7 +68,7 @@ enum Instant {
     private static let writable: ClosedRange<Int64> = -62_135_596_800_000...253_402_300_799_999
 
     /// A time as `2026-11-25T20:45:56.192Z`; the number itself if the year has more than four digits.
-    static func text(_ milliseconds: Int64) -> String {
+    package static func text(_ milliseconds: Int64) -> String {
         guard writable.contains(milliseconds) else { return "\(milliseconds)" }
         let (days, ofDay) = divide(milliseconds, 86_400_000)
         let (year, month, day) = civilDate(days)

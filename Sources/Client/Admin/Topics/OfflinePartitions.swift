@@ -2,9 +2,9 @@ import Bytes
 import KafkaClientCore
 
 /// What commands say about partitions without a leader.
-enum OfflinePartitions {
+package enum OfflinePartitions {
     /// - Parameter awaited: the brokers of which any one can lead the partition.
-    static func state(_ partition: TopicPartition, awaited: [Int32]) -> String {
+    package static func state(_ partition: TopicPartition, awaited: [Int32]) -> String {
         awaited.isEmpty
             ? "\(partition) has no replica that is known to have all records"
             : "\(partition) waits for broker \(awaited.map { "\($0)" }.joined(separator: " or "))"
@@ -13,7 +13,7 @@ enum OfflinePartitions {
     /// The steps that give a partition a leader if no complete replica comes back.
     ///
     /// - Parameter hint: completes a command line.
-    static func wayOut(topic: String, hint: (String) -> String = { $0 }) -> [String] {
+    package static func wayOut(topic: String, hint: (String) -> String = { $0 }) -> [String] {
         [
             "stop the brokers whose copy is empty or worse than another",
             hint("martlet config set --topic \(topic) unclean.leader.election.enable=true"),
@@ -24,7 +24,7 @@ enum OfflinePartitions {
 
 extension ClusterMetadata {
     /// The topics that have a partition without a leader.
-    var offlineTopics: [String] {
+    package var offlineTopics: [String] {
         topics.values.filter { topic in topic.partitions.contains { $0.leader == nil } }.map(\.name)
     }
 }

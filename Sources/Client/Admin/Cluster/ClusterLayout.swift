@@ -1,26 +1,26 @@
-import Admin
 import Bytes
 import KafkaClientCore
 import KafkaConnections
 import Runtime
+import TextFormats
 
 /// Which broker of a cluster has which replicas.
-struct ClusterLayout {
-    struct Partition {
-        var leader: Int32?
+package struct ClusterLayout {
+    package struct Partition {
+        package var leader: Int32?
         /// The preferred leader comes first. If the partition is moving, these are the replicas that it will have.
-        var replicas: [Int32]
+        package var replicas: [Int32]
         var inSync: [Int32]
         /// Bytes of the leader's log, or of the largest one if the leader's size is unknown.
-        var size: Int64
-        var isMoving = false
+        package var size: Int64
+        package var isMoving = false
         /// Replicas that are removed as soon as the new ones are in sync.
         var leaving: [Int32] = []
     }
 
     /// Ordered by ID.
-    let brokers: [RegisteredBroker]
-    var partitions: [TopicPartition: Partition]
+    package let brokers: [RegisteredBroker]
+    package var partitions: [TopicPartition: Partition]
     private let racks: [Int32: String]
 
     init(brokers: [RegisteredBroker], partitions: [TopicPartition: Partition]) {
@@ -30,7 +30,7 @@ struct ClusterLayout {
     }
 
     /// The brokers that can take replicas.
-    var active: [RegisteredBroker] { brokers.filter { !$0.isFenced } }
+    package var active: [RegisteredBroker] { brokers.filter { !$0.isFenced } }
 
     /// The partitions in a fixed order.
     var sortedPartitions: [(id: TopicPartition, state: Partition)] {
@@ -54,12 +54,12 @@ extension ClusterLayout {
     }
 
     /// The number of partitions that have a replica on a broker now, or will have one.
-    func partitionCount(of broker: Int32) -> Int {
+    package func partitionCount(of broker: Int32) -> Int {
         partitions.values.count { $0.replicas.contains(broker) || $0.leaving.contains(broker) }
     }
 
     /// A sentence for each broker that is dead or has replicas that are not in sync.
-    var shortcomings: [String] {
+    package var shortcomings: [String] {
         let dead = Set(brokers.filter(\.isFenced).map(\.id))
         return dead.union(loads.filter { $0.value.behind > 0 }.keys).sorted().map { id in
             dead.contains(id) ? "broker \(id) is dead" : "broker \(id) has replicas that are not in sync"
@@ -68,16 +68,18 @@ extension ClusterLayout {
 }
 
 /// What one broker has.
-struct BrokerLoad: Equatable {
-    var leaders = 0
-    var partitions = 0
+package struct BrokerLoad: Equatable {
+    package var leaders = 0
+    package var partitions = 0
     /// Partitions whose replica on this broker is not in sync.
-    var behind = 0
-    var size: Int64 = 0
+    package var behind = 0
+    package var size: Int64 = 0
+
+    package init() {}
 }
 
 extension ClusterLayout {
-    var loads: [Int32: BrokerLoad] {
+    package var loads: [Int32: BrokerLoad] {
         var loads: [Int32: BrokerLoad] = [:]
         for partition in partitions.values {
             if let leader = partition.leader { loads[leader, default: BrokerLoad()].leaders += 1 }
@@ -112,65 +114,71 @@ extension ClusterLayout {
         }
         self.init(brokers: brokers, partitions: partitions)
     }
-
-    /// Asks a cluster for its layout. Sizes are missing where a broker does not answer.
-    static func read(_ session: ClusterSession, then: @escaping (ClusterLayout) -> Void) {
-        session.ask(session.client.admin.cluster.describeBrokers) { brokers in
-            session.ask(
-                { session.client.describeCluster(completion: $0) },
-                { cluster in
-                    // The controller may be dead, and not fenced yet.
-                    session.ask({ session.client.admin.reassignments.list(at: .any, completion: $0) }) { moving in
-                        let running = brokers.filter { !$0.isFenced && cluster.brokers[$0.id] != nil }
-                        session.readSizes(of: running.map(\.id)[...], [:]) { sizes in
-                            then(ClusterLayout(brokers, cluster, moving, sizes: sizes))
-                        }
-                    }
-                })
-        }
-    }
 }
 
-extension ClusterSession {
-    /// Asks the cluster something. An error ends the command.
-    func ask<Answer>(
-        _ question: (@escaping (Result<Answer, ClientError>) -> Void) -> Void, _ then: @escaping (Answer) -> Void
-    ) {
-        question { result in
-            switch result {
-            case .failure(let error): self.fail(error)
-            case .success(let answer): then(answer)
-            }
-        }
+extension ClusterAdmin {
+    /// Reads the cluster's layout. Sizes are missing where a broker does not respond.
+    package func layout(completion: @escaping AdminCompletion<ClusterLayout>) {
+        describeBrokers(
+            completion: orFail(completion) { brokers in
+                client.describeCluster(
+                    completion: orFail(completion) { layout(of: brokers, $0, completion: completion) })
+            })
     }
 
-    /// Reads min.insync.replicas of topics. Those whose settings cannot be read are left out.
-    func readMinimums(of topics: [String], then: @escaping ([String: Int]) -> Void) {
-        guard !topics.isEmpty else { return then([:]) }
-        client.admin.settings.describe(of: topics.map(SettingsOwner.topic), names: ["min.insync.replicas"]) { results in
-            var minimums: [String: Int] = [:]
-            for (topic, result) in zip(topics, results) {
-                if case .success(let settings) = result, let text = settings.first?.value {
-                    minimums[topic] = Int(text)
-                }
+    private func layout(
+        of brokers: [RegisteredBroker], _ cluster: ClusterMetadata, completion: @escaping AdminCompletion<ClusterLayout>
+    ) {
+        let listed = orFail(completion) { (moving: [TopicPartition: OngoingReassignment]) in
+            let running = brokers.filter { !$0.isFenced && cluster.brokers[$0.id] != nil }
+            replicaSizes(of: running.map(\.id)[...]) {
+                completion(.success(ClusterLayout(brokers, cluster, moving, sizes: $0)))
             }
-            then(minimums)
         }
+        // The controller may be dead, and not fenced yet.
+        client.admin.reassignments.list(at: .any, completion: listed)
     }
 
     /// Reads how many bytes the replicas on these brokers take.
-    func readSizes(
-        of brokers: ArraySlice<Int32>, _ known: [Int32: [TopicPartition: Int64]],
-        then: @escaping ([Int32: [TopicPartition: Int64]]) -> Void
+    func replicaSizes(
+        of brokers: ArraySlice<Int32>, known: [Int32: [TopicPartition: Int64]] = [:],
+        completion: @escaping ([Int32: [TopicPartition: Int64]]) -> Void
     ) {
-        guard let broker = brokers.first else { return then(known) }
+        guard let broker = brokers.first else { return completion(known) }
         // A broker that hangs is shown without sizes.
-        client.admin.cluster.describeLogDirectories(of: broker, timeout: .seconds(5)) { result in
+        describeLogDirectories(of: broker, timeout: .seconds(5)) { result in
             var known = known
             if case .success(let directories) = result {
                 known[broker] = directories.reduce(into: [:]) { $0.merge($1.sizes) { max($0, $1) } }
             }
-            self.readSizes(of: brokers.dropFirst(), known, then: then)
+            replicaSizes(of: brokers.dropFirst(), known: known, completion: completion)
         }
+    }
+}
+
+/// A broker with what it leads and has.
+package struct BrokerSummary {
+    package let broker: RegisteredBroker
+    package let load: BrokerLoad
+    /// With the partitions that are leaving it.
+    package let partitionCount: Int
+}
+
+extension ClusterLayout {
+    package var brokerSummaries: [BrokerSummary] {
+        let loads = loads
+        return brokers.map {
+            BrokerSummary(broker: $0, load: loads[$0.id] ?? BrokerLoad(), partitionCount: partitionCount(of: $0.id))
+        }
+    }
+}
+
+extension BrokerSummary: JSONRepresentable {
+    package var json: JSON {
+        JSON(members: [
+            "id": .integer(broker.id), "host": .string(broker.endpoint.host), "port": .integer(broker.endpoint.port),
+            "rack": .nullable(broker.rack), "fenced": .bool(broker.isFenced), "leads": .integer(load.leaders),
+            "partitions": .integer(partitionCount), "size": .integer(load.size), "behind": .integer(load.behind),
+        ])
     }
 }

@@ -1,0 +1,44 @@
+import Admin
+import Bytes
+import KafkaClientCore
+import PlainText
+
+extension ReassignmentPlan {
+    /// The number of moves that are shown one by one.
+    private static let shownMoves = 20
+
+    /// The moves, and what each broker has before and after them.
+    var text: String {
+        let moves = moves
+        var table = TextTable(["topic", "partition", "from", "to", "copies"])
+        for move in moves.prefix(ReassignmentPlan.shownMoves) {
+            table.append([
+                move.partition.topic, "\(move.partition.partition)", list(move.from), list(move.to),
+                move.added.isEmpty ? "nothing" : byteCountText(move.bytes),
+            ])
+        }
+        var text = table.text
+        if moves.count > ReassignmentPlan.shownMoves {
+            text += "and \(counted(moves.count - ReassignmentPlan.shownMoves, "more partition"))\n"
+        }
+        return "\(text)\n\(brokerTable.text)\n"
+    }
+
+    private var brokerTable: TextTable {
+        let (old, new) = (before.loads, after.loads)
+        let (oldLeaders, newLeaders) = (before.preferredLeaders, after.preferredLeaders)
+        var table = TextTable(["broker", "partitions", "leads", "size"])
+        for broker in before.brokers {
+            let (from, to) = (old[broker.id] ?? BrokerLoad(), new[broker.id] ?? BrokerLoad())
+            table.append([
+                "\(broker.id)", change("\(from.partitions)", "\(to.partitions)"),
+                change("\(oldLeaders[broker.id, default: 0])", "\(newLeaders[broker.id, default: 0])"),
+                change(byteCountText(from.size), byteCountText(to.size)),
+            ])
+        }
+        return table
+    }
+
+    private func change(_ from: String, _ to: String) -> String { from == to ? from : "\(from) -> \(to)" }
+    private func list(_ ids: [Int32]) -> String { ids.map { "\($0)" }.joined(separator: ",") }
+}

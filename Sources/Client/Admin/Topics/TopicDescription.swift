@@ -1,0 +1,126 @@
+import Bytes
+import KafkaClientCore
+import KafkaProtocol
+import TextFormats
+
+/// A topic in a list of all.
+package struct TopicSummary {
+    package let name: String
+    package let id: UUID
+    package let partitionCount: Int
+    package let isInternal: Bool
+}
+
+/// A topic with its partitions and settings.
+package struct TopicDescription {
+    package let topic: ClusterMetadata.Topic
+    /// Those that are set for the topic itself.
+    package fileprivate(set) var settings: [DescribedSetting] = []
+    /// Why the settings are missing.
+    package fileprivate(set) var settingsError: ClientError?
+    /// The brokers that each partition without a leader waits for.
+    package fileprivate(set) var awaitedBrokers: [TopicPartition: [Int32]] = [:]
+}
+
+extension TopicAdmin {
+    /// The number of topics whose settings are requested at a time. A broker returns about forty settings for each.
+    private static let topicsPerRequest = 200
+
+    /// Lists all topics, sorted by name.
+    package func list(completion: @escaping AdminCompletion<[TopicSummary]>) {
+        client.describeCluster { result in
+            completion(
+                result.map { cluster in
+                    cluster.topics.values.sorted { $0.name < $1.name }.map {
+                        TopicSummary(
+                            name: $0.name, id: $0.id, partitionCount: $0.partitions.count, isInternal: $0.isInternal)
+                    }
+                })
+        }
+    }
+
+    /// Describes the named topics in that order, or with nil all, sorted by name.
+    package func describe(
+        _ names: [String]?, withAwaitedBrokers: Bool,
+        completion: @escaping AdminCompletion<[Result<TopicDescription, ClientError>]>
+    ) {
+        let found = orFail(completion) { (cluster: ClusterMetadata) in
+            let existing = cluster.topics.keys.sorted()
+            addSettings(of: existing[...], to: cluster.topics.mapValues { TopicDescription(topic: $0) }) { described in
+                awaitedBrokers(of: withAwaitedBrokers ? cluster.offlineTopics : []) { awaited in
+                    var described = described
+                    for (partition, brokers) in awaited {
+                        described[partition.topic]?.awaitedBrokers[partition] = brokers
+                    }
+                    let results = (names ?? existing).map { name -> Result<TopicDescription, ClientError> in
+                        if let topic = described[name] { return .success(topic) }
+                        return .failure(
+                            ClientError(cluster.topicErrors[name]?.rawValue ?? -1, doing: "describing topic \(name)"))
+                    }
+                    completion(.success(results))
+                }
+            }
+        }
+        client.describeCluster(topics: names, completion: found)
+    }
+
+    /// Reads min.insync.replicas of topics. Those whose settings cannot be read are left out.
+    package func minimumInSyncReplicas(of topics: [String], completion: @escaping ([String: Int]) -> Void) {
+        guard !topics.isEmpty else { return completion([:]) }
+        client.admin.settings.describe(of: topics.map(SettingsOwner.topic), names: ["min.insync.replicas"]) { results in
+            var minimums: [String: Int] = [:]
+            for (topic, result) in zip(topics, results) {
+                if case .success(let settings) = result, let text = settings.first?.value {
+                    minimums[topic] = Int(text)
+                }
+            }
+            completion(minimums)
+        }
+    }
+
+    private func addSettings(
+        of topics: ArraySlice<String>, to known: [String: TopicDescription],
+        completion: @escaping ([String: TopicDescription]) -> Void
+    ) {
+        let some = topics.prefix(TopicAdmin.topicsPerRequest)
+        if some.isEmpty { return completion(known) }
+        client.admin.settings.describe(of: some.map(SettingsOwner.topic)) { results in
+            var found = known
+            for (name, result) in zip(some, results) {
+                switch result {
+                case .success(let settings): found[name]?.settings = settings.filter { $0.isOwn(of: .topic(name)) }
+                case .failure(let error): found[name]?.settingsError = error
+                }
+            }
+            addSettings(of: topics.dropFirst(some.count), to: found, completion: completion)
+        }
+    }
+}
+
+extension TopicSummary: JSONRepresentable {
+    package var json: JSON {
+        JSON(members: [
+            "topic": .string(name), "id": .string("\(id)"), "partitions": .integer(partitionCount),
+            "internal": .bool(isInternal),
+        ])
+    }
+}
+
+extension TopicDescription: JSONRepresentable {
+    package var json: JSON {
+        // The text of these lists has a space after each comma, which `JSON.array` alone does not write.
+        func list(_ ids: [Int32]) -> JSON { .array(ids.enumerated().map { .number($0 == 0 ? "\($1)" : " \($1)") }) }
+        let partitions = topic.partitions.map {
+            JSON(members: [
+                "partition": .integer($0.index), "leader": .nullable($0.leader),
+                "leaderEpoch": .integer($0.leaderEpoch),
+                "replicas": list($0.replicas), "inSync": list($0.inSyncReplicas),
+            ])
+        }
+        return JSON(members: [
+            "topic": .string(topic.name), "id": .string("\(topic.id)"), "internal": .bool(topic.isInternal),
+            "config": .object(settings.map { JSON.Member($0.name, .nullable($0.value)) }),
+            "partitions": .array(partitions),
+        ])
+    }
+}
