@@ -247,26 +247,69 @@ let clientTargets: [Target] = [
             "Authorization", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
             "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Runtime", "SASL", "TextFormats",
         ]),
+    library(
+        "Client/SchemaClient",
+        [
+            "Bytes", "HTTPClient", "KafkaConnections", "PlainText", "Runtime", "SASL", "SchemaCore", "SchemaRegistry",
+            "TLS", "TextFormats",
+        ]),
+    library(
+        "Client/MirrorTools",
+        [
+            "Admin", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Records", "Runtime", "TextFormats",
+        ]),
+    library(
+        "Client/Benchmarking",
+        ["Admin", "Bytes", "KafkaClientCore", "KafkaProtocol", "PlainText", "Runtime", "TextFormats"]),
 ]
 
-/// The `martlet` executable.
+/// The `martlet` executable, and the libraries that only it uses.
 let cliTargets: [Target] = [
     library("CLI/ArgumentParsing"),
     tests("CLI/ArgumentParsing"),
+    library(
+        "CLI/CommandSession",
+        [
+            "Admin", "ArgumentParsing", "KafkaClientCore", "KafkaConnections", "KafkaProtocol", "MartletConfiguration",
+            "Mirroring", "PlainText", "Runtime", "TLS", "TextFormats",
+        ]),
+    library(
+        "CLI/RecordStreams",
+        [
+            "Admin", "ArgumentParsing", "Bytes", "CommandSession", "KafkaClientCore", "KafkaProtocol", "PlainText",
+            "ProtobufSchemas", "Records", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TextFormats",
+        ]),
+    library(
+        "CLI/OfflineTools",
+        [
+            "Authorization", "Broker", "Bytes", "Cryptography", "EtcdGateway", "EtcdStore", "Files",
+            "MartletCollections", "MartletConfiguration", "Metadata", "PlainText", "Runtime", "SASL", "TLS",
+        ]),
+    library(
+        "CLI/Diagnostics",
+        [
+            "Admin", "Authorization", "Broker", "Bytes", "CProgram", "EtcdGateway", "EtcdStore", "Files", "HTTPClient",
+            "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
+            "MartletConfiguration", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "Records",
+            "Runtime", "SASL", "TLS", "TextFormats",
+        ]),
     executable(
         "Sources/CLI/martlet",
         [
-            "Admin", "ArgumentParsing", "Authorization", "Broker", "Bytes", "CProgram", "Cryptography", "EtcdGateway",
-            "EtcdStore", "Files", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
-            "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring",
-            "PlainText", "ProtobufSchemas", "Records", "RegularExpressions", "Runtime", "SASL", "SchemaCore",
-            "SchemaRegistry", "TLS", "TextFormats",
+            "Admin", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "Bytes", "CProgram",
+            "CommandSession", "Cryptography", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "KafkaClientCore",
+            "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration",
+            "MartletLogging", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "RecordStreams",
+            "Records", "RegularExpressions", "Runtime", "SASL", "SchemaClient", "SchemaCore", "SchemaRegistry", "TLS",
+            "TextFormats",
         ], exclude: ["README.md"]),
     tests(
         "CLI/martlet",
         [
-            "Admin", "ArgumentParsing", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
-            "MartletConfiguration", "MartletTesting", "PlainText", "ReferenceKafka", "Runtime",
+            "Admin", "ArgumentParsing", "Benchmarking", "Bytes", "CommandSession", "Diagnostics", "KafkaClientCore",
+            "KafkaConnections", "KafkaProtocol", "MartletConfiguration", "MartletTesting", "PlainText", "RecordStreams",
+            "ReferenceKafka", "Runtime",
         ]),
 ]
 

@@ -1,4 +1,5 @@
 import ArgumentParsing
+import CommandSession
 import Glibc
 
 @main

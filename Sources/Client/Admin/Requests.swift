@@ -9,12 +9,12 @@ extension Client {
     /// Asks for one item after another and joins the responses. The first error ends it.
     func collect<Item, Row>(
         _ items: ArraySlice<Item>, after earlier: [[Row]] = [],
-        ask: @escaping (Item, @escaping AdminCompletion<[Row]>) -> Void, completion: @escaping AdminCompletion<[Row]>
+        each: @escaping (Item, @escaping AdminCompletion<[Row]>) -> Void, completion: @escaping AdminCompletion<[Row]>
     ) {
         guard let item = items.first else { return completion(.success(Array(earlier.joined()))) }
-        ask(item) { result in
+        each(item) { result in
             result.onSuccess(else: completion) {
-                self.collect(items.dropFirst(), after: earlier + [$0], ask: ask, completion: completion)
+                self.collect(items.dropFirst(), after: earlier + [$0], each: each, completion: completion)
             }
         }
     }
@@ -53,19 +53,19 @@ extension Client {
     /// - Parameters:
     ///   - subject: what is changed, for messages.
     ///   - what: what is done to it, for messages.
-    ///   - answer: reads the one row of the response; nil when it has none.
+    ///   - outcome: reads the one row of the response; nil when it has none.
     package func change<Request: KafkaRequest>(
         _ request: Request, to destination: Destination = .controller, subject: String, doing what: String,
-        answer: @escaping (Request.Response) -> ChangeResult?,
+        outcome: @escaping (Request.Response) -> ChangeResult?,
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         send(
             request, to: destination,
-            refusal: { ErrorCode(rawValue: answer($0)?.errorCode ?? 0).retriedByAdministration }
+            refusal: { ErrorCode(rawValue: outcome($0)?.errorCode ?? 0).retriedByAdministration }
         ) { result in
             completion(
                 result.flatMap { response -> Result<Void, ClientError> in
-                    guard let row = answer(response) else { return .failure(.leftOut(subject)) }
+                    guard let row = outcome(response) else { return .failure(.leftOut(subject)) }
                     guard row.errorCode == 0 else {
                         let text = row.errorMessage.flatMap { $0.isEmpty ? nil : $0 }
                         return .failure(ClientError(row.errorCode, text, doing: what))

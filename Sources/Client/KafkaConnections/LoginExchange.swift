@@ -52,7 +52,7 @@ struct LoginExchange: Sendable {
         }
     }
 
-    private mutating func take(_ response: SaslHandshakeResponse) throws(SaslError) -> Step {
+    private mutating func handle(_ response: SaslHandshakeResponse) throws(SaslError) -> Step {
         switch ErrorCode(rawValue: response.errorCode) {
         case .none:
             isMechanismAgreed = true
@@ -63,7 +63,7 @@ struct LoginExchange: Sendable {
         }
     }
 
-    private mutating func take(_ response: SaslAuthenticateResponse) throws(SaslError) -> Step {
+    private mutating func handle(_ response: SaslAuthenticateResponse) throws(SaslError) -> Step {
         guard response.errorCode == 0 else {
             throw SaslError(response.errorMessage ?? "\(ErrorCode(rawValue: response.errorCode))")
         }

@@ -128,7 +128,7 @@ package final class CredentialSource {
         }
     }
 
-    private func take(_ answer: HTTPClientResponse) -> Outcome {
+    private func handle(_ answer: HTTPClientResponse) -> Outcome {
         let json = try? JSON(answer.body)
         guard answer.status == 200, let text = json?["access_token"]?.stringValue else {
             let reason = "the token endpoint gives no token: status \(answer.status)"

@@ -97,13 +97,13 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
     private func logIn() {
         securer.credentials?.get { [self] outcome in
             switch outcome {
-            case .success(let credentials): take(LoginExchange.begin(credentials, nonce: .secureRandom(count: 18)))
+            case .success(let credentials): handle(LoginExchange.begin(credentials, nonce: .secureRandom(count: 18)))
             case .failure(let failure): fail(failure)
             }
         }
     }
 
-    private func take(_ step: LoginExchange.Step) {
+    private func handle(_ step: LoginExchange.Step) {
         switch (step, connection) {
         case (.refused(let reason), _):
             securer.credentials?.forget()

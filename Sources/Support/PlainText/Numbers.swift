@@ -52,6 +52,7 @@ package func tenths(_ value: Double) -> String {
 
 extension Int64 {
     /// The nearest whole number; 0 for NaN.
+    @inlinable
     package init(clampingRounded value: Double) {
         self = value.isNaN ? 0 : value >= 9.2e18 ? .max : value <= -9.2e18 ? .min : Int64(value.rounded())
     }

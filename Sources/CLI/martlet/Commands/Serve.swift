@@ -1,8 +1,10 @@
 import ArgumentParsing
 import Broker
+import CommandSession
 import Glibc
 import MartletConfiguration
 import MartletLogging
+import OfflineTools
 import PlainText
 import Runtime
 

@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import Cryptography
 import Glibc
 import KafkaClientCore
@@ -32,7 +33,7 @@ struct UserAddCommand: ParsableCommand {
 
     @Argument(help: "The name of the user.")
     var user: String
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let password = try readPassword()
@@ -64,7 +65,7 @@ struct UserListCommand: ParsableCommand {
 
     @Flag(help: "Write one JSON object per line.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in
@@ -100,7 +101,7 @@ struct UserDeleteCommand: ParsableCommand {
     @Argument(help: "The name of the user.")
     var user: String
     @OptionGroup var confirmation: ConfirmationOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     /// Whoever deletes another user keeps the right to add one, so only this can leave a cluster without an administrator.
     private func confirmOwnDeletion() throws {

@@ -1,4 +1,5 @@
 import ArgumentParsing
+import CommandSession
 import PlainText
 
 /// For commands that delete something for good. They ask first on a terminal.

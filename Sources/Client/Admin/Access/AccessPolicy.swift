@@ -41,7 +41,7 @@ extension AclAdmin {
 
     /// The rules that a policy lacks to allow what its brokers have observed.
     package func suggestions(for policy: AccessPolicy, completion: @escaping AdminCompletion<[AclBinding]>) {
-        client.collect(policy.brokers[...], ask: { rules(withSubjects: true, suggestedBy: $0, completion: $1) }) {
+        client.collect(policy.brokers[...], each: { rules(withSubjects: true, suggestedBy: $0, completion: $1) }) {
             result in
             completion(result.map { Authorizer(policy.authorizer.acls).missing(of: $0) })
         }

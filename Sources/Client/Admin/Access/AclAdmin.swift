@@ -24,12 +24,12 @@ public struct AclAdmin {
         _ request: DescribeAclsRequest, at destination: Destination,
         completion: @escaping (Result<DescribeAclsResponse, ClientError>) -> Void
     ) {
-        var answer = DescribeAclsResponse()
+        var received = DescribeAclsResponse()
         client.change(request, to: destination, subject: "the ACLs", doing: "reading the ACLs") { response in
-            answer = response
+            received = response
             return ChangeResult(response.errorCode, response.errorMessage)
         } completion: {
-            completion($0.map { answer })
+            completion($0.map { received })
         }
     }
 

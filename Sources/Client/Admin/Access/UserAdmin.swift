@@ -70,7 +70,7 @@ public struct UserAdmin {
     ) {
         client.change(
             request, subject: "the user \(user)", doing: what,
-            answer: { $0.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
+            outcome: { $0.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
 }
 

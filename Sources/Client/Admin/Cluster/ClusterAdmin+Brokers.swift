@@ -47,7 +47,7 @@ extension ClusterAdmin {
         request.brokerId = id
         client.change(
             request, subject: "broker \(id)", doing: "removing broker \(id)",
-            answer: { ChangeResult($0.errorCode, $0.errorMessage) }, completion: completion)
+            outcome: { ChangeResult($0.errorCode, $0.errorMessage) }, completion: completion)
     }
 }
 

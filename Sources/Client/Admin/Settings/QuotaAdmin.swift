@@ -76,7 +76,7 @@ public struct QuotaAdmin {
         request.entries = [entry]
         client.change(
             request, subject: "the quotas", doing: "changing quotas",
-            answer: { $0.entries.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
+            outcome: { $0.entries.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
 }
 

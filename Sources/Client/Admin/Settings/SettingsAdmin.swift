@@ -130,7 +130,7 @@ public struct SettingsAdmin {
         client.change(
             request, to: resource.destination == .any ? .controller : resource.destination, subject: "\(resource)",
             doing: what,
-            answer: { $0.responses.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
+            outcome: { $0.responses.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
 }
 

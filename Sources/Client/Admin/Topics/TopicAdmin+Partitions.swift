@@ -20,7 +20,7 @@ extension TopicAdmin {
         request.topics = [entry]
         client.change(
             request, subject: topic, doing: "adding partitions to topic \(topic)",
-            answer: { $0.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
+            outcome: { $0.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
 
     /// Looks up the offset of a position in each partition. It fails if one of them fails.

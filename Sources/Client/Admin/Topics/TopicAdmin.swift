@@ -51,13 +51,13 @@ public struct TopicAdmin {
         client.send(request, to: .controller, refusal: { retriableError($0.topics.map(\.errorCode)) }) { result in
             completion(
                 topics.map { topic in
-                    let answer = result.flatMap { response -> Result<CreatedTopic, ClientError> in
+                    let outcome = result.flatMap { response -> Result<CreatedTopic, ClientError> in
                         guard let found = response.topics.first(where: { $0.name == topic.name }) else {
                             return .failure(.leftOut(topic.name))
                         }
                         return found.result
                     }
-                    return (topic.name, answer)
+                    return (topic.name, outcome)
                 })
         }
     }
@@ -81,7 +81,7 @@ public struct TopicAdmin {
         ) { [weak client] result in
             completion(
                 names.map { name in
-                    let answer = result.flatMap { response -> Result<Void, ClientError> in
+                    let outcome = result.flatMap { response -> Result<Void, ClientError> in
                         guard let found = response.responses.first(where: { $0.name == name }) else {
                             return .failure(.leftOut(name))
                         }
@@ -96,7 +96,7 @@ public struct TopicAdmin {
                         client?.forget(topic: name)
                         return .success(())
                     }
-                    return (name, answer)
+                    return (name, outcome)
                 })
         }
     }

@@ -10,9 +10,9 @@ extension TransactionAdmin {
     ) {
         client.retrying(
             refusal: { $0.problems.contains(where: \.isRetriable) ? .leaderNotAvailable : .none },
-            round: { answered in
+            round: { responded in
                 self.client.describeCluster(topics: Set(partitions.map(\.topic)).sorted()) { result in
-                    result.onSuccess(else: answered) { self.askLeaders(of: partitions, in: $0, completion: answered) }
+                    result.onSuccess(else: responded) { self.askLeaders(of: partitions, in: $0, completion: responded) }
                 }
             }, completion: completion)
     }
@@ -68,7 +68,7 @@ extension TransactionAdmin {
         }
         // Few partitions at a time, since the response has every producer of each.
         let requests = byLeader.flatMap { node, led in led.chunks(ofCount: 100).map { (node: node, partitions: $0) } }
-        client.collect(requests[...], ask: { self.describeProducers($0.partitions, at: $0.node, completion: $1) }) {
+        client.collect(requests[...], each: { self.describeProducers($0.partitions, at: $0.node, completion: $1) }) {
             result in
             completion(
                 result.map { parts in

@@ -55,7 +55,8 @@ public struct TransactionAdmin {
     ) {
         client.describeCluster(topics: [Self.stateTopic]) { [self] result in
             result.onSuccess(else: completion) { cluster in
-                client.collect(cluster.brokers.keys.sorted()[...], ask: { self.list(filter, at: $0, completion: $1) }) {
+                client.collect(cluster.brokers.keys.sorted()[...], each: { self.list(filter, at: $0, completion: $1) })
+                {
                     found in
                     self.checkCoordinators(against: cluster) { completion($0.flatMap { found }) }
                 }
@@ -94,7 +95,7 @@ public struct TransactionAdmin {
                 if case .producers(let wanted) = filter { rows.removeAll { !wanted.contains($0.producerId) } }
                 client.collect(
                     rows.map(\.transactionalId).chunks(ofCount: 1_000)[...],
-                    ask: { self.describe($0, at: node, completion: $1) }, completion: completion)
+                    each: { self.describe($0, at: node, completion: $1) }, completion: completion)
             }
         }
     }

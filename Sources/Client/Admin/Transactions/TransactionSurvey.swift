@@ -27,7 +27,7 @@ package struct TransactionSurvey {
 
     package var hanging: [Row] { rows.filter(\.isHanging) }
 
-    mutating func coordinatorsAnswered(_ transactions: [TransactionDescription]) {
+    mutating func applyOwners(_ transactions: [TransactionDescription]) {
         let owners = Dictionary(transactions.map { ($0.producerId, $0) }) { first, _ in first }
         for (index, row) in rows.enumerated() where row.isHanging {
             let owner = owners[row.open.producerId]
@@ -37,7 +37,7 @@ package struct TransactionSurvey {
     }
 
     /// Drops what only seemed to hang, because it ended before its coordinator was asked.
-    mutating func leadersAnsweredAgain(_ found: OpenTransactions) {
+    mutating func confirm(_ found: OpenTransactions) {
         let starts = Dictionary(grouping: found.transactions, by: \.partition).mapValues { Set($0.map(\.startOffset)) }
         rows.removeAll { $0.isHanging && starts[$0.open.partition]?.contains($0.open.startOffset) != true }
         problems += found.problems
@@ -92,7 +92,7 @@ extension TransactionAdmin {
         guard !producers.isEmpty else { return completion(.success(survey)) }
         let described = orFail(completion) { (transactions: [TransactionDescription]) in
             var survey = survey
-            survey.coordinatorsAnswered(transactions)
+            survey.applyOwners(transactions)
             completion(.success(survey))
         }
         describeAll(.producers(producers), completion: described)
@@ -103,7 +103,7 @@ extension TransactionAdmin {
         let owned = orFail(completion) { (survey: TransactionSurvey) in
             let found = orFail(completion) { (open: OpenTransactions) in
                 var survey = survey
-                survey.leadersAnsweredAgain(open)
+                survey.confirm(open)
                 completion(.success(survey))
             }
             openTransactions(in: Set(survey.hanging.map(\.open.partition)), completion: found)

@@ -9,28 +9,28 @@ final class Attempts<Response> {
     private let client: Client
     private let deadline: MonotonicTime
     private let refusal: (Response) -> ErrorCode
-    private let attempt: (_ client: Client, _ timeout: Interval, _ answered: @escaping (Outcome) -> Void) -> Void
+    private let attempt: (_ client: Client, _ timeout: Interval, _ responded: @escaping (Outcome) -> Void) -> Void
     private let willRetry: (_ client: Client, _ failure: Outcome) -> Void
     private let completion: (Outcome) -> Void
     private var backoff: Backoff
     /// For how long the next attempt waits for a response.
-    private var patience: Interval
+    private var attemptTimeout: Interval
 
     /// - Parameters:
-    ///   - patience: for how long the first attempt waits for a response. Each further one waits twice as long, up to the
+    ///   - attemptTimeout: for how long the first attempt waits for a response. Each further one waits twice as long, up to the
     ///     configuration's `requestTimeout`.
     ///   - refusal: reads the error out of a response that arrived.
     ///   - attempt: asks once.
     ///   - willRetry: is told of what failed before each wait.
     ///   - completion: is given the last outcome as it is.
     init(
-        client: Client, deadline: MonotonicTime, patience: Interval, refusal: @escaping (Response) -> ErrorCode,
+        client: Client, deadline: MonotonicTime, attemptTimeout: Interval, refusal: @escaping (Response) -> ErrorCode,
         attempt: @escaping (Client, Interval, @escaping (Outcome) -> Void) -> Void,
         willRetry: @escaping (Client, Outcome) -> Void, completion: @escaping (Outcome) -> Void
     ) {
         self.client = client
         self.deadline = deadline
-        self.patience = patience
+        self.attemptTimeout = attemptTimeout
         self.refusal = refusal
         self.attempt = attempt
         self.willRetry = willRetry
@@ -41,8 +41,8 @@ final class Attempts<Response> {
 
     func start() {
         let longest = client.configuration.requestTimeout
-        attempt(client, min(deadline - client.loop.now, patience, longest)) { self.finished($0) }
-        patience = min(patience + patience, longest)
+        attempt(client, min(deadline - client.loop.now, attemptTimeout, longest)) { self.finished($0) }
+        attemptTimeout = min(attemptTimeout + attemptTimeout, longest)
     }
 
     private func finished(_ outcome: Outcome) {

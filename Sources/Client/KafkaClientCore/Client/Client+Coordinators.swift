@@ -24,13 +24,13 @@ extension Client {
     ) {
         let attempts = Attempts(
             client: self, deadline: loop.now + (timeout ?? configuration.callTimeout),
-            patience: configuration.requestTimeout, refusal: refusal,
-            attempt: { client, left, answered in
+            attemptTimeout: configuration.requestTimeout, refusal: refusal,
+            attempt: { client, left, responded in
                 client.askCoordinator(of: key, request, timeout: left, versions: versions, adapt: adapt) { outcome in
                     if case .success(let response) = outcome, refusal(response).meansOtherCoordinator {
                         client.forgetCoordinator(of: key)
                     }
-                    answered(outcome)
+                    responded(outcome)
                 }
             }, willRetry: { willRetry($1) }, completion: completion)
         attempts.start()

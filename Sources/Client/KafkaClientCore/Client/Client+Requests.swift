@@ -22,9 +22,9 @@ extension Client {
         if case .leader(let partition) = destination { track(topic: partition.topic) }
         let attempts = Attempts(
             client: self, deadline: loop.now + (timeout ?? configuration.callTimeout),
-            patience: patience(for: Request.apiKey, to: destination), refusal: refusal,
-            attempt: { client, left, answered in
-                client.attempt(request, to: destination, timeout: left, adapt: adapt, completion: answered)
+            attemptTimeout: attemptTimeout(for: Request.apiKey, to: destination), refusal: refusal,
+            attempt: { client, left, responded in
+                client.attempt(request, to: destination, timeout: left, adapt: adapt, completion: responded)
             },
             willRetry: { client, result in
                 let isElsewhere =
@@ -42,13 +42,13 @@ extension Client {
         completion: @escaping (Result<Value, ClientError>) -> Void
     ) {
         let attempts = Attempts(
-            client: self, deadline: loop.now + configuration.callTimeout, patience: configuration.requestTimeout,
+            client: self, deadline: loop.now + configuration.callTimeout, attemptTimeout: configuration.requestTimeout,
             refusal: refusal, attempt: { round($2) }, willRetry: { (_, _) in }, completion: completion)
         attempts.start()
     }
 
     /// Another broker may answer sooner than one that hangs, if the request changes nothing.
-    private func patience(for apiKey: ApiKey, to destination: Destination) -> Interval {
+    private func attemptTimeout(for apiKey: ApiKey, to destination: Destination) -> Interval {
         let questions: Set<ApiKey> = [
             .apiVersions, .describeCluster, .describeConfigs, .findCoordinator, .listPartitionReassignments, .metadata,
         ]

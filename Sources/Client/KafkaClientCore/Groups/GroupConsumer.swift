@@ -59,7 +59,7 @@ public final class GroupConsumer {
         client.track(topics: configuration.topics)
         client.observeMetadata { [weak self] in self?.metadataChanged() }
         scheduleCommit()
-        take(membership.begin())
+        perform(membership.begin())
     }
 
     /// The records of a partition before this offset need not be read again.
@@ -99,7 +99,7 @@ public final class GroupConsumer {
 // MARK: - Steps
 
 extension GroupConsumer {
-    private func take(_ steps: [GroupMembership.Step]) {
+    private func perform(_ steps: [GroupMembership.Step]) {
         for step in steps where !isClosed {
             switch step {
             case .join: join()
@@ -118,7 +118,7 @@ extension GroupConsumer {
                 commit { [weak self] in
                     guard let self else { return }
                     commits.forget()
-                    take(membership.revoked())
+                    perform(membership.revoked())
                 }
             case .abandon:
                 stopReading()
@@ -159,7 +159,7 @@ extension GroupConsumer {
         do throws(EncodeError) {
             offered.metadata = try ConsumerProtocolBytes.bytes(subscription, version: 1)
         } catch {
-            return take([.fail(.invalidTopicException)])
+            return perform([.fail(.invalidTopicException)])
         }
         var request = JoinGroupRequest()
         request.groupId = configuration.group
@@ -174,14 +174,14 @@ extension GroupConsumer {
             switch result {
             case .success(let response):
                 if response.errorCode == 0 { joinBackoff.reset() }
-                take(membership.joinAnswered(response))
+                perform(membership.joinAnswered(response))
             case .failure(let error): unreachable(error)
             }
         }
     }
 
     private func unreachable(_ error: ClientError) {
-        guard !error.isRetriable else { return take(membership.unreachable()) }
+        guard !error.isRetriable else { return perform(membership.unreachable()) }
         fail(error)
     }
 
@@ -189,7 +189,7 @@ extension GroupConsumer {
         client.describeCluster(topics: topics) { [weak self] result in
             guard let self, !isClosed else { return }
             switch result {
-            case .success(let cluster): take(membership.divide(cluster.topics.mapValues(\.partitions.count)))
+            case .success(let cluster): perform(membership.divide(cluster.topics.mapValues(\.partitions.count)))
             case .failure(let error): unreachable(error)
             }
         }
@@ -210,7 +210,7 @@ extension GroupConsumer {
         ask(request, timeout: configuration.rebalanceTimeout + .seconds(5)) { [weak self] result in
             guard let self, !isClosed else { return }
             switch result {
-            case .success(let response): take(membership.syncAnswered(response))
+            case .success(let response): perform(membership.syncAnswered(response))
             case .failure(let error): unreachable(error)
             }
         }
@@ -246,7 +246,7 @@ extension GroupConsumer {
 
     private func metadataChanged() {
         guard !isClosed else { return }
-        take(membership.partitionCountsChanged(client.metadata.topics.mapValues(\.partitions.count)))
+        perform(membership.partitionCountsChanged(client.metadata.topics.mapValues(\.partitions.count)))
     }
 }
 
@@ -264,7 +264,7 @@ extension GroupConsumer {
 
     private func beat() {
         guard client.loop.now - lastAnswer < configuration.sessionTimeout else {
-            return take(membership.sessionEnded())
+            return perform(membership.sessionEnded())
         }
         guard !isHeartbeatUnderWay else { return }
         isHeartbeatUnderWay = true
@@ -278,7 +278,7 @@ extension GroupConsumer {
             isHeartbeatUnderWay = false
             guard !isClosed, membership.generation == generation, case .success(let response) = result else { return }
             if response.errorCode == 0 { lastAnswer = client.loop.now }
-            take(membership.answered(ErrorCode(rawValue: response.errorCode)))
+            perform(membership.answered(ErrorCode(rawValue: response.errorCode)))
         }
     }
 
@@ -311,7 +311,7 @@ extension GroupConsumer {
             let errors = response?.topics.flatMap(\.partitions).map { ErrorCode(rawValue: $0.errorCode) }
             let error = errors?.first { $0 != .none }
             let (goOn, isWantedAgain) = commits.end(offsets, isStored: response != nil && error == nil)
-            if !isClosed, membership.generation == generation, let error { take(membership.answered(error)) }
+            if !isClosed, membership.generation == generation, let error { perform(membership.answered(error)) }
             if isWantedAgain, !isClosed { commit {} }
             for then in goOn { then() }
         }

@@ -47,7 +47,7 @@ extension Producer {
 
     func advanceTransaction() {
         let (isDrained, hasLoss) = (outstandingRecords == 0, firstLoss != nil)
-        take(transaction?.nextStep(isDrained: isDrained, hasLoss: hasLoss))
+        perform(transaction?.nextStep(isDrained: isDrained, hasLoss: hasLoss))
     }
 
     private var transactionTimeoutMs: Int32 { Int32(clamping: configuration.transactionTimeout.milliseconds) }
@@ -68,7 +68,7 @@ extension Producer {
         scheduleDrain()
     }
 
-    private func take(_ step: ProducerTransactionState.Step?) {
+    private func perform(_ step: ProducerTransactionState.Step?) {
         guard let step, let current = transaction, !isClosed else { return }
         switch step {
         case .wait: break
@@ -82,10 +82,10 @@ extension Producer {
             client.end(
                 current, outcome, timeout: outcome == .commit ? configuration.deliveryTimeout : nil,
                 willRetry: { self.transaction?.endDelayed(by: $0) },
-                completion: { self.take(self.transaction?.endAnswered($0)) })
+                completion: { self.perform(self.transaction?.endAnswered($0)) })
         case .bumpEpoch:
             client.initProducerId(current.id, timeoutMs: transactionTimeoutMs, current: current.identity) {
-                self.take(self.transaction?.bumpAnswered($0))
+                self.perform(self.transaction?.bumpAnswered($0))
             }
         case .succeed:
             // The queues are empty, and sequences start at 0 in each epoch.

@@ -3,6 +3,7 @@ import KafkaClientCore
 import Testing
 
 @testable import PlainText
+@testable import RecordStreams
 @testable import martlet
 
 private func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }

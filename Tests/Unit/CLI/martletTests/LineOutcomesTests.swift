@@ -1,5 +1,6 @@
 import Testing
 
+@testable import RecordStreams
 @testable import martlet
 
 struct LineOutcomesTests {

@@ -25,8 +25,8 @@ struct TransactionSurveyTests {
 
     private func hangs(_ answers: [TransactionDescription]..., then later: OpenTransactions) -> Bool {
         var survey = TransactionSurvey(open(at: 5))
-        for answer in answers { survey.coordinatorsAnswered(answer) }
-        survey.leadersAnsweredAgain(later)
+        for answer in answers { survey.applyOwners(answer) }
+        survey.confirm(later)
         return !survey.hanging.isEmpty
     }
 

@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import Authorization
 import Bytes
+import CommandSession
 import KafkaClientCore
 import Metadata
 import PlainText
@@ -23,7 +24,7 @@ struct AclGrantCommand: ParsableCommand {
     }
 
     @OptionGroup var arguments: AclRuleArguments
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let rules = try arguments.rules(.allow)
@@ -49,7 +50,7 @@ struct AclDenyCommand: ParsableCommand {
     }
 
     @OptionGroup var arguments: AclRuleArguments
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let rules = try arguments.rules(.deny)
@@ -72,7 +73,7 @@ struct AclRevokeCommand: ParsableCommand {
     @OptionGroup var arguments: AclRuleArguments
     @Flag(help: "Take back a denial.")
     var deny = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let rules = try arguments.rules(deny ? .deny : .allow)
@@ -104,7 +105,7 @@ struct AclSuggestCommand: ParsableCommand {
 
     @Flag(help: "Add the rules.")
     var apply = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in

@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import Authorization
 import Bytes
+import CommandSession
 import Metadata
 import PlainText
 import TextFormats
@@ -18,7 +19,7 @@ struct AclListCommand: ParsableCommand {
     var principal: Principal?
     @Flag(help: "Write one JSON object per line.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in
@@ -64,7 +65,7 @@ struct AclExplainCommand: ParsableCommand {
     @Option(valueName: "NAME", help: "A group in the user's OAuth token.")
     var memberOf: [String]
     @OptionGroup(title: "Other resources") var scope: AclScopeOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let resources = try scope.resources(topics: topics)

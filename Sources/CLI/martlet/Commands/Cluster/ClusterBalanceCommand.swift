@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 
 struct ClusterBalanceCommand: ParsableCommand {
@@ -17,7 +18,7 @@ struct ClusterBalanceCommand: ParsableCommand {
     }
 
     @OptionGroup var plan: PlanOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ReassignmentRun.run(

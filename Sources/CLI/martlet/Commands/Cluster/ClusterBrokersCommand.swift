@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 import KafkaConnections
 import PlainText
@@ -25,7 +26,7 @@ struct ClusterBrokersCommand: ParsableCommand {
     var wait = false
     @Flag(help: "Write one JSON object per line.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { show($0, WaitNotice($0.terminal)) }
@@ -34,7 +35,7 @@ struct ClusterBrokersCommand: ParsableCommand {
     private func show(_ session: ClusterSession, _ notice: WaitNotice) {
         session.call(session.admin.cluster.layout) { layout in
             if wait, !layout.shortcomings.isEmpty {
-                notice.tell(layout.shortcomings)
+                notice.show(layout.shortcomings)
                 session.eventLoop.schedule(after: .seconds(1)) { show(session, notice) }
                 return
             }

@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import Bytes
+import CommandSession
 import KafkaClientCore
 import KafkaProtocol
 
@@ -17,7 +18,7 @@ struct ClusterCancelCommand: ParsableCommand {
 
     @Argument(isRequired: false, valueName: "TOPIC[:N,…]", help: "Topics, or some partitions of them. (default: all)")
     var topics: [PartitionSelection]
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in

@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 
 struct ClusterDrainCommand: ParsableCommand {
@@ -19,7 +20,7 @@ struct ClusterDrainCommand: ParsableCommand {
     @Argument(valueName: "NODE", help: "The broker, by its node.id.")
     var node: Int32
     @OptionGroup var plan: PlanOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ReassignmentRun.run(

@@ -1,6 +1,7 @@
 import ArgumentParsing
 import Broker
 import Bytes
+import CommandSession
 import EtcdStore
 import Files
 import LogStorage

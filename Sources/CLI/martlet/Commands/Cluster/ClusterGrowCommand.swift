@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 
 struct ClusterGrowCommand: ParsableCommand {
@@ -25,7 +26,7 @@ struct ClusterGrowCommand: ParsableCommand {
         valueName: "ADDRESS",
         help: "Where the cluster keeps its metadata: etcd://HOST:PORT,HOST:PORT/NAME, with a name of your choice.")
     var store: String
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in

@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import Bytes
+import CommandSession
 import KafkaClientCore
 import KafkaProtocol
 
@@ -25,7 +26,7 @@ struct ClusterMoveCommand: ParsableCommand {
     @Option(valueName: "NODE,…", help: "The brokers, by their node.id.")
     var to: BrokersArgument
     @OptionGroup var plan: PlanOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let names = topics.map(\.argumentText).joined(separator: ", ")

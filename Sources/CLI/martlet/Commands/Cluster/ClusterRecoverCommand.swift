@@ -1,8 +1,13 @@
 import Admin
 import ArgumentParsing
+import Broker
 import Bytes
+import CommandSession
 import EtcdStore
+import Files
 import KafkaClientCore
+import MartletConfiguration
+import OfflineTools
 import Runtime
 
 struct ClusterRecoverCommand: ParsableCommand {
@@ -33,7 +38,7 @@ struct ClusterRecoverCommand: ParsableCommand {
     private typealias Offsets = [Int32: Int64]
 
     /// How long the brokers may take to follow the recovered metadata.
-    private static let patience = Interval.seconds(30)
+    private static let followTimeout = Interval.seconds(30)
 
     @Argument(isRequired: false, valueName: "FILE", kind: .file, help: "The exports of stopped brokers.")
     var files: [String]
@@ -48,7 +53,7 @@ struct ClusterRecoverCommand: ParsableCommand {
     var acceptMissing: BrokersArgument?
     @Flag(help: "Only show what would be stored.")
     var dryRun = false
-    @OptionGroup(title: "Connection options, without files") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options, without files") var connection: ClusterOptions
     @OptionGroup(title: "Settings of a broker, with files") var broker: BrokerOptions
 
     private var from: Int32? { source?.broker }
@@ -61,12 +66,7 @@ struct ClusterRecoverCommand: ParsableCommand {
     }
 
     func run() throws {
-        guard files.isEmpty else {
-            return try OfflineRecoveryRun(
-                files: files, broker: broker, source: source?.holder,
-                acceptedMissing: Set((acceptMissing?.ids ?? []).map { NodeID($0) }), isDryRun: dryRun
-            ).run()
-        }
+        guard files.isEmpty else { return try recoverFromFiles() }
         try ClusterSession.run(connection) { session in
             session.client.describeCluster(topics: []) { result in
                 switch result {
@@ -81,6 +81,28 @@ struct ClusterRecoverCommand: ParsableCommand {
                 case .failure(let error): session.fail(error)
                 }
             }
+        }
+    }
+
+    private func recoverFromFiles() throws {
+        let terminal = Terminal.current()
+        ProcessSetup.ignoreBrokenPipes()
+        let exports = try files.map(read)
+        let stopped = StoppedBroker(try BrokerConfiguration(try broker.configurationInput()), RealFileSystem())
+        let missing = Set((acceptMissing?.ids ?? []).map { NodeID($0) })
+        let recovery = OfflineRecoveryRun(stopped, source: source?.holder, acceptedMissing: missing) {
+            try terminal.write($0)
+        }
+        try recovery.run(exports, isDryRun: dryRun)
+    }
+
+    private func read(_ file: String) throws -> BrokerExport {
+        guard let bytes = try RealFileSystem().readAll(file) else { throw ValidationError("there is no file \(file)") }
+        do throws(StoredValueError) {
+            return try BrokerExport(bytes)
+        } catch {
+            throw OfflineRecoveryRun.Failure(
+                description: "\(file) cannot be used: \(error). 'martlet cluster export' writes such files")
         }
     }
 
@@ -109,7 +131,7 @@ struct ClusterRecoverCommand: ParsableCommand {
             store(from: source, isTrial: false, session) {
                 session.write("broker \(source) has stored its metadata in etcd\n")
                 let following = offsets.filter { $0.value <= offset }.keys.sorted()
-                wait(for: following, toPass: offset, until: session.eventLoop.now + Self.patience, session)
+                wait(for: following, toPass: offset, until: session.eventLoop.now + Self.followTimeout, session)
             }
         }
     }
@@ -135,4 +157,23 @@ struct ClusterRecoverCommand: ParsableCommand {
             }
         }
     }
+}
+
+/// A broker by its id, or `etcd`.
+struct CopyHolderArgument: ExpressibleByArgument {
+    let holder: CopyHolder
+
+    init(argument: String) throws(InvalidArgument) {
+        if argument == "etcd" {
+            holder = .etcd
+        } else if let id = Int32(argument), id >= 0 {
+            holder = .broker(NodeID(id))
+        } else {
+            throw InvalidArgument("must be the node.id of a broker, or etcd")
+        }
+    }
+
+    var argumentText: String { broker.map { "\($0)" } ?? "etcd" }
+
+    var broker: Int32? { if case .broker(let id) = holder { id.rawValue } else { nil } }
 }

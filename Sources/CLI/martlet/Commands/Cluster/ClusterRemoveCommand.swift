@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 import PlainText
 
@@ -16,7 +17,7 @@ struct ClusterRemoveCommand: ParsableCommand {
 
     @Argument(valueName: "NODE", help: "The broker, by its node.id.")
     var node: Int32
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in

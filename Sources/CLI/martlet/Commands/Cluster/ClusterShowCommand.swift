@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 import KafkaConnections
 import PlainText
@@ -21,7 +22,7 @@ struct ClusterShowCommand: ParsableCommand {
 
     @Flag(help: "Write a JSON object.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in

@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 
 struct ClusterShrinkCommand: ParsableCommand {
@@ -20,14 +21,15 @@ struct ClusterShrinkCommand: ParsableCommand {
     @Option(valueName: "NODE", help: "The broker that stays, by its node.id.")
     var to: Int32
     @OptionGroup var plan: PlanOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
-        try ClusterSession.run(connection) { session in session.call(session.admin.cluster.layout) { take($0, session) }
+        try ClusterSession.run(connection) { session in
+            session.call(session.admin.cluster.layout) { shrink($0, session) }
         }
     }
 
-    private func take(_ layout: ClusterLayout, _ session: ClusterSession) {
+    private func shrink(_ layout: ClusterLayout, _ session: ClusterSession) {
         guard layout.active.contains(where: { $0.id == to }) else {
             return session.refuse("there is no running broker \(to)", "'martlet cluster brokers' shows all.")
         }

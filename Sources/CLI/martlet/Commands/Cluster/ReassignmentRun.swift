@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import Bytes
+import CommandSession
 import KafkaClientCore
 import PlainText
 
@@ -24,7 +25,7 @@ struct ReassignmentRun {
     ///   - electsAll: whether all partitions get their preferred leaders, and not only those that move.
     ///   - follows: whether a partition that is moving already belongs to this command.
     static func run(
-        _ connection: ConnectionOptions, options: PlanOptions, conclusion: String, electsAll: Bool = false,
+        _ connection: ClusterOptions, options: PlanOptions, conclusion: String, electsAll: Bool = false,
         follows: @escaping (TopicPartition) -> Bool,
         makePlan: @escaping (inout ReassignmentPlan, ClusterSession) throws -> Void
     ) throws {
@@ -106,7 +107,7 @@ struct ReassignmentRun {
                 reasons.append(
                     "there is no leader to copy \(named(offline.map(\.description))) from ('\(command)' says why)")
             }
-            notice.tell(reasons, clearing: progress)
+            notice.show(reasons, clearing: progress)
         case .progress(let moved, let total, let copiedBytes, let totalBytes):
             progress.show(
                 "\(grouped(moved)) of \(counted(total, "partition")) moved, \(byteCountText(copiedBytes)) of "

@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 import KafkaProtocol
 import PlainText
@@ -30,7 +31,7 @@ struct ConfigGetCommand: ParsableCommand {
     var all = false
     @Flag(help: "Write one JSON object per line.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let resource = target.resource

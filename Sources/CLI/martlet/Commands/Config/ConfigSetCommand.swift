@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 
 struct ConfigSetCommand: ParsableCommand {
@@ -27,7 +28,7 @@ struct ConfigSetCommand: ParsableCommand {
     @Argument(isRequired: true, valueName: "KEY=VALUE", help: "Settings and their new values.")
     var settings: [KeyValueArgument]
     @OptionGroup(title: "Whose settings") var target: ResourceOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws {
         guard target.logger != nil else { return }

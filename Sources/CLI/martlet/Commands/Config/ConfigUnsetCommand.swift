@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 
 struct ConfigUnsetCommand: ParsableCommand {
@@ -19,7 +20,7 @@ struct ConfigUnsetCommand: ParsableCommand {
     @Argument(isRequired: true, valueName: "KEY", help: "Names of settings.")
     var keys: [String]
     @OptionGroup(title: "Whose settings") var target: ResourceOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let changes = keys.map { SettingOverride(name: $0, value: nil) }

@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 
 struct GroupDeleteCommand: ParsableCommand {
@@ -13,7 +14,7 @@ struct GroupDeleteCommand: ParsableCommand {
     @Argument(isRequired: true, valueName: "GROUP", help: "Names of the groups.")
     var groups: [String]
     @OptionGroup var confirmation: ConfirmationOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try confirmation.confirmDeletion(

@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import Bytes
+import CommandSession
 import KafkaClientCore
 
 struct GroupDeleteOffsetsCommand: ParsableCommand {
@@ -19,7 +20,7 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
     @Option(name: .long(short: "t"), valueName: "TOPIC[:N,…]", help: "A topic, or some partitions of it.")
     var topic: [PartitionSelection]
     @OptionGroup var confirmation: ConfirmationOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws {
         if topic.isEmpty { throw ValidationError("no topic is given: use --topic") }

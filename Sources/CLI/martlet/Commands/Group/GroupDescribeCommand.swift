@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import Bytes
+import CommandSession
 import KafkaClientCore
 import PlainText
 
@@ -25,7 +26,7 @@ struct GroupDescribeCommand: ParsableCommand {
     var groups: [String]
     @Flag(help: "Write one JSON object per line.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in

@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 import KafkaProtocol
 import PlainText
@@ -29,7 +30,7 @@ struct GroupExplainCommand: ParsableCommand {
     var group: String
     @Flag(help: "Write the events and the awaited members, one JSON object per line.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in
@@ -64,15 +65,15 @@ struct GroupExplainCommand: ParsableCommand {
         session.admin.groups.report(on: group) { result in
             switch result {
             case .success(let report):
-                tell(history, report, session)
+                show(history, report, session)
             case .failure(let error) where error.code == .broker(.groupIdNotFound) && history != nil:
-                tell(history, nil, session)
+                show(history, nil, session)
             case .failure(let error): session.fail(error)
             }
         }
     }
 
-    private func tell(_ history: GroupHistory?, _ report: GroupReport?, _ session: ClusterSession) {
+    private func show(_ history: GroupHistory?, _ report: GroupReport?, _ session: ClusterSession) {
         let command = session.hint("martlet group describe \(group.printable)")
         let story = GroupTimeline(group: group, history: history, report: report, command: command)
         session.write(story.text(session.terminal.outputStyle))

@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 import PlainText
 import TextFormats
@@ -23,7 +24,7 @@ struct GroupListCommand: ParsableCommand {
     var long = false
     @Flag(help: "Write one JSON object per line.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws {
         if long, json { throw ValidationError("--long and --json exclude each other") }

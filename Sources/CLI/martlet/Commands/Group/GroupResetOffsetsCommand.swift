@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import Bytes
+import CommandSession
 import KafkaClientCore
 import PlainText
 import Runtime
@@ -52,7 +53,7 @@ struct GroupResetOffsetsCommand: ParsableCommand {
     var export: String?
     @Flag(help: "Write one JSON object per line.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws {
         if allTopics, !topic.isEmpty { throw ValidationError("--topic and --all-topics exclude each other") }

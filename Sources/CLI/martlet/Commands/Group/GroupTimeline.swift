@@ -18,17 +18,17 @@ struct GroupTimeline {
     let command: String
 
     func text(_ style: Style) -> String {
-        var text = "\(style.bold(group.printable)) \(standing)\n"
+        var text = "\(style.bold(group.printable)) \(status)\n"
         if let history {
             text += "\n" + rebalances(history)
             if let report { text += waiting(history, report) }
             if !history.events.isEmpty { text += "\n" + table(history) }
         }
         if let report { text += "\n" + laggards(report) }
-        return text + "\n" + memory
+        return text + "\n" + historyNote
     }
 
-    private var standing: String {
+    private var status: String {
         guard let report else { return "does not exist any more" }
         let description = report.description
         let count = description.members.count
@@ -37,7 +37,7 @@ struct GroupTimeline {
         return "is \(description.stateText): \(members)\(epoch) (\(description.kind.rawValue))"
     }
 
-    private var memory: String {
+    private var historyNote: String {
         guard let history else {
             return "This broker keeps no history of groups.\n"
         }

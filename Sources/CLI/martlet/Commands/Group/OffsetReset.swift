@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import Bytes
+import CommandSession
 import KafkaClientCore
 import KafkaProtocol
 import PlainText

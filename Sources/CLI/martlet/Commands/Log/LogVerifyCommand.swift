@@ -1,4 +1,5 @@
 import ArgumentParsing
+import CommandSession
 import Files
 import Glibc
 import LogStorage

@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 import PlainText
 import TextFormats
@@ -20,7 +21,7 @@ struct QuotaGetCommand: ParsableCommand {
     @OptionGroup(title: "Whose quotas") var target: QuotaEntityOptions
     @Flag(help: "Write one JSON object per line.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in

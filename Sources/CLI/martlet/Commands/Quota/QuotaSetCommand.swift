@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 import Metadata
 
@@ -26,7 +27,7 @@ struct QuotaSetCommand: ParsableCommand {
     @Argument(isRequired: true, valueName: "KEY=NUMBER", help: "Quotas and their values.")
     var quotas: [QuotaArgument]
     @OptionGroup(title: "Whose quotas") var target: QuotaEntityOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws { try target.requireEntity() }
 

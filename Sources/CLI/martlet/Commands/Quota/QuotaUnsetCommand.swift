@@ -1,4 +1,5 @@
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 
 struct QuotaUnsetCommand: ParsableCommand {
@@ -18,7 +19,7 @@ struct QuotaUnsetCommand: ParsableCommand {
     @Argument(isRequired: true, valueName: "KEY", help: "Names of quotas.")
     var keys: [String]
     @OptionGroup(title: "Whose quotas") var target: QuotaEntityOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws { try target.requireEntity() }
 

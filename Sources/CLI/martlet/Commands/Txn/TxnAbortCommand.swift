@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import Bytes
+import CommandSession
 import KafkaClientCore
 import PlainText
 
@@ -26,7 +27,7 @@ struct TxnAbortCommand: ParsableCommand {
     @Option(valueName: "OFFSET", help: "The offset of the hanging transaction's first record.")
     var startOffset: Int64?
     @OptionGroup(title: "Partition options") var scope: PartitionOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws {
         if id == "" { throw ValidationError("the transactional id is empty") }

@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import Bytes
+import CommandSession
 import KafkaClientCore
 import Runtime
 import TextFormats
@@ -25,7 +26,7 @@ struct TxnDescribeCommand: ParsableCommand {
     @Flag(help: "Write one JSON object per line.")
     var json = false
     @OptionGroup(title: "Partition options") var scope: PartitionOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws {
         if ids.isEmpty == (scope.topic == nil) {

@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 
 struct TxnFindHangingCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -19,7 +20,7 @@ struct TxnFindHangingCommand: ParsableCommand {
     @Flag(help: "Write one JSON object per line.")
     var json = false
     @OptionGroup(title: "Partition options") var scope: PartitionOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in

@@ -1,6 +1,7 @@
 import TestSupport
 import Testing
 
+@testable import Benchmarking
 @testable import martlet
 
 /// Compares the histogram with the exact durations.

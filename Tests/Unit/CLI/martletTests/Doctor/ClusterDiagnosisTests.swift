@@ -4,6 +4,7 @@ import KafkaProtocol
 import Testing
 
 @testable import Admin
+@testable import Diagnostics
 @testable import KafkaClientCore
 @testable import martlet
 

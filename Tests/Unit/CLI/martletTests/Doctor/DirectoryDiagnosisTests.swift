@@ -2,6 +2,7 @@ import MartletConfiguration
 import Testing
 
 @testable import Admin
+@testable import Diagnostics
 @testable import PlainText
 @testable import martlet
 

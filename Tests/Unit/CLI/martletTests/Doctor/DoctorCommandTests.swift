@@ -3,6 +3,7 @@ import MartletTesting
 import Testing
 
 @testable import Admin
+@testable import Diagnostics
 @testable import martlet
 
 /// Tests of `martlet doctor` as a whole command.

@@ -3,6 +3,7 @@ import Runtime
 import Testing
 
 @testable import Admin
+@testable import Diagnostics
 @testable import martlet
 
 /// The findings of `martlet doctor` about listeners.

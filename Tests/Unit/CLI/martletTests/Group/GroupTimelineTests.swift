@@ -4,6 +4,7 @@ import MartletTesting
 import Testing
 
 @testable import Admin
+@testable import CommandSession
 @testable import KafkaClientCore
 @testable import martlet
 
@@ -86,7 +87,7 @@ struct GroupStoryTests {
 
 struct HintTests {
     @Test func hintsAskTheSameCluster() throws {
-        var options = ConnectionOptions()
+        var options = ClusterOptions()
         #expect(options.hint("martlet group list") == "martlet group list")
         try options.chooseCluster(given: BootstrapServers(argument: "far:9093,other:9094"))
         #expect(options.hint("martlet group list") == "martlet group list -b far:9093,other:9094")

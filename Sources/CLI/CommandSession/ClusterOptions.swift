@@ -1,0 +1,81 @@
+import ArgumentParsing
+import Glibc
+import KafkaClientCore
+import KafkaConnections
+import Runtime
+
+/// The options for connecting to a cluster.
+package struct ClusterOptions: ParsableArguments {
+    @Option(
+        name: .customLong("bootstrap", short: "b", aliases: ["bootstrap-server"]), valueName: "HOST:PORT",
+        help: "Brokers to connect to first, separated by commas; MARTLET_BOOTSTRAP changes the default.")
+    package var bootstrap = BootstrapServers(endpoints: [
+        BrokerAddress(host: "localhost", port: BrokerAddress.defaultPort)
+    ])
+    @Option(valueName: "FILE", kind: .file, help: "Kafka's client settings, for TLS and the login.")
+    package var commandConfig: String?
+    @Option(valueName: "NAME", help: "A cluster of 'martlet profile list', in place of the current one.")
+    package var profile: String?
+    @Option(valueName: "SECONDS", help: "How long to wait for a connection and for each response.")
+    package var timeout = 15
+
+    package private(set) var settings = ClientSettings()
+    /// The options that chose the cluster, as they are typed.
+    private var choice = ""
+
+    package init() {}
+
+    package mutating func validate() throws {
+        guard timeout > 0 else { throw ValidationError("--timeout must be at least 1") }
+        try chooseCluster(given: $bootstrap.isGiven ? bootstrap : nil)
+    }
+
+    /// Finds the address and reads the settings. Any choice turns the current profile off, so that its password is not
+    /// sent to another cluster.
+    ///
+    /// - Parameter given: the address on the command line.
+    package mutating func chooseCluster(given: BootstrapServers?) throws {
+        let options = [("-b", given?.argumentText), ("--command-config", commandConfig), ("--profile", profile)]
+        choice = options.compactMap { name, value in value.map { " \(name) \($0)" } }.joined()
+        let variable = getenv("MARTLET_BOOTSTRAP").map { String(cString: $0) }
+        let name = try choice.isEmpty && variable == nil ? Profiles().current : profile
+        let chosen = try name.map { try Profiles().named($0) }
+        if let path = commandConfig ?? chosen?.commandConfig { settings = try ClientSettings(path: path) }
+        let addresses = [
+            ("--bootstrap", given?.argumentText), ("the profile's bootstrap", chosen?.bootstrap),
+            ("bootstrap.servers", settings["bootstrap.servers"]), ("MARTLET_BOOTSTRAP", variable),
+        ]
+        guard case (let source, let text?)? = addresses.first(where: { $0.1 != nil }) else { return }
+        guard let endpoints = BrokerAddress.list(text) else {
+            throw ValidationError("\(source) must be HOST:PORT, or several separated by commas")
+        }
+        bootstrap = BootstrapServers(endpoints: endpoints)
+    }
+
+    /// Returns a command line that uses the same cluster, to suggest it to the user.
+    package func hint(_ command: String) -> String { command + choice }
+
+    /// The client's configuration for these options.
+    package var clientConfiguration: ClientConfiguration {
+        var configuration = ClientConfiguration(
+            bootstrapServers: bootstrap.endpoints, clientId: settings["client.id"] ?? "martlet")
+        configuration.callTimeout = .seconds(Int64(timeout))
+        configuration.connectTimeout = .seconds(Int64(min(timeout, 10)))
+        return configuration
+    }
+}
+
+package struct BootstrapServers: ExpressibleByArgument, Equatable {
+    package let endpoints: [BrokerAddress]
+
+    package init(endpoints: [BrokerAddress]) { self.endpoints = endpoints }
+
+    package init(argument: String) throws(InvalidArgument) {
+        guard let endpoints = BrokerAddress.list(argument) else {
+            throw InvalidArgument("must be HOST:PORT, or several separated by commas")
+        }
+        self.endpoints = endpoints
+    }
+
+    package var argumentText: String { endpoints.map(\.description).joined(separator: ",") }
+}

@@ -1,0 +1,98 @@
+import ArgumentParsing
+import Glibc
+import PlainText
+import TextFormats
+
+/// The file `profiles.toml`: clusters by name, and which of them commands use. It holds no secrets.
+///
+/// Of TOML it may use tables, strings in double quotes, and lines of comment. Changes leave the other lines as they are.
+package struct Profiles {
+    package struct Profile {
+        package let name: String
+        package var bootstrap: String?
+        /// The path of a file with Kafka's client settings.
+        package var commandConfig: String?
+
+        package init(name: String, bootstrap: String? = nil, commandConfig: String? = nil) {
+            self.name = name
+            self.bootstrap = bootstrap
+            self.commandConfig = commandConfig
+        }
+    }
+
+    package private(set) var all: [Profile] = []
+    package private(set) var current: String?
+    private var lines: [Substring] = []
+    private var lineOfCurrent: Int?
+
+    private static var base: String {
+        (getenv("XDG_CONFIG_HOME").map { String(cString: $0) }).flatMap { $0.isEmpty ? nil : $0 }
+            ?? (getenv("HOME").map { String(cString: $0) } ?? "") + "/.config"
+    }
+
+    package static var path: String { base + "/martlet/profiles.toml" }
+
+    /// Reads the file, if there is one.
+    package init() throws {
+        guard access(Profiles.path, F_OK) == 0 else { return }
+        lines = try readText(Profiles.path).split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        if lines.last == "" { lines.removeLast() }
+        for index in lines.indices where !parse(line: index) {
+            throw ValidationError(
+                "\(Profiles.path), line \(index + 1): expected current = \"NAME\", or [NAME] followed by "
+                    + "bootstrap = \"HOST:PORT\" and command-config = \"FILE\"")
+        }
+    }
+
+    private mutating func parse(line index: Int) -> Bool {
+        let parts = lines[index].split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        let key = parts[0].filter { !$0.isWhitespace }
+        if key.hasPrefix("#") || lines[index].allSatisfy(\.isWhitespace) { return true }
+        if key.hasPrefix("["), key.hasSuffix("]") {
+            all.append(Profile(name: String(key.dropFirst().dropLast())))
+            return true
+        }
+        guard parts.count == 2, let value = (try? JSON(Array(parts[1].utf8)))?.stringValue else { return false }
+        switch (key, all.indices.last) {
+        case ("current", nil): (current, lineOfCurrent) = (value, index)
+        case ("bootstrap", let last?): all[last].bootstrap = value
+        case ("command-config", let last?): all[last].commandConfig = value
+        default: return false
+        }
+        return true
+    }
+
+    func named(_ name: String) throws -> Profile {
+        guard let profile = all.first(where: { $0.name == name }) else {
+            throw ValidationError("there is no profile '\(name)'; 'martlet profile list' shows the existing ones")
+        }
+        return profile
+    }
+
+    /// Writes the file with another current profile, or with none.
+    package func save(using name: String?) throws {
+        let line = try name.map { Profiles.line("current", try named($0).name) } ?? []
+        var lines = lines
+        lines.replaceSubrange(lineOfCurrent.map { $0..<$0 + 1 } ?? 0..<0, with: line)
+        try Profiles.save(lines)
+    }
+
+    package func save(adding profile: Profile) throws {
+        guard !all.contains(where: { $0.name == profile.name }) else {
+            throw ValidationError("the profile '\(profile.name)' exists already; change it in \(Profiles.path)")
+        }
+        let heading: [Substring] = ["", "[\(profile.name)]"]
+        let settings =
+            Profiles.line("bootstrap", profile.bootstrap) + Profiles.line("command-config", profile.commandConfig)
+        try Profiles.save(lines + heading + settings)
+    }
+
+    private static func line(_ key: String, _ value: String?) -> [Substring] {
+        value.map { ["\(key) = \(JSON.string($0))"] } ?? []
+    }
+
+    private static func save(_ lines: [Substring]) throws {
+        for directory in [base, base + "/martlet"] { mkdir(directory, 0o700) }
+        try writeText(lines.joined(separator: "\n") + "\n", to: path)
+    }
+}

@@ -1,0 +1,92 @@
+import ArgumentParsing
+import Glibc
+import Runtime
+
+/// The standard streams of the process, with the styles for text on them.
+package struct Terminal {
+    /// Empties the line in which the cursor stands.
+    static let lineEraser = "\r\u{1B}[K"
+
+    package let outputStyle: Style
+    package let errorStyle: Style
+    package let isOutputInteractive: Bool
+    package let isErrorInteractive: Bool
+    /// Whether a line on standard error can be overwritten, so that progress can be shown there.
+    package let showsProgress: Bool
+    package let isInputInteractive: Bool
+
+    package static func current() -> Terminal {
+        var environment: [String: String] = [:]
+        for name in ["NO_COLOR", "TERM", "COLUMNS"] {
+            if let value = getenv(name) { environment[name] = String(cString: value) }
+        }
+        let width = columns() ?? environment["COLUMNS"].flatMap(Int.init) ?? 80
+        return Terminal(
+            outputStyle: Style(isTerminal: isatty(1) == 1, environment: environment, width: width),
+            errorStyle: Style(isTerminal: isatty(2) == 1, environment: environment, width: width),
+            isOutputInteractive: isatty(1) == 1, isErrorInteractive: isatty(2) == 1,
+            showsProgress: isatty(2) == 1 && environment["TERM"] != "dumb", isInputInteractive: isatty(0) == 1)
+    }
+
+    private static func columns() -> Int? {
+        var size = winsize()
+        guard ioctl(1, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0 else { return nil }
+        return Int(size.ws_col)
+    }
+
+    /// Writes to standard output.
+    package func write(_ text: String) throws(OutputError) { try write(Array(text.utf8)) }
+
+    package func write(_ bytes: [UInt8]) throws(OutputError) { try writeAll(1, bytes) }
+
+    /// Writes to standard output, and returns the exit status.
+    package func show(_ text: String) -> ExitCode {
+        do throws(OutputError) {
+            try write(text)
+        } catch .closed {
+            return .success
+        } catch {
+            writeError("\(errorStyle.red("error")): \(error)\n")
+            return .failure
+        }
+        return .success
+    }
+
+    /// Writes to standard error. Errors are ignored, because there is nowhere to report them.
+    package func writeError(_ text: String) { try? writeAll(2, Array(text.utf8)) }
+}
+
+/// An error in writing to standard output.
+package enum OutputError: Error, Equatable {
+    /// The reader has closed the pipe. This does not count as a failure.
+    case closed
+    case failed(SystemError)
+}
+
+extension OutputError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .closed: "the reader of the output has closed it"
+        case .failed(let error): "\(error)"
+        }
+    }
+}
+
+/// Writes all bytes. Blocks until the reader has taken them.
+private func writeAll(_ descriptor: Int32, _ bytes: [UInt8]) throws(OutputError) {
+    try bytes.withUnsafeBufferPointer { (bytes) throws(OutputError) in
+        var rest = bytes[...]
+        while !rest.isEmpty {
+            let written = write(descriptor, UnsafeBufferPointer(rebasing: rest).baseAddress, rest.count)
+            if written >= 0 {
+                rest = rest.dropFirst(written)
+            } else if errno == EAGAIN {
+                var wanted = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+                poll(&wanted, 1, -1)
+            } else if errno != EINTR {
+                let code = errno
+                throw code == EPIPE ? OutputError.closed : .failed(SystemError("writing the output", code: code))
+            }
+        }
+    }
+}

@@ -1,0 +1,49 @@
+import Broker
+import EtcdGateway
+import EtcdStore
+import HTTPClient
+import MartletConfiguration
+import OfflineTools
+import Runtime
+import TLS
+
+extension SecurityFacts {
+    /// Reads the files that the settings name, and asks etcd.
+    static func read(_ configuration: BrokerConfiguration) -> SecurityFacts {
+        var facts = SecurityFacts()
+        facts.openData = SecurityFolder.refusal(of: configuration)
+        for listener in configuration.tlsListeners {
+            do {
+                let tls = try ListenerTLS(listener, configuration.settings)
+                facts.weakCipherSuites.append((listener.name, tls.context.weakCipherSuites))
+                facts.certificates += tls.context.identities.flatMap { [$0.certificate] + $0.intermediates }
+                facts.authorities += (try? tls.settings.authorities()) ?? []
+            } catch {
+                facts.problems.append(error)
+            }
+        }
+        guard let store = configuration.metadataStore, let address = try? EtcdAddress(store.address) else {
+            return facts
+        }
+        let files = TLSFiles(authorities: store.authoritiesFile, certificate: store.certificateFile, key: store.keyFile)
+        facts.certificates +=
+            (try? TLSSettings { $0 == "ssl.ca.location" ? files.certificate : nil }.authorities()) ?? []
+        facts.openEtcd = address.endpoints.first { answersWithoutLogin($0, of: address, files) }
+        return facts
+    }
+
+    private static func answersWithoutLogin(_ member: HostPort, of address: EtcdAddress, _ files: TLSFiles) -> Bool {
+        var settings = EtcdGateway.Settings(address: address)
+        (settings.address.endpoints, settings.tls) = ([member], files)
+        var answers = false
+        try? EventLoop.run(name: "etcd") { eventLoop in
+            guard let client = try? HTTPClient(on: eventLoop) else { return eventLoop.stop() }
+            let question = EtcdTransaction([.read(.under(address.prefix), limit: 1, namesOnly: true)])
+            EtcdGateway(client, settings: settings).run(question) { result in
+                if case .success = result { answers = true }
+                eventLoop.stop()
+            }
+        }
+        return answers
+    }
+}

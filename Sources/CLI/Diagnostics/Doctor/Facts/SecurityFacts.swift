@@ -1,0 +1,16 @@
+import Runtime
+import TLS
+
+/// The facts about a broker's certificates and ciphers, and about the login at its etcd.
+package struct SecurityFacts {
+    /// Why the settings must not serve the data that `martlet secure` has prepared.
+    var openData: String?
+    /// Why listeners cannot have TLS.
+    var problems: [TLSError] = []
+    var weakCipherSuites: [(listener: String, suites: [String])] = []
+    /// Those that the broker shows.
+    var certificates: [Certificate] = []
+    var authorities: [Certificate] = []
+    /// A member of etcd that answers without a login.
+    var openEtcd: HostPort?
+}

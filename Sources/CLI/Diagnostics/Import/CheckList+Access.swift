@@ -1,0 +1,127 @@
+import Admin
+import Bytes
+import KafkaClientCore
+import KafkaProtocol
+import MartletConfiguration
+import Metadata
+import MirrorTools
+import Mirroring
+import PlainText
+
+extension CheckList {
+    private static let allowsEveryone = "allow.everyone.if.no.acl.found"
+
+    mutating func checkAcls() {
+        let (source, target) = (facts.source, facts.target)
+        let quotas = facts.quotaCount.map { ", \(counted($0, "quota"))" } ?? ""
+        switch facts.mirror.settings.rules {
+        case .none: return diagnosis.observe("rules", "ACLs and quotas are not copied")
+        case .covering: diagnosis.observe("rules", "only ACLs that cover what is copied, and no quotas")
+        case .all:
+            let acls = source.hasAuthorizer == nil ? "an unknown number of ACLs" : counted(source.acls.count, "ACL")
+            diagnosis.observe("rules", acls + quotas)
+        }
+        if !source.acls.isEmpty, target.hasAuthorizer == false {
+            let admins = source.superUsers.map(\.description).sorted().joined(separator: ";")
+            diagnosis.find(
+                .warning, "acl.unenforced", "the source has ACLs, and this cluster has no authorizer",
+                why: "They are copied, but everybody may do everything until there is one.",
+                fix: "put this into the brokers' settings file, and restart them (docs/SECURITY.md):"
+                    + lines([
+                        "authorizer.class.name=\(BrokerKeys.standardAuthorizer)",
+                        "super.users=\(admins.isEmpty ? "User:admin" : admins)",
+                    ]))
+        }
+        if facts.unanswered.contains(where: { $0.ofSource && $0.error.code == .broker(.clusterAuthorizationFailed) }) {
+            diagnosis.find(
+                .warning, "login.restricted", "the login at the source is restricted",
+                why: "Topics and groups that it may not see are neither listed nor copied.",
+                fix: "allow it Read, Describe and DescribeConfigs on all topics, Describe on all groups and "
+                    + "transactional ids, and Describe and DescribeConfigs on the cluster")
+        }
+        if target.hasAuthorizer == true { checkLockOuts() }
+    }
+
+    private mutating func checkLockOuts() {
+        let (source, target) = (facts.source, facts.target)
+        let isOpenHere = target[CheckList.allowsEveryone] == "true"
+        let mayBeOpen = source[CheckList.allowsEveryone] == "true" || source.hides(CheckList.allowsEveryone)
+        if !isOpenHere, source.hasAuthorizer == false || mayBeOpen {
+            diagnosis.find(
+                .warning, "acl.stricter", "clients that need no ACL at the source would be refused here",
+                why:
+                    "Without an authorizer, or with \(CheckList.allowsEveryone)=true, everybody may use what has no ACL.",
+                fix: "give them rights by 'martlet acl grant'; with \(BrokerKeys.authorizerMode)=observe, "
+                    + "'martlet acl suggest' finds out which")
+        }
+        let newlyGuarded = Set(source.acls.map(\.pattern)).subtracting(target.acls.map(\.pattern))
+        let own = facts.ownTopics.sorted().filter { name in
+            newlyGuarded.contains { $0.type == .topic && $0.covers(Name(name)) }
+        }
+        let reached = own + (newlyGuarded.contains { $0.type == .cluster } ? ["the cluster itself"] : [])
+        let denies = source.acls.contains { $0.permission == .deny && newlyGuarded.contains($0.pattern) }
+        if facts.mirror.settings.rules == .all, !reached.isEmpty, isOpenHere || denies || !own.isEmpty {
+            diagnosis.find(
+                .warning, "acl.reach", "the source's ACLs will also apply to \(named(reached))",
+                why: "They can let its users in, and lock out those who work here now, unless these are super.users.",
+                fix: "compare them by 'martlet acl list', or add --acls covering, which narrows them to what is copied")
+        }
+        let admins = source.superUsers.subtracting(target.superUsers).map(\.description).sorted()
+        guard !admins.isEmpty || source.hides("super.users") else { return }
+        diagnosis.find(
+            .warning, "acl.super.users", "the source has super users",
+            why: "They need no ACLs there, so none are copied for them.",
+            fix: "add those that are still needed to super.users in the brokers' settings file"
+                + (admins.isEmpty ? "; Kafka does not tell them, its own file has them" : ":" + lines(admins)))
+    }
+
+    mutating func checkLogins() {
+        let (source, target) = (facts.source, facts.target)
+        let named = (source.acls.map(\.principal) + source.superUsers)
+            .filter { $0.type == "User" && $0 != .everybody && $0 != .anonymous }.map(\.name.text)
+        // A name with = is the subject of a certificate.
+        let others = Set(named).subtracting(source.users).subtracting(target.users).filter { !$0.contains("=") }
+        let users = source.users.subtracting(target.users)
+        if !users.isEmpty {
+            diagnosis.find(
+                .warning, "user.password", "a new password is needed for \(counted(users.count, "user"))",
+                why: "Kafka never gives out passwords.",
+                fix: "set the old one again, or a new one:" + commands(adding: users))
+        }
+        if !others.isEmpty {
+            diagnosis.find(
+                .warning, "user.unknown",
+                "the source has rights for \(counted(others.count, "user")) without a password here",
+                why: "They may log in there by PLAIN or Kerberos. With a certificate or OAuth they need no password.",
+                fix: "give a password to those who need one:" + commands(adding: others))
+        }
+        if usesKerberos {
+            diagnosis.find(
+                .warning, "login.gssapi", "the source takes logins by Kerberos (GSSAPI)",
+                why: "Martlet does not serve them.",
+                fix: "change those clients to SCRAM, OAUTHBEARER or certificates before the switch")
+        }
+        if !facts.tokens.isEmpty {
+            diagnosis.find(
+                .warning, "login.tokens", "\(counted(facts.tokens.count, "delegation token")) will not work here",
+                why: "Tokens are not copied. The list has those that the login of --from-config may see.",
+                fix: "have their owners create new ones here:"
+                    + lines(facts.tokens.map { "\($0.id) of \($0.owner)" }.sorted()))
+        }
+    }
+
+    private func commands(adding users: Set<String>) -> String {
+        lines(users.sorted().map { hint("martlet user add \($0.shellWord)") })
+    }
+
+    /// GSSAPI is Kafka's default, which counts only where a listener has SASL and no mechanisms of its own.
+    private var usesKerberos: Bool {
+        let (key, source) = ("sasl.enabled.mechanisms", facts.source)
+        let chosen = source.settings.values.filter { $0.name.hasSuffix(key) && $0.source != .builtIn }
+        guard chosen.isEmpty else { return chosen.contains { $0.value?.contains("GSSAPI") == true } }
+        let protocols = source.settings["listener.security.protocol.map"].flatMap {
+            $0.source == .builtIn ? nil : $0.value
+        }
+        return [source["listeners"], protocols].contains { $0?.contains("SASL_") == true }
+    }
+}

@@ -1,0 +1,76 @@
+import Broker
+import Bytes
+import EtcdStore
+import Files
+import MartletConfiguration
+import Runtime
+
+/// `martlet cluster recover` with the exports of stopped brokers: compares them with etcd, reports the plan, and stores it.
+package struct OfflineRecoveryRun {
+    package struct Failure: Error, CustomStringConvertible {
+        package let description: String
+
+        package init(description: String) { self.description = description }
+    }
+
+    private let stopped: StoppedBroker
+    private let source: CopyHolder?
+    private let acceptedMissing: Set<NodeID>
+    private let report: (String) throws -> Void
+
+    /// - Parameters:
+    ///   - stopped: a broker whose settings say where etcd is.
+    ///   - report: is given the text for the user, piece by piece. An error of it ends the recovery.
+    package init(
+        _ stopped: StoppedBroker, source: CopyHolder?, acceptedMissing: Set<NodeID>,
+        report: @escaping (String) throws -> Void
+    ) {
+        (self.stopped, self.source, self.acceptedMissing, self.report) = (stopped, source, acceptedMissing, report)
+    }
+
+    package func run(_ exports: [BrokerExport], isDryRun: Bool) throws {
+        let etcd: EtcdContents = try wait(stopped) { recovery, done in recovery.read(then: done) }
+        guard let plan = try plan(exports, etcd) else {
+            return try report("there is nothing to recover: etcd has all that the brokers have. Start them\n")
+        }
+        try report(plan.text)
+        if isDryRun { return try report("\nnothing was changed: this was a dry run\n") }
+        try wait(stopped) { (recovery, done: @escaping (Result<Void, RecoveryProblem>) -> Void) in
+            recovery.store(plan) { problem in done(problem.map { .failure($0) } ?? .success(())) }
+        }
+        try report("\nthe metadata is in etcd: start the brokers, and delete the exported files\n")
+    }
+
+    /// Reports the comparison. Returns nil if etcd has lost nothing.
+    private func plan(_ exports: [BrokerExport], _ etcd: EtcdContents) throws -> RecoveryPlan? {
+        do {
+            let comparison = try CopyComparison(exports, etcd, from: source)
+            try report(comparison.text + "\n")
+            return try RecoveryPlan(comparison, acceptedMissing: acceptedMissing)
+        } catch RecoveryRefusal.nothingLost {
+            return nil
+        } catch let refusal as RecoveryRefusal {
+            throw Failure(description: refusal.text)
+        }
+    }
+
+    /// Runs an event loop until etcd has answered.
+    private func wait<Response>(
+        _ stopped: StoppedBroker,
+        _ request: (OfflineRecovery, @escaping (Result<Response, RecoveryProblem>) -> Void) -> Void
+    ) throws -> Response {
+        var outcome: Result<Response, any Error> = .failure(Failure(description: "etcd has not responded"))
+        try EventLoop.run(name: "etcd") { eventLoop in
+            do {
+                request(try stopped.makeRecovery(on: eventLoop)) { result in
+                    outcome = result.mapError { $0 }
+                    eventLoop.stop()
+                }
+            } catch {
+                outcome = .failure(error)
+                eventLoop.stop()
+            }
+        }
+        return try outcome.get()
+    }
+}

@@ -1,0 +1,141 @@
+import ArgumentParsing
+import Bytes
+import CommandSession
+import KafkaClientCore
+import KafkaProtocol
+import Runtime
+
+/// Prints the records that a member of a group reads, and commits their offsets after they are printed.
+package final class GroupConsumeRun: GroupConsumerDelegate {
+    private let session: ClusterSession
+    private let topic: String
+    /// Where a partition continues whose committed offset is no longer in the log.
+    private let goingOn: String
+    private let untilEnd: Bool
+    private let limit: Int?
+    private var output: RecordOutput
+    private let member: GroupConsumer
+    /// The offset after the last record that was added to the output but not printed yet, by partition.
+    private var unwritten: [TopicPartition: Int64] = [:]
+    /// How far each partition was read.
+    private var positions: [TopicPartition: Int64] = [:]
+    /// The partitions whose end was not reached yet.
+    private var open: Set<TopicPartition> = []
+    private var count = 0
+    private var hasEnded = false
+    private let progress: ProgressLine
+
+    package init(
+        session: ClusterSession, configuration: GroupConsumerConfiguration, untilEnd: Bool, limit: Int?,
+        output: RecordOutput
+    ) {
+        self.session = session
+        topic = configuration.topics.first ?? ""
+        goingOn =
+            switch configuration.start {
+            case .earliest: "the beginning"
+            case .latest: "the end"
+            default: "what --from says"
+            }
+        self.untilEnd = untilEnd
+        self.limit = limit
+        self.output = output
+        member = GroupConsumer(client: session.client, configuration: configuration)
+        progress = ProgressLine(
+            session: session, verb: "read", isEnabled: !session.terminal.isOutputInteractive)
+    }
+
+    package func start() {
+        member.delegate = self
+        session.onInterrupt = { self.end(.interrupted) }
+        session.client.describeCluster(topics: [topic]) { result in
+            switch result {
+            case .failure(let error): self.session.fail(error)
+            case .success(let cluster):
+                guard cluster.topics[self.topic] != nil else {
+                    let code = cluster.topicErrors[self.topic]?.rawValue ?? -1
+                    return self.session.fail(ClientError(code, doing: "finding topic \(self.topic)"))
+                }
+                self.member.start()
+            }
+        }
+    }
+
+    package func groupConsumer(_ consumer: GroupConsumer, assigned partitions: [TopicPartition]) {
+        guard !hasEnded else { return }
+        progress.clear()
+        let shown = partitions.isEmpty ? "nothing" : partitions.map(\.description).joined(separator: ", ")
+        session.terminal.writeError("group \(consumer.configuration.group): reading \(shown)\n")
+        open = Set(partitions)
+        positions = [:]
+        endIfAllIsRead()
+    }
+
+    package func groupConsumer(
+        _ consumer: GroupConsumer, received record: ConsumedRecord, from partition: TopicPartition
+    ) {
+        guard !hasEnded else { return }
+        guard output.append(record, partition) else {
+            unwritten = [:]
+            return end(.success)
+        }
+        unwritten[partition] = record.offset + 1
+        count += 1
+        progress.count(count)
+        if count == limit { end(.success) }
+    }
+
+    package func groupConsumer(
+        _ consumer: GroupConsumer, reached position: Int64, end: Int64, of partition: TopicPartition
+    ) {
+        guard !hasEnded else { return }
+        // Markers and aborted records count as read, or the group would keep a lag with nothing to read.
+        if positions.updateValue(position, forKey: partition) != position { unwritten[partition] = position }
+        guard write() else { return self.end(.success) }
+        if position >= end {
+            open.remove(partition)
+            endIfAllIsRead()
+        }
+    }
+
+    package func groupConsumer(_ consumer: GroupConsumer, lost position: Int64, of partition: TopicPartition) {
+        guard !hasEnded else { return }
+        progress.clear()
+        session.terminal.writeError(
+            "group \(consumer.configuration.group): offset \(position) of \(partition) is not in its log: continuing at \(goingOn)\n"
+        )
+    }
+
+    package func groupConsumerWillRevoke(_ consumer: GroupConsumer) { _ = write() }
+
+    package func groupConsumer(_ consumer: GroupConsumer, failed error: ClientError) {
+        guard !hasEnded else { return }
+        hasEnded = true
+        _ = write()
+        progress.clear()
+        session.report(error, goingOn: "'martlet group reset-offsets' moves the group past them")
+        session.finish(.failure)
+    }
+
+    /// Writes the collected output, and then marks its records as processed.
+    ///
+    /// - Returns: false if nothing more can be written.
+    private func write() -> Bool {
+        defer { unwritten = [:] }
+        guard output.flush() else { return false }
+        for (partition, offset) in unwritten { member.processed(upTo: offset, of: partition) }
+        return true
+    }
+
+    private func endIfAllIsRead() {
+        if untilEnd, open.isEmpty { end(.success) }
+    }
+
+    private func end(_ code: ExitCode) {
+        guard !hasEnded else { return }
+        hasEnded = true
+        _ = write()
+        progress.clear()
+        member.leave { self.session.finish(code) }
+    }
+}

@@ -1,0 +1,258 @@
+import ArgumentParsing
+import Bytes
+import CommandSession
+import Glibc
+import KafkaClientCore
+import KafkaProtocol
+import PlainText
+import Runtime
+
+/// Reads lines from standard input and writes them as records until the input ends.
+package final class ProduceRun {
+    /// How many bytes are read from the input at a time.
+    private static let pieceSize = 256 << 10
+
+    private let session: ClusterSession
+    private let producer: Producer
+    private let parser: RecordParser
+    private let isQuiet: Bool
+    private var input = LineBuffer()
+    private var lineNumber = 0
+    private var isReading = false
+    private var hasInputEnded = false
+    private var hasInputFailed = false
+    private var isInterrupted = false
+    /// Whether a second interrupt ended the wait for records that had been sent.
+    private var isGivenUp = false
+    private var hasEnded = false
+    /// Whether the topic did not exist at the start, and no record has been written since.
+    private var isTopicMissing = false
+    private var lines = LineOutcomes()
+    /// The first and the last offset of the written records, by partition.
+    private var places: [Int32: (first: Int64, last: Int64)] = [:]
+    /// The error of the first lost line, until it is printed.
+    private var lossReason: (line: Int, error: ClientError)?
+    private var isReportScheduled = false
+    private let progress: ProgressLine
+    private let retries: RetryNotice
+    private let transactions: LineTransactions?
+
+    package init(
+        session: ClusterSession, parser: RecordParser, configuration: ProducerConfiguration, commitEvery: Int?,
+        isQuiet: Bool
+    ) {
+        self.session = session
+        self.parser = parser
+        self.isQuiet = isQuiet
+        producer = Producer(client: session.client, configuration: configuration)
+        let progress = ProgressLine(session: session, verb: "written")
+        self.progress = progress
+        retries = RetryNotice(session, giveUpAfter: configuration.deliveryTimeout, clear: progress.clear)
+        transactions = LineTransactions(producer, session, commitEvery: commitEvery, clear: progress.clear)
+    }
+
+    package func start() {
+        producer.onRoom = { self.continueReading() }
+        producer.onRetry = { self.retries.failed($0, $1) }
+        // Checks the connection first, so that the user learns of an unreachable broker before typing records.
+        session.client.describeCluster(topics: [parser.topic]) { result in
+            if case .failure(let error) = result { return self.session.fail(error) }
+            self.isTopicMissing = (try? result.get())?.topicErrors[self.parser.topic] == .unknownTopicOrPartition
+            guard self.transactions != nil else { return self.beginReading() }
+            self.producer.initTransactions(completion: self.session.orFail { self.beginReading() })
+        }
+    }
+
+    private func beginReading() {
+        session.onInterrupt = { self.interrupted() }
+        if session.terminal.isInputInteractive, !isQuiet {
+            if isTopicMissing {
+                session.terminal.writeError(
+                    "note: there is no topic \(parser.topic) yet; the first record may create it\n")
+            }
+            session.terminal.writeError("Type one record per line; Ctrl-D ends.\n")
+        }
+        continueReading()
+    }
+
+    private var isCommitDue: Bool { transactions?.isCommitDue(after: lineNumber) ?? false }
+
+    private func continueReading() {
+        guard !isReading, !hasInputEnded, !producer.isFull, !isCommitDue else { return }
+        isReading = true
+        do throws(BlockingPool.Refused) {
+            try session.eventLoop.run(on: session.pool, job: { readPiece(ProduceRun.pieceSize) }) {
+                self.inputArrived($0)
+            }
+        } catch {
+            preconditionFailure("the pool must have a thread for the input: \(error)")
+        }
+    }
+
+    private func inputArrived(_ piece: Result<[UInt8], SystemError>) {
+        guard !hasInputEnded else { return }
+        isReading = false
+        switch piece {
+        case .failure(let error):
+            hasInputFailed = true
+            session.terminal.writeError("error: cannot read the input: \(error)\n")
+            endInput()
+        case .success(let bytes) where bytes.isEmpty:
+            if let rest = input.takeRest() { send(rest) }
+            endInput()
+        case .success(let bytes):
+            input.append(bytes)
+            sendLines()
+        }
+    }
+
+    private func sendLines() {
+        while !hasInputEnded, !isCommitDue, let line = input.next() { send(line) }
+        guard !hasInputEnded else { return }
+        if isCommitDue { producer.flush { self.conclude() } } else { continueReading() }
+    }
+
+    private func send(_ line: [UInt8]) {
+        lineNumber += 1
+        let number = lineNumber
+        do throws(LineError) {
+            let record = try parser.record(line)
+            producer.send(record) { [unowned self] in delivered(number, $0) }
+        } catch {
+            // After an invalid line, the next lines may be misinterpreted, so the input ends here.
+            _ = lines.lost(number)
+            session.terminal.writeError("error: line \(number): \(error)\n")
+            endInput()
+        }
+    }
+
+    private func endInput() {
+        hasInputEnded = true
+        producer.flush { self.conclude() }
+    }
+
+    private func delivered(_ line: Int, _ result: Result<RecordMetadata, ClientError>) {
+        switch result {
+        case .success(let metadata):
+            let (partition, offset) = (metadata.partition.partition, metadata.offset)
+            let earlier = places[partition] ?? (offset, offset)
+            places[partition] = (min(earlier.first, offset), max(earlier.last, offset))
+            if isTopicMissing { noteCreation() }
+            lines.written(line)
+            retries.written(metadata.partition)
+            progress.count(lines.writtenCount)
+        case .failure where transactions?.isEnding == true:
+            // An abort gives up the lines that were not sent yet.
+            break
+        case .failure(let error):
+            hasInputEnded = true
+            guard lines.lost(line, isInDoubt: error.isInDoubt), !isGivenUp else { return }
+            lossReason = (line, error)
+            scheduleReport()
+        }
+    }
+
+    private func noteCreation() {
+        isTopicMissing = false
+        if isQuiet { return }
+        progress.clear()
+        session.terminal.writeError("note: created the topic \(parser.topic), which did not exist\n")
+    }
+
+    /// Prints the error of the first lost line a moment later, because an earlier line may still fail.
+    private func scheduleReport() {
+        guard !isReportScheduled else { return }
+        isReportScheduled = true
+        session.eventLoop.schedule(after: .milliseconds(200)) {
+            self.isReportScheduled = false
+            self.reportLoss()
+        }
+        producer.flush { self.conclude() }
+    }
+
+    private func reportLoss() {
+        guard let (line, error) = lossReason.take() else { return }
+        progress.clear()
+        let advice = error.code == .recordTooLarge ? "; --max-request-size allows more" : ""
+        session.report(ClientError(error.code, "line \(line): \(error)"), advice)
+    }
+
+    private func interrupted() {
+        hasInputEnded = true
+        if isInterrupted {
+            // Closing the producer reports all unfinished lines as lost. The last of them ends the command.
+            isGivenUp = true
+            return producer.close()
+        }
+        isInterrupted = true
+        progress.clear()
+        if transactions != nil {
+            session.terminal.writeError("\nWaiting until the transaction has ended; press Ctrl-C again to give up.\n")
+            return conclude()
+        }
+        session.terminal.writeError(
+            "\nWaiting until all lines that were read are written; press Ctrl-C again to give up.\n")
+        producer.flush { self.conclude() }
+    }
+
+    /// Ends the transaction, if there is one, and then the command, unless there is more to read.
+    private func conclude() {
+        guard let transactions else { return end() }
+        guard !transactions.isEnding, !hasEnded else { return }
+        if isInterrupted || hasInputFailed || lines.firstLost != nil {
+            reportLoss()
+            return transactions.abort { self.end() }
+        }
+        let isLast = hasInputEnded
+        transactions.commit(through: lineNumber) {
+            // An interrupt during the last commit came too late to change anything.
+            if isLast { self.isInterrupted = false }
+            if self.hasInputEnded || transactions.failure != nil { self.end() } else { self.sendLines() }
+        }
+    }
+
+    private func end() {
+        guard !hasEnded else { return }
+        hasEnded = true
+        progress.clear()
+        reportLoss()
+        if !isQuiet, transactions?.conclusion == nil { session.terminal.writeError("\(summary)\n") }
+        if let conclusion = transactions?.conclusion ?? lines.conclusion {
+            session.terminal.writeError("\(conclusion)\n")
+        }
+        let isFailure = hasInputFailed || lines.firstLost != nil && !isGivenUp
+        session.finish(transactions?.failure ?? (isFailure ? .failure : isInterrupted ? .interrupted : .success))
+    }
+
+    private var summary: String {
+        var text = "\(counted(lines.writtenCount, "record")) written to \(parser.topic)"
+        let places = places.sorted { $0.key < $1.key }.map { (partition, range) in
+            if range.first < 0 { return "partition \(partition)" }
+            let offsets = range.first == range.last ? "\(range.first)" : "\(range.first)–\(range.last)"
+            return "partition \(partition): \(offsets)"
+        }
+        if !places.isEmpty, places.count <= 8 { text += " (\(places.joined(separator: ", ")))" }
+        if let transactions { text += ", committed in \(counted(transactions.committedCount, "transaction"))" }
+        if isInterrupted, lines.firstLost == nil { text += "; line \(lineNumber) was the last one read" }
+        return text
+    }
+}
+
+/// Reads from standard input. Blocks until there is some input; the result is empty at the end.
+private func readPiece(_ size: Int) -> Result<[UInt8], SystemError> {
+    var code: Int32 = 0
+    let bytes = [UInt8](unsafeUninitializedCapacity: size) { room, count in
+        while true {
+            let received = read(0, room.baseAddress, room.count)
+            if received >= 0 {
+                count = received
+                return
+            }
+            if errno != EINTR {
+                code = errno
+                return
+            }
+        }
+    }
+    return code == 0 ? .success(bytes) : .failure(SystemError("read", code: code))
+}

@@ -1,0 +1,178 @@
+import KafkaClientCore
+import Records
+import SchemaCore
+import SchemaRegistry
+import TextFormats
+
+/// Why a line of the input is not a valid record.
+struct LineError: Error, Equatable, CustomStringConvertible {
+    let description: String
+}
+
+/// Parses records from lines of the input.
+package struct RecordParser {
+    package enum Input {
+        /// The line is the value. With a separator, the text before it is the key.
+        case text(keySeparator: [UInt8]?)
+        /// The line is a JSON object, in the format that `martlet consume --json` writes.
+        case json
+    }
+
+    let topic: String
+    let input: Input
+    /// The key of records whose line has none.
+    package var key: [UInt8]?
+    var partition: Int32?
+    /// Whether partitions in JSON lines are ignored, so that the key determines the partition.
+    var ignoresPartitions = false
+    var timestamp: Int64?
+    var headers: [RecordHeader] = []
+    /// A value that is this text is a tombstone.
+    var nullText: [UInt8]?
+    /// For the parts of records that are written with a schema.
+    package var encoders: [RecordPart: SchemaEncoder] = [:]
+
+    package init(
+        topic: String, input: Input, key: [UInt8]? = nil, partition: Int32? = nil, ignoresPartitions: Bool = false,
+        timestamp: Int64? = nil, headers: [RecordHeader] = [], nullText: [UInt8]? = nil,
+        encoders: [RecordPart: SchemaEncoder] = [:]
+    ) {
+        self.topic = topic
+        self.input = input
+        self.key = key
+        self.partition = partition
+        self.ignoresPartitions = ignoresPartitions
+        self.timestamp = timestamp
+        self.headers = headers
+        self.nullText = nullText
+        self.encoders = encoders
+    }
+
+    func record(_ line: [UInt8]) throws(LineError) -> ProducerRecord {
+        var record = ProducerRecord(
+            topic: topic, partition: partition, timestamp: timestamp, key: key, value: line, headers: headers)
+        switch input {
+        case .text(let separator):
+            if let separator {
+                guard let position = line.firstPosition(of: separator) else {
+                    throw LineError(description: "it has no key separator")
+                }
+                record.key = Array(line[..<position])
+                record.value = Array(line[(position + separator.count)...])
+            }
+            if let nullText, record.value == nullText { record.value = nil }
+        case .json:
+            record.value = nil
+            try fill(&record, from: line)
+        }
+        guard !encoders.isEmpty else { return record }
+        record.key = try encoded(record.key, .key, of: line)
+        record.value = try encoded(record.value, .value, of: line)
+        // Such a header, copied from another record, would contradict the id before the payload.
+        record.headers.removeAll { header in encoders.keys.contains { $0.header.utf8.elementsEqual(header.key) } }
+        return record
+    }
+
+    private func encoded(_ bytes: [UInt8]?, _ part: RecordPart, of line: [UInt8]) throws(LineError) -> [UInt8]? {
+        guard let bytes, let encoder = encoders[part] else { return bytes }
+        do throws(PayloadError) {
+            if case .json = input, let value = (try? JSON(line))?[part.rawValue] {
+                return try encoder.encode(value, as: part)
+            }
+            return try encoder.encode(text: bytes, as: part)
+        } catch {
+            throw LineError(description: "\(error)")
+        }
+    }
+
+    private func fill(_ record: inout ProducerRecord, from line: [UInt8]) throws(LineError) {
+        let json: JSON
+        do throws(JSONError) {
+            json = try JSON(line, verbatimMembers: ["key", "value"])
+        } catch {
+            throw LineError(description: "\(error)")
+        }
+        guard case .object(let members) = json else { throw LineError(description: "it is not a JSON object") }
+        var hasValue = false
+        for member in members {
+            switch (member.name, member.value) {
+            case ("key", let value): record.key = value.storedBytes
+            case ("keyBase64", let value): record.key = try base64(value, member.name)
+            case ("value", let value):
+                record.value = value.storedBytes
+                hasValue = true
+            case ("valueBase64", let value):
+                record.value = try base64(value, member.name)
+                hasValue = true
+            case ("headers", .array(let headers)):
+                for header in headers { record.headers.append(try self.header(header)) }
+            case ("headers", .null): break
+            case ("partition", .number(let text)):
+                guard let number = Int32(text), number >= 0 else { throw invalid(member.name) }
+                // A partition from the command line takes precedence.
+                if partition == nil, !ignoresPartitions { record.partition = number }
+            case ("timestamp", .number(let text)):
+                guard let number = Int64(text), number >= 0 else { throw invalid(member.name) }
+                if timestamp == nil { record.timestamp = number }
+            case ("partition", .null), ("timestamp", .null): break
+            case ("topic", _), ("offset", _), ("timestampType", _): break
+            case ("headers", _), ("partition", _), ("timestamp", _): throw invalid(member.name)
+            default:
+                throw LineError(
+                    description: "it has \"\(member.name)\", which is none of key, value, headers, partition, timestamp"
+                        + " (without --json the whole line is the value)"
+                )
+            }
+        }
+        guard hasValue else { throw LineError(description: "it has no \"value\" (null makes a tombstone)") }
+    }
+
+    private func header(_ json: JSON) throws(LineError) -> RecordHeader {
+        guard case .object(let members) = json else { throw invalid("headers") }
+        var key: String?
+        var value: [UInt8]?
+        for member in members {
+            switch (member.name, member.value) {
+            case ("key", .string(let text)): key = text
+            case ("value", let json): value = json.storedBytes
+            case ("valueBase64", let json): value = try base64(json, member.name)
+            default: throw invalid("headers")
+            }
+        }
+        guard let key else { throw LineError(description: "a header has no \"key\"") }
+        return RecordHeader(key: key, value: value)
+    }
+
+    private func base64(_ json: JSON, _ name: String) throws(LineError) -> [UInt8] {
+        guard case .string(let text) = json, let bytes = Base64.decode(text) else {
+            throw LineError(description: "\"\(name)\" is not base64")
+        }
+        return bytes
+    }
+
+    private func invalid(_ name: String) -> LineError {
+        switch name {
+        case "headers": LineError(description: "\"headers\" is not a list like [{\"key\":\"a\",\"value\":\"b\"}]")
+        case "timestamp": LineError(description: "\"timestamp\" is not a number of milliseconds since 1970")
+        default: LineError(description: "\"\(name)\" is not a whole number of 0 or more")
+        }
+    }
+}
+
+extension JSON {
+    /// The bytes to store for this value: the content of a string, nil for null, and the text of any other value.
+    fileprivate var storedBytes: [UInt8]? { self == .null ? nil : stringValue.map { Array($0.utf8) } ?? serialized }
+}
+
+extension [UInt8] {
+    /// The first position at which `other` begins.
+    fileprivate func firstPosition(of other: [UInt8]) -> Int? {
+        guard let first = other.first else { return nil }
+        var start = startIndex
+        while let candidate = self[start...].firstIndex(of: first), candidate + other.count <= count {
+            if self[candidate..<candidate + other.count].elementsEqual(other) { return candidate }
+            start = candidate + 1
+        }
+        return nil
+    }
+}

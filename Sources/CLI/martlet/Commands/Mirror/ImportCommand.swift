@@ -1,0 +1,123 @@
+import Admin
+import ArgumentParsing
+import CommandSession
+import Diagnostics
+import KafkaClientCore
+import KafkaMessages
+import MirrorTools
+import Mirroring
+import PlainText
+
+struct ImportCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "import", abstract: "Move in from Apache Kafka, with a check-list before the switch",
+            discussion: """
+                Prints what will be copied, how long that takes, and what has to be done by hand. Then it creates a mirror of all \
+                topics, with their records at the same offsets, the offsets of groups, ACLs, quotas and schemas, and takes over \
+                the brokers' settings that mean something here. The brokers stay in step with the source until 'martlet mirror \
+                promote import'. Nothing is changed at the source. Run it again to see what is still to do.
+                """,
+            examples: [
+                Example("only the check-list", "martlet import --from kafka:9092 --dry-run"),
+                Example("begin to copy", "martlet import --from kafka:9092"),
+                Example(
+                    "from a secured cluster, at 50 MiB a second",
+                    "martlet import --from kafka:9093 --from-config kafka.properties --throttle 50M"),
+            ], seeAlso: ["martlet mirror status", "martlet mirror promote"])
+    }
+
+    @Flag(help: "Print the check-list, and change nothing.")
+    var dryRun = false
+    @Flag(help: "Begin although the check-list has errors.")
+    var force = false
+    @Option(valueName: "NAME", help: "The mirror's name.")
+    var name = "import"
+    @OptionGroup(title: "Source options") var source: SourceOptions
+    @OptionGroup(title: "What is copied; here --acls all and --follow-deletions are the default") var options:
+        MirrorOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        let mirror = try NewMirror(
+            name, topics: ["*", "__*"], source, options,
+            defaults: [.rules: MirrorSettings.Rules.all.rawValue, .followsDeletions: "true"])
+        try ClusterSession.runOnMirrors(connection) { session in
+            ImportExamination(
+                mirror, from: source.addresses ?? [], security: source.settings.security, session.mirrorSession()
+            ).run { go(on: $0, session) }
+        }
+    }
+
+    private func go(on facts: ImportFacts, _ session: ClusterSession) {
+        let address = facts.mirror.settings.source
+        guard facts.source.metadata.clusterId != facts.target.metadata.clusterId else {
+            return session.refuse(
+                "\(address) is this cluster itself", advice: "--bootstrap names the cluster to move into.")
+        }
+        if let known = facts.status?[.source], known != address {
+            return session.refuse("the mirror \(name) copies from \(known)", advice: "Choose another --name.")
+        }
+        let list = CheckList(facts, hint: session.hint)
+        let isClear = list.diagnosis.isHealthy(isStrict: false)
+        session.write(list.diagnosis.text(session.terminal.outputStyle) + "\n")
+        if dryRun {
+            session.write("Nothing was changed. Without --dry-run the import begins.\n")
+            return session.finish(isClear ? .success : .failure)
+        }
+        if let status = facts.status {
+            session.write("The import exists; '\(session.hint("martlet mirror alter \(name)"))' changes its options.\n")
+            let changes = status.mirrorState == .promoted ? [] : list.transfer.changes
+            return set(changes[...], session) { show(status, session) }
+        }
+        guard isClear || force else {
+            return session.refuse("the import has not begun", advice: "Fix the errors above, or add --force.")
+        }
+        session.mirrorSession().create(facts.mirror) { status in
+            set(list.transfer.changes[...], session) { show(status, session) }
+        }
+    }
+
+    /// One by one, because a broker that refuses one setting of a request refuses all.
+    private func set(
+        _ changes: ArraySlice<(owner: SettingsOwner, setting: SettingOverride)>, _ session: ClusterSession,
+        then: @escaping () -> Void
+    ) {
+        guard let (owner, setting) = changes.first else { return then() }
+        session.admin.settings.alter(of: owner, [setting]) { result in
+            switch result {
+            case .success: session.write(setting.report(for: owner).dropLast().printable + "\n")
+            case .failure(let error): session.write("\(setting.name) is not set: \(error)".printable + "\n")
+            }
+            set(changes.dropFirst(), session, then: then)
+        }
+    }
+
+    private func show(_ status: MirrorStatus, _ session: ClusterSession) {
+        let state = [
+            "mirror \(name): \(status.mirrorState)", counted(status.topics.count, "topic"),
+            counted(status.groups, "group"),
+            counted(status.schemas, "schema"),
+        ]
+        guard status.mirrorState != .promoted else {
+            session.write("mirror \(name): promoted. The switch is done, and nothing is copied any more.\n")
+            return session.finish()
+        }
+        let isKnown = status.rows.allSatisfy { $0.partition.lag != nil }
+        let lag = isKnown ? ["\(counted(status.lag, "offset")) behind"] : []
+        let notes = [status.problem].compactMap { $0 } + status.remarks + status.contextLines
+        session.write(
+            """
+            \((state + lag).joined(separator: ", "))
+            \(notes.map { "  \($0.printable)\n" }.joined())
+            Next:
+              1. Do what the list above says.
+              2. See how far the copy is:  \(session.hint("martlet mirror status"))
+              3. Compare all records, if you like:  \(session.hint("martlet mirror verify \(name)"))
+              4. Stop the clients at the source, and switch:  \(session.hint("martlet mirror promote \(name)"))
+              5. Start the clients with this cluster's address.
+
+            """)
+        session.finish()
+    }
+}

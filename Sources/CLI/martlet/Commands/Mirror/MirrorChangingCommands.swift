@@ -1,0 +1,172 @@
+import Admin
+import ArgumentParsing
+import CommandSession
+import KafkaMessages
+import MirrorTools
+import Mirroring
+import PlainText
+
+struct MirrorCreateCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "create", abstract: "Have the brokers copy topics of another cluster, from now on",
+            discussion: """
+                Topics that match later are copied too. A topic that this cluster has already is left alone. The brokers keep \
+                what --from-config has for TLS and the login in the cluster's metadata.
+                """,
+            examples: [
+                Example(
+                    "topics whose names begin with orders", "martlet mirror create --from kafka.example:9092 'orders*'"),
+                Example(
+                    "all topics of a secured cluster, under other names",
+                    "martlet mirror create --from paris:9093 --from-config paris.properties --prefix paris. '*'"),
+            ], seeAlso: ["martlet mirror status", "martlet mirror run"])
+    }
+
+    @Argument(
+        isRequired: true, valueName: "PATTERN", help: "Topics of the source: names, or prefixes with * at their end.")
+    var topics: [String]
+    @Option(valueName: "NAME", help: "The mirror's name; the default is the source's host.")
+    var name: String?
+    @OptionGroup(title: "Source options") var source: SourceOptions
+    @OptionGroup(title: "What is copied") var options: MirrorOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        let mirror = try NewMirror(name, topics: topics, source, options)
+        try ClusterSession.runOnMirrors(connection) { session in
+            session.mirrorSession().create(mirror) { status in
+                let copied = status.topics.filter { !$0.isPromoted }.map(\.name)
+                session.write(
+                    "created mirror \(mirror.name): "
+                        + (copied.isEmpty ? "no topic is copied yet\n" : "copying \(named(copied))\n"))
+                for remark in status.remarks + status.contextLines {
+                    session.terminal.writeError("note: \(remark.printable)\n")
+                }
+                session.terminal.writeError("'\(session.hint("martlet mirror status"))' shows how far it is.\n")
+                session.finish()
+            }
+        }
+    }
+}
+
+struct MirrorPauseCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "pause", abstract: "Stop copying for a while; the copies can still be read",
+            examples: [Example("pause a mirror", "martlet mirror pause kafka.example")],
+            seeAlso: ["martlet mirror resume"])
+    }
+
+    @Argument(valueName: "MIRROR", help: "The mirror.")
+    var name: String
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws { try MirrorCommand(name, becomes: .paused).run(connection, saying: "paused \(name)") }
+}
+
+struct MirrorResumeCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "resume", abstract: "Let a paused mirror go on where it was",
+            examples: [Example("resume a mirror", "martlet mirror resume kafka.example")],
+            seeAlso: ["martlet mirror pause"])
+    }
+
+    @Argument(valueName: "MIRROR", help: "The mirror.")
+    var name: String
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        let settings = [
+            MirrorSettings.Key.state.rawValue: MirrorSettings.State.running.rawValue,
+            MirrorSettings.Key.isAttended.rawValue: nil,
+        ]
+        try MirrorCommand(.alter, name, settings: settings).run(connection, saying: "resumed \(name)")
+    }
+}
+
+struct MirrorAlterCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "alter", abstract: "Change what a mirror copies, how fast, or how it reaches its source",
+            discussion:
+                "What is not given stays as it is. A topic that no longer matches is still copied, until it is promoted.",
+            examples: [
+                Example("slow it down", "martlet mirror alter kafka.example --throttle 10M"),
+                Example("give it a new password", "martlet mirror alter kafka.example --from-config source.properties"),
+                Example("copy further topics", "martlet mirror alter kafka.example 'orders*' 'payments*'"),
+                Example("lift the limit", "martlet mirror alter kafka.example --unset bytes.per.second"),
+            ], seeAlso: ["martlet mirror status"])
+    }
+
+    @Argument(valueName: "MIRROR", help: "The mirror.")
+    var name: String
+    @Argument(isRequired: false, valueName: "PATTERN", help: "All topics that it is to copy.")
+    var topics: [String]
+    @Option(valueName: "KEY", help: "Remove a setting that 'martlet mirror status --json' shows; can be repeated.")
+    var unset: [String] = []
+    @OptionGroup(title: "Source options") var source: SourceOptions
+    @OptionGroup(title: "What is copied") var options: MirrorOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        var settings = try source.mirrorSettings().merging(options.mirrorSettings) { $1 }
+        if !topics.isEmpty { settings[MirrorSettings.Key.topics.rawValue] = topics.joined(separator: ",") }
+        for key in unset { settings.updateValue(nil, forKey: key) }
+        guard !settings.isEmpty else { throw ValidationError("say what is to change") }
+        try MirrorCommand(.alter, name, settings: settings).run(connection, saying: "changed \(name)")
+    }
+}
+
+struct MirrorRecopyCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "recopy", abstract: "Delete the copies of topics, so that the mirror makes them anew",
+            discussion: """
+                For a copy that has halted because the source has other records now. What only the copy had is lost. A topic that \
+                the mirror no longer selects, or that the source no longer has, is only deleted.
+                """,
+            examples: [Example("copy a topic anew", "martlet mirror recopy kafka.example orders")],
+            seeAlso: ["martlet mirror status"])
+    }
+
+    @Argument(valueName: "MIRROR", help: "The mirror.")
+    var name: String
+    @Argument(isRequired: true, valueName: "TOPIC", help: "The copies, by their names in this cluster.")
+    var topics: [String]
+    @OptionGroup var confirmation: ConfirmationOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        try confirmation.confirmDeletion(
+            of: "all that was copied into \(listed("topic", topics))", at: connection.bootstrap.argumentText)
+        try MirrorCommand(.recopy, name, topics: topics).run(connection, saying: "deleted the copy of \(named(topics))")
+    }
+}
+
+struct MirrorDeleteCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "delete", abstract: "Delete a mirror whose topics are promoted; the topics stay",
+            examples: [Example("delete a mirror", "martlet mirror delete kafka.example")],
+            seeAlso: ["martlet mirror promote"])
+    }
+
+    @Argument(valueName: "MIRROR", help: "The mirror.")
+    var name: String
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws { try MirrorCommand(.delete, name).run(connection, saying: "deleted \(name)") }
+}
+
+extension MirrorCommand {
+    fileprivate func run(_ connection: ClusterOptions, saying result: String) throws {
+        try ClusterSession.runOnMirrors(connection) { session in
+            session.mirrorSession().send(self) { _ in
+                session.write(result + "\n")
+                session.finish()
+            }
+        }
+    }
+}

@@ -1,0 +1,59 @@
+import Admin
+import ArgumentParsing
+import Bytes
+import CommandSession
+import KafkaClientCore
+import KafkaMessages
+import MirrorTools
+import Mirroring
+import PlainText
+import Runtime
+
+struct MirrorPromoteCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "promote", abstract: "End the copying, and let the copies take records",
+            discussion: """
+                Stop the producers and consumers at the source first. The command waits until all records are copied, no \
+                transaction is open and the source has been quiet for a while; then it copies the offsets of groups once more, and \
+                promotes. Producers that have come here early wait until then. A promotion cannot be undone, and what is written \
+                to the source afterwards is not copied.
+                """,
+            examples: [
+                Example("all topics of a mirror", "martlet mirror promote kafka.example"),
+                Example("one topic, while the others are still copied", "martlet mirror promote kafka.example orders"),
+                Example("the source is lost: take what there is", "martlet mirror promote kafka.example --now"),
+            ], seeAlso: ["martlet mirror status"])
+    }
+
+    @Argument(valueName: "MIRROR", help: "The mirror.")
+    var name: String
+    @Argument(isRequired: false, valueName: "TOPIC", help: "Only these copies, by their names in this cluster.")
+    var topics: [String]
+    @Flag(help: "Do not wait for the source. Open transactions are aborted, and the command says what is missing.")
+    var now = false
+    @Option(valueName: "SECONDS", help: "For how long the source must have taken no record.")
+    var quiet: UInt16 = 3
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        try ClusterSession.runOnMirrors(connection) { session in
+            let promotion = Promotion(of: name, topics: topics, quietMs: Int64(quiet) * 1_000, session.mirrorSession())
+            {
+                show($0, warnings: $1, session)
+            }
+            if now { promotion.promoteNow() } else { promotion.awaitEnd() }
+        }
+    }
+
+    private func show(_ status: MirrorStatus, warnings: [String], _ session: ClusterSession) {
+        var table = TextTable(["partition", "copy ends at", "missing"], indentation: 2)
+        for (name, _, partition) in status.rows {
+            table.append([name, "\(partition.verifiedOffset)", partition.lag.map { "\($0)" } ?? "unknown"])
+        }
+        session.write(
+            "promoted \(counted(status.topics.count, "topic")) of \(name)\n" + (table.isEmpty ? "" : table.text))
+        session.write(warnings.map { "\($0.printable)\n" }.joined())
+        session.finish()
+    }
+}

@@ -1,0 +1,75 @@
+import Admin
+import ArgumentParsing
+import CommandSession
+import KafkaMessages
+import MirrorTools
+import Mirroring
+import PlainText
+import TextFormats
+
+struct MirrorListCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "list", abstract: "List the mirrors of this cluster",
+            examples: [Example("a line for each mirror", "martlet mirror list")], seeAlso: ["martlet mirror status"])
+    }
+
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        try ClusterSession.runOnMirrors(connection) { session in
+            session.mirrorSession().send(MirrorCommand(.describe, "")) { mirrors in
+                var table = TextTable(["mirror", "source", "selects", "state", "topics", "lag", "behind"])
+                for each in mirrors {
+                    table.append([
+                        each.name, each[.source] ?? "", each[.topics] ?? "", each.stateText, "\(each.topics.count)",
+                        "\(each.lag)",
+                        each.behindText,
+                    ])
+                }
+                if table.isEmpty { session.noteNoMirrors() } else { session.write(table.text) }
+                session.finish()
+            }
+        }
+    }
+}
+
+struct MirrorStatusCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "status", abstract: "Show how far each partition is copied, and what is in the way",
+            discussion: """
+                'verified' is the offset up to which each batch had the right checksum when it arrived and when it was read back \
+                from the disk. 'behind' is how long ago the copy last had all that the source had.
+                """,
+            examples: [
+                Example("all mirrors", "martlet mirror status"),
+                Example("one mirror, for a script", "martlet mirror status kafka.example --json"),
+            ], seeAlso: ["martlet mirror promote"])
+    }
+
+    @Argument(valueName: "MIRROR", help: "The mirror; without it, all of them.")
+    var name: String?
+    @Flag(help: "Write one JSON object per mirror.")
+    var json = false
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        try ClusterSession.runOnMirrors(connection) { session in
+            session.mirrorSession().send(MirrorCommand(.describe, name ?? "")) { mirrors in
+                if mirrors.isEmpty { session.noteNoMirrors() }
+                let texts = mirrors.map {
+                    json ? "\($0.json)\n" : $0.text(session.terminal.outputStyle, hint: session.hint)
+                }
+                session.write(texts.joined(separator: json ? "" : "\n"))
+                session.finish()
+            }
+        }
+    }
+}
+
+extension ClusterSession {
+    fileprivate func noteNoMirrors() {
+        terminal.writeError("no mirrors; '\(hint("martlet mirror create --from HOST:PORT TOPIC"))' makes one\n")
+    }
+}

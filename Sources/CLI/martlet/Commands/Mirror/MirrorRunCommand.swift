@@ -1,0 +1,90 @@
+import Admin
+import ArgumentParsing
+import CommandSession
+import KafkaClientCore
+import KafkaMessages
+import KafkaProtocol
+import MirrorTools
+import Mirroring
+import PlainText
+import Runtime
+
+struct MirrorRunCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "run", abstract: "Copy topics of another cluster for as long as this command runs",
+            discussion: """
+                Into Martlet this is a mirror like any other, which is paused when the command ends. The same command goes on \
+                from there.
+
+                Into Apache Kafka (-b) offsets cannot stay the same. There the command itself copies the committed records, \
+                each exactly once, and translates the offsets of groups. It keeps its position and the table of offsets in the \
+                target's topic __martlet-mirror-NAME, and uses that name as its transactional id. It appends to no topic that \
+                has other records, and copies no ACLs, quotas or schemas.
+                """,
+            examples: [
+                Example("copy until Ctrl-C", "martlet mirror run --from kafka.example:9092 'orders*'"),
+                Example(
+                    "copy what there is, and end", "martlet mirror run --from kafka.example:9092 orders --until-end"),
+                Example(
+                    "go back to Apache Kafka", "martlet mirror run --from localhost:9092 '*' -b kafka.example:9092"),
+            ], seeAlso: ["martlet mirror create", "martlet mirror promote", "martlet mirror verify"])
+    }
+
+    @Argument(
+        isRequired: true, valueName: "PATTERN", help: "Topics of the source: names, or prefixes with * at their end.")
+    var topics: [String]
+    @Option(valueName: "NAME", help: "The mirror's name; the default is the source's host.")
+    var name: String?
+    @Flag(help: "End when all is copied that the source had at the start.")
+    var untilEnd = false
+    @OptionGroup(title: "Source options") var source: SourceOptions
+    @OptionGroup(title: "What is copied") var options: MirrorOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        let mirror = try NewMirror(
+            name, topics: topics, source, options, defaults: [.isAttended: "true", .state: "running"])
+        try ClusterSession.run(connection) { session in
+            session.admin.mirrors.areSupported(
+                completion: session.orFail { hasMirrors in
+                    let tool = session.mirrorSession()
+                    if hasMirrors {
+                        return AttendedMirror(mirror, untilEnd: untilEnd, tool) { show($0, of: mirror, session) }
+                            .start()
+                    }
+                    let client = tool.connect(
+                        to: source.addresses ?? [], security: source.settings.security, of: mirror.name)
+                    MirrorExport(mirror, from: client, untilEnd: untilEnd, tool) { show($0, of: mirror, session) }
+                        .start()
+                })
+        }
+    }
+
+    private func show(_ outcome: AttendedMirror.Outcome, of mirror: NewMirror, _ session: ClusterSession) {
+        switch outcome {
+        case .stopped(let state):
+            session.write("\(mirror.name) is \(state)\n")
+            session.finish(state == .promoted ? .success : .failure)
+        case .paused(let mirrors, let reason):
+            session.write(mirrors.map { $0.text(session.terminal.outputStyle, hint: session.hint) }.joined())
+            session.terminal.writeError(
+                "Run the same command again to copy more; '\(session.hint("martlet mirror promote \(mirror.name) --now"))' lets the copies take records.\n"
+            )
+            session.finish(reason == .reachedEnd ? .success : reason == .halted ? .failure : .interrupted)
+        }
+    }
+
+    private func show(_ summary: MirrorExport.Summary, of mirror: NewMirror, _ session: ClusterSession) {
+        var table = TextTable(["partition", "source offset", "target offset"], indentation: 2)
+        for copy in summary.copies { table.append(["\(copy.name)", "\(copy.sourceOffset)", "\(copy.targetOffset)"]) }
+        let head = [
+            session.terminal.outputStyle.bold(mirror.name), "from \(mirror.settings.source)",
+            "\(byteCountText(summary.bytes)) copied", counted(summary.groupCount, "group"),
+        ]
+        session.write(head.joined(separator: "  ") + "\n" + (table.isEmpty ? "" : table.text))
+        session.terminal.writeError(
+            "Run the same command again to copy more, as long as nothing else is written to the copies.\n")
+        session.finish(summary.isInterrupted ? .interrupted : .success)
+    }
+}

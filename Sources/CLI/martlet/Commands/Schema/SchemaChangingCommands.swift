@@ -1,0 +1,175 @@
+import ArgumentParsing
+import Bytes
+import CommandSession
+import PlainText
+import SchemaClient
+import SchemaRegistry
+import TextFormats
+
+struct SchemaRegisterCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "register", abstract: "Add a schema to a subject, as its next version",
+            discussion: "A schema that the subject has already keeps its version and its id.",
+            examples: [
+                Example("the values of the topic views", "martlet schema register views-value view.avsc"),
+                Example(
+                    "a file that imports another one, which is registered already",
+                    "martlet schema register orders-value order.proto --reference money.proto=money"),
+            ], seeAlso: ["martlet schema check", "martlet schema compatibility", "martlet produce"])
+    }
+
+    @Argument(valueName: "SUBJECT", help: "The subject: TOPIC-value for the values of a topic, TOPIC-key for its keys.")
+    var subject: String
+    @Argument(valueName: "FILE", kind: .file, help: "The schema; - for standard input.")
+    var path: String
+    @OptionGroup var file: SchemaFileOptions
+    @Flag(help: "Store the schema in a form in which orders without meaning do not count.")
+    var normalize = false
+    @OptionGroup(title: "Connection options") var registry: RegistryOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        let (body, query) = (try file.read(path), ["normalize": "\(normalize)"])
+        let client = try registry.client(connection)
+        if let known = try client.find(body, in: subject, query) {
+            throw Terminal.current().show("the schema is \(known.title) already\n")
+        }
+        try client.send("POST", ["subjects", subject, "versions"], query, body: body)
+        // Older registries answer a registration with the id alone.
+        throw Terminal.current().show("registered \(try client.find(body, in: subject, query)?.title ?? subject)\n")
+    }
+}
+
+struct SchemaCheckCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "check", abstract: "Tell whether a schema could be registered, without doing so",
+            discussion: """
+                Ends with status 1 and the reasons if the schema is invalid, or breaks the subject's compatibility: \
+                run it in the build of each producer, so that a change that would break a reader fails there. \
+                A subject that does not exist fails too, because a misspelled one would let every change pass.
+                """,
+            examples: [Example("in a build", "martlet schema check views-value view.avsc")],
+            seeAlso: ["martlet schema diff", "martlet schema register"])
+    }
+
+    @Argument(valueName: "SUBJECT", help: "The subject.")
+    var subject: String
+    @Argument(valueName: "FILE", kind: .file, help: "The schema; - for standard input.")
+    var path: String
+    @OptionGroup var file: SchemaFileOptions
+    @Flag(help: "Do not fail if the subject does not exist.")
+    var allowNew = false
+    @OptionGroup(title: "Connection options") var registry: RegistryOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        let body = try file.read(path)
+        let client = try registry.client(connection)
+        if let known = try client.find(body, in: subject) {
+            throw Terminal.current().show("the schema is \(known.title) already\n")
+        }
+        do {
+            try client.send("GET", ["subjects", subject, "versions"])
+        } catch let failure as SchemaFailure where failure.code == .subjectNotFound {
+            guard allowNew else {
+                throw SchemaFailure("\(failure)\nFor the first schema of a subject add --allow-new.")
+            }
+        }
+        let response = try client.send(
+            "POST", ["compatibility", "subjects", subject, "versions"], ["verbose": "true"], body: body)
+        let place = "\(subject), whose compatibility is \(try client.compatibility(of: subject))"
+        guard response["is_compatible"] == .bool(true) else {
+            let reasons = (response["messages"]?.elements ?? []).compactMap(\.stringValue)
+            throw SchemaFailure(lines: ["the schema cannot be registered for \(place):"] + reasons)
+        }
+        throw Terminal.current().show("the schema can be registered for \(place)\n")
+    }
+}
+
+struct SchemaCompatibilityCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "compatibility", abstract: "Show or set which changes of schemas are allowed",
+            discussion: """
+                BACKWARD, the default: readers with the new schema can read the records of the latest version, so \
+                upgrade consumers first. FORWARD: readers with the latest version can read new records, so upgrade \
+                producers first. FULL: both, in any order. With _TRANSITIVE the same holds for all earlier versions. \
+                NONE: anything goes.
+                """,
+            examples: [
+                Example("the default of all subjects", "martlet schema compatibility"),
+                Example("protect old and new readers", "martlet schema compatibility views-value --set FULL"),
+            ], seeAlso: ["martlet schema check"])
+    }
+
+    @Argument(valueName: "SUBJECT", help: "The subject; without one, the default of all.")
+    var subject: String?
+    @Option(valueName: "LEVEL", help: "The level from now on.")
+    var set: CompatibilityLevel?
+    @OptionGroup(title: "Connection options") var registry: RegistryOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        let client = try registry.client(connection)
+        if let set {
+            let body = JSON(members: ["compatibility": .string(set.rawValue)])
+            try client.send("PUT", ["config", subject].compactMap(\.self), body: body)
+        }
+        if let subject, (try? client.send("GET", ["subjects", subject, "versions"])) == nil {
+            Terminal.current().writeError("\(subject) has no schema yet; 'martlet schema list' shows the subjects.\n")
+        }
+        throw Terminal.current().show(try client.compatibility(of: subject) + "\n")
+    }
+}
+
+extension CompatibilityLevel: ExpressibleByArgument {
+    public init(argument: String) throws(InvalidArgument) {
+        guard let level = CompatibilityLevel(rawValue: argument.uppercased()) else {
+            throw InvalidArgument("must be one of \(Self.allCases.map(\.rawValue).joined(separator: ", "))")
+        }
+        self = level
+    }
+}
+
+struct SchemaDeleteCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "delete", abstract: "Delete a subject, or one of its versions",
+            discussion: """
+                A deleted schema keeps its id, so that the records that were written with it stay readable. After \
+                --permanent they are not, unless another subject has the same schema.
+                """,
+            examples: [
+                Example("one version", "martlet schema delete views-value@2"),
+                Example("all versions, for good", "martlet schema delete views-value --permanent"),
+            ], seeAlso: ["martlet schema list"])
+    }
+
+    @Argument(valueName: "SUBJECT[@VERSION]", help: "The subject, and a version if not all are meant.")
+    var target: VersionArgument
+    @Flag(help: "Also forget the schema's text. This cannot be undone.")
+    var permanent = false
+    @OptionGroup var confirmation: ConfirmationOptions
+    @OptionGroup(title: "Connection options") var registry: RegistryOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        if permanent {
+            let place = registry.registry ?? connection.bootstrap.argumentText
+            try confirmation.confirmDeletion(of: "\(target.argumentText) permanently", at: place)
+        }
+        let client = try registry.client(connection)
+        let path = ["subjects", target.subject] + (target.number == nil ? [] : ["versions", target.version])
+        do {
+            try client.send("DELETE", path)
+        } catch let failure as SchemaFailure where [.subjectSoftDeleted, .versionSoftDeleted].contains(failure.code) {
+            guard permanent else {
+                throw SchemaFailure("\(target.argumentText) is deleted already; --permanent forgets it")
+            }
+        }
+        if permanent { try client.send("DELETE", path, ["permanent": "true"]) }
+        throw Terminal.current().show("deleted \(target.argumentText)\(permanent ? " permanently" : "")\n")
+    }
+}

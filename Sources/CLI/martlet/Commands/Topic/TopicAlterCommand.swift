@@ -1,0 +1,72 @@
+import Admin
+import ArgumentParsing
+import CommandSession
+import KafkaClientCore
+
+struct TopicAlterCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "alter", abstract: "Add partitions to a topic, and change its settings",
+            discussion: """
+                The number of partitions can only increase. Existing records stay where they are, but new records with \
+                the same key may go to another partition. Settings are changed first. If one of them is refused, \
+                nothing is changed.
+                """,
+            examples: [
+                Example("increase the number of partitions to twelve", "martlet topic alter orders --partitions 12"),
+                Example(
+                    "keep records for a day, and use the brokers' segment size",
+                    "martlet topic alter orders --config retention.ms=86400000 --unset segment.bytes"),
+            ], seeAlso: ["martlet topic describe", "martlet config set"])
+    }
+
+    @Argument(valueName: "TOPIC", help: "The name of the topic.")
+    var topic: String
+    @Option(name: .long(short: "p"), valueName: "N", help: "The new total number of partitions.")
+    var partitions: Int32?
+    @Option(name: .customLong("config", short: "c"), valueName: "KEY=VALUE", help: "A setting of the topic.")
+    var settings: [KeyValueArgument]
+    @Option(valueName: "KEY", help: "A setting to remove from the topic, so that the brokers' default applies.")
+    var unset: [String]
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func validate() throws {
+        if let partitions, partitions < 1 { throw ValidationError("--partitions must be at least 1") }
+        if partitions == nil, settings.isEmpty, unset.isEmpty {
+            throw ValidationError(
+                "there is nothing to change", hint: "Give --partitions N, --config KEY=VALUE or --unset KEY.")
+        }
+    }
+
+    func run() throws {
+        let changes =
+            settings.map { SettingOverride(name: $0.key, value: $0.value) }
+            + unset.map { SettingOverride(name: $0, value: nil) }
+        try ClusterSession.run(connection) { session in
+            guard !changes.isEmpty else { return addPartitions(session) }
+            let resource = SettingsOwner.topic(topic)
+            session.admin.settings.alter(of: resource, changes) { result in
+                switch result {
+                case .failure(let error):
+                    session.report(error, changing: changes.map(\.name), of: resource)
+                    session.finish(.failure)
+                case .success:
+                    session.report(changes, of: resource)
+                    addPartitions(session)
+                }
+            }
+        }
+    }
+
+    private func addPartitions(_ session: ClusterSession) {
+        guard let partitions else { return session.finish() }
+        session.admin.topics.createPartitions(of: topic, count: partitions) { result in
+            switch result {
+            case .failure(let error): session.fail(error)
+            case .success:
+                session.write("\(topic) has \(partitions) partitions\n")
+                session.finish()
+            }
+        }
+    }
+}

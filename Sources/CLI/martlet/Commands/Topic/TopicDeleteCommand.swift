@@ -1,0 +1,45 @@
+import Admin
+import ArgumentParsing
+import CommandSession
+import KafkaClientCore
+import KafkaProtocol
+
+struct TopicDeleteCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "delete", abstract: "Delete topics and all their records",
+            discussion: "This cannot be undone. On a terminal the command asks first.",
+            examples: [
+                Example("one topic", "martlet topic delete orders"),
+                Example("several topics, whether they exist or not", "martlet topic delete a b c --if-exists"),
+            ], seeAlso: ["martlet topic list"])
+    }
+
+    @Argument(isRequired: true, valueName: "TOPIC", help: "Names of the topics.")
+    var topics: [String]
+    @Flag(help: "Do not fail if a topic does not exist.")
+    var ifExists = false
+    @OptionGroup var confirmation: ConfirmationOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        try confirmation.confirmDeletion(
+            of: "\(listed("topic", topics)) with all records", at: connection.bootstrap.argumentText)
+        try ClusterSession.run(connection) { session in
+            session.admin.topics.delete(topics) { results in
+                var hasFailed = false
+                for (name, result) in results {
+                    switch result {
+                    case .success: session.write("deleted \(name)\n")
+                    case .failure(let error) where ifExists && error.code == .broker(.unknownTopicOrPartition):
+                        session.write("\(name) does not exist\n")
+                    case .failure(let error):
+                        hasFailed = true
+                        session.report(error)
+                    }
+                }
+                session.finish(hasFailed ? .failure : .success)
+            }
+        }
+    }
+}

@@ -1,0 +1,83 @@
+import Admin
+import ArgumentParsing
+import Bytes
+import CommandSession
+import KafkaClientCore
+import KafkaProtocol
+import PlainText
+import TextFormats
+
+struct TopicDescribeCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "describe", abstract: "Show the settings, partitions, leaders and replicas of topics",
+            examples: [
+                Example("one topic", "martlet topic describe orders"),
+                Example("all topics, one JSON object per line", "martlet topic describe --json"),
+            ], seeAlso: ["martlet topic list", "martlet config get"])
+    }
+
+    @Argument(isRequired: false, valueName: "TOPIC", help: "Names of the topics. (default: all)")
+    var topics: [String]
+    @Flag(help: "Write one JSON object per line.")
+    var json = false
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        try ClusterSession.run(connection) { session in
+            session.admin.topics.describe(
+                topics.isEmpty ? nil : topics, withAwaitedBrokers: !json,
+                completion: session.orFail { show($0, session) })
+        }
+    }
+
+    private func show(_ results: [Result<TopicDescription, ClientError>], _ session: ClusterSession) {
+        var output = ""
+        var hasFailed = false
+        for result in results {
+            let problem: ClientError?
+            switch result {
+            case .success(let found):
+                output += json ? found.jsonLine : description(found.topic, found.settings, session.terminal.outputStyle)
+                output += advice(on: found.topic.name, found.awaitedBrokers, session)
+                problem = found.settingsError
+            case .failure(let error): problem = error
+            }
+            if let problem {
+                hasFailed = true
+                session.write(output)
+                output = ""
+                session.report(problem)
+            }
+        }
+        session.write(output)
+        session.finish(hasFailed ? .failure : .success)
+    }
+
+    private func description(_ topic: ClusterMetadata.Topic, _ own: [DescribedSetting], _ style: Style) -> String {
+        let count = topic.partitions.count
+        let head = "\(style.bold(topic.name))  \(counted(count, "partition"))"
+        var text = "\(head)  id \(topic.id)\(topic.isInternal ? "  internal" : "")\n"
+        for setting in own { text += "  \(setting.name)=\(setting.shownValue)\n" }
+        var table = TextTable(["partition", "leader", "epoch", "replicas", "in sync"], indentation: 2)
+        for partition in topic.partitions {
+            table.append([
+                "\(partition.index)", partition.leader.map { "\($0)" } ?? "none", "\(partition.leaderEpoch)",
+                list(partition.replicas), list(partition.inSyncReplicas),
+            ])
+        }
+        return text + table.text
+    }
+
+    /// What the topic's partitions without a leader wait for, and the way out.
+    private func advice(on topic: String, _ awaited: [TopicPartition: [Int32]], _ session: ClusterSession) -> String {
+        let offline = awaited.sorted { $0.key < $1.key }
+        guard !offline.isEmpty else { return "" }
+        var lines = offline.map { OfflinePartitions.state($0.key, awaited: $0.value) }
+        lines.append("If no broker with all records comes back, another replica can lead. This may lose records:")
+        lines += OfflinePartitions.wayOut(topic: topic, hint: session.hint).map { "  \($0)" }
+        return lines.map { "  \($0)\n" }.joined()
+    }
+
+    private func list(_ ids: [Int32]) -> String { ids.map { "\($0)" }.joined(separator: ",") }
+}

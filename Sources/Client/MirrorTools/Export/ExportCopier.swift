@@ -1,0 +1,209 @@
+import Bytes
+import KafkaClientCore
+import KafkaProtocol
+import Mirroring
+import Records
+import Runtime
+
+/// Copies the committed records of partitions into another cluster. While one transaction is written, the next one's records are read.
+///
+/// It is used until its first trouble. The next copier learns from the journal what was committed.
+final class ExportCopier: ConsumerDelegate {
+    /// Each transaction adds a range to the tables, so they begin at most this often, unless they are full.
+    private static let interval = Interval.milliseconds(200)
+    /// So many bytes of records make a transaction full.
+    private static let transactionBytes: Int64 = 8 << 20
+    /// At so many bytes even a response that has arrived is not unpacked any further.
+    private static let maximumBytes: Int64 = 32 << 20
+
+    /// A partition that is being copied.
+    struct Copy {
+        let name: TopicPartition
+        /// What is committed.
+        var table: OffsetTable
+        /// The offset that the next record gets, if nobody else writes.
+        var nextTarget: Int64
+        /// Where the source ended when copying began.
+        let goal: Int64
+        /// How far the source was read, and how far it can be read.
+        var read: (position: Int64, end: Int64)
+        /// Whether the source has said that it does not have `read.position`.
+        var isOutOfRange = false
+        /// Whether this copier has committed the table. It does that even without records, so that the journal names every copy.
+        var isStored = false
+        var waiting: [(offset: Int64, record: ProducerRecord)] = []
+    }
+
+    /// By the partitions of the source.
+    private(set) var copies: [TopicPartition: Copy] = [:]
+    private(set) var isClosed = false
+    let producer: Producer
+    private unowned let export: MirrorExport
+    private let consumer: Consumer
+    private let fullBytes: Int64
+    private var waitingBytes: Int64 = 0
+    private var moved: Set<TopicPartition> = []
+    private var transaction: ExportTransaction?
+    private var timer: DeadlineToken?
+    private var begunAt: MonotonicTime
+    /// When the throttle allows the next transaction.
+    private var allowedAt: MonotonicTime
+    private var onIdle: (() -> Void)?
+
+    init(_ export: MirrorExport) {
+        self.export = export
+        fullBytes = min(ExportCopier.transactionBytes, (export.settings.bytesPerSecond ?? .max) / 4 + 1)
+        var reading = ConsumerConfiguration()
+        reading.isolationLevel = .readCommitted
+        reading.maximumBytes = Int32(fullBytes)
+        reading.partitionMaximumBytes = Int32(min(fullBytes, 2 << 20))
+        consumer = Consumer(client: export.source, configuration: reading)
+        var writing = ProducerConfiguration()
+        (writing.transactionalId, writing.stopsAtFirstLoss, writing.compression) = (export.journalName, true, .lz4)
+        (writing.batchSize, writing.maximumRequestSize) = (256 << 10, reading.maximumDecompressedBytes)
+        producer = Producer(client: export.target, configuration: writing)
+        (begunAt, allowedAt) = (export.eventLoop.now, export.eventLoop.now)
+        consumer.delegate = self
+    }
+
+    /// - Parameter targetEnd: the end of the copy's log, with markers and aborted records.
+    func begin(_ partition: TopicPartition, _ table: OffsetTable, sourceEnd: Int64, targetEnd: Int64) {
+        copies[partition] = Copy(
+            name: export.copyName(of: partition), table: table, nextTarget: targetEnd, goal: sourceEnd,
+            read: (table.position, sourceEnd))
+        moved.insert(partition)
+        schedule()
+    }
+
+    /// Lets a partition be read, from this offset on.
+    func read(_ partition: TopicPartition, from offset: Int64) {
+        copies[partition]?.isOutOfRange = false
+        note(offset, of: partition)
+        consumer.assign(partition, from: .offset(offset))
+    }
+
+    /// The source's log starts at this offset now.
+    func forget(_ partition: TopicPartition, below start: Int64) {
+        if transaction?.tables[partition] != nil {
+            transaction?.tables[partition]?.forget(below: start)
+        } else {
+            copies[partition]?.table.forget(below: start)
+        }
+    }
+
+    /// Lets the transaction that is under way end, so that no reader of the copies has to wait for its timeout.
+    func end(then: @escaping () -> Void) {
+        stopReading()
+        if transaction == nil { producer.abortTransaction { _ in then() } } else { onIdle = then }
+    }
+
+    func close() {
+        stopReading()
+        transaction = nil
+        producer.close()
+    }
+
+    private func stopReading() {
+        isClosed = true
+        consumer.close()
+        if let timer = timer.take() { export.eventLoop.cancel(timer) }
+    }
+
+    // MARK: Reading
+
+    func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition) {
+        guard let name = copies[partition]?.name else { return }
+        let copied = ProducerRecord(
+            topic: name.topic, partition: name.partition, timestamp: record.timestamp, key: record.key.map(Array.init),
+            value: record.value.map(Array.init),
+            headers: record.headers.map { RecordHeader(key: Array($0.key), value: $0.value.map(Array.init)) })
+        copies[partition]?.waiting.append((record.offset, copied))
+        waitingBytes += Int64(record.size)
+        guard waitingBytes >= ExportCopier.maximumBytes else { return }
+        consumer.pause(partition)
+        note(record.offset &+ 1, of: partition)
+    }
+
+    func consumer(_ consumer: Consumer, reached position: Int64, end: Int64, of partition: TopicPartition) {
+        copies[partition]?.read.end = end
+        note(position, of: partition)
+    }
+
+    func consumer(_ consumer: Consumer, failed partition: TopicPartition, with error: ClientError) {
+        guard error.code == .broker(.offsetOutOfRange) else { return export.handle(.source(error)) }
+        copies[partition]?.isOutOfRange = true
+        export.hurry()
+    }
+
+    private func note(_ position: Int64, of partition: TopicPartition) {
+        guard let before = copies[partition]?.read.position, position > before else { return }
+        copies[partition]?.read.position = position
+        moved.insert(partition)
+        if waitingBytes >= fullBytes { for each in copies.keys { consumer.pause(each) } }
+        schedule()
+    }
+
+    // MARK: Writing
+
+    private func schedule() {
+        guard transaction == nil, !moved.isEmpty, !isClosed else { return }
+        if let timer { export.eventLoop.cancel(timer) }
+        let due = waitingBytes >= fullBytes ? allowedAt : max(allowedAt, begunAt + ExportCopier.interval)
+        timer = export.eventLoop.schedule(at: due) { [self] in
+            timer = nil
+            write()
+        }
+    }
+
+    private func write() {
+        var parts: [TopicPartition: Copy] = [:]
+        for partition in moved {
+            guard let copy = copies[partition] else { continue }
+            // The consumer follows a name to the topic that has it now.
+            if let id = export.source.metadata.topics[partition.topic]?.id, !id.mayBe(copy.table.sourceId) {
+                return export.handle(.madeAnew(partition.topic, copy: copy.name.topic))
+            }
+            parts[partition] = copy
+            copies[partition]?.waiting = []
+        }
+        let bytes = waitingBytes
+        (moved, waitingBytes, begunAt) = ([], 0, export.eventLoop.now)
+        if let rate = export.settings.bytesPerSecond { allowedAt = begunAt + .microseconds(bytes * 1_000_000 / rate) }
+        for partition in copies.keys { consumer.resume(partition) }
+        let next = ExportTransaction(producer, journal: export.journalName, on: export.eventLoop)
+        transaction = next
+        next.write(parts) { [self] trouble in ended(trouble, bytes: bytes) }
+    }
+
+    private func ended(_ trouble: ExportTrouble?, bytes: Int64) {
+        guard let transaction = transaction.take() else { return }
+        if trouble == nil {
+            for (partition, table) in transaction.tables {
+                // The commit's marker takes an offset in each partition that got records.
+                if table.targetEnd != copies[partition]?.table.targetEnd {
+                    copies[partition]?.nextTarget = table.targetEnd + 1
+                }
+                copies[partition]?.table = table
+                copies[partition]?.isStored = true
+            }
+        }
+        if let onIdle = onIdle.take() { return end(then: onIdle) }
+        if let trouble { return export.handle(trouble) }
+        export.committed(bytes: bytes)
+        schedule()
+    }
+}
+
+extension UUID {
+    /// Whether two ids of topics are the same, or one of them is not known.
+    func mayBe(_ other: UUID) -> Bool { self == other || isZero || other.isZero }
+}
+
+extension ConsumedRecord {
+    /// About the bytes that it takes in a batch that is not compressed.
+    var size: Int {
+        var size = 16 + (key?.count ?? 0) + (value?.count ?? 0)
+        for header in headers { size += 2 + header.key.count + (header.value?.count ?? 0) }
+        return size
+    }
+}

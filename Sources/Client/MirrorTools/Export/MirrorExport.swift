@@ -1,0 +1,193 @@
+import Bytes
+import KafkaClientCore
+import Metadata
+import Mirroring
+import PlainText
+import Runtime
+
+/// `mirror run` into a cluster that is not Martlet. An `ExportCopier` copies the records, and `ExportRound`s keep all else in line.
+package final class MirrorExport {
+    package struct Summary {
+        /// How far each partition is copied, ordered by the names of the copies.
+        package let copies: [(name: TopicPartition, sourceOffset: Int64, targetOffset: Int64)]
+        package let bytes: Int64
+        package let groupCount: Int
+        package let isInterrupted: Bool
+    }
+
+    private static let roundInterval = Interval.seconds(3)
+    /// Before a round that was not complete is repeated, and before the export begins again.
+    private static let retryInterval = Interval.milliseconds(300)
+    /// So many notes are remembered, so that each is told once.
+    private static let maximumNotes = 10_000
+
+    package let source: Client
+    package let settings: MirrorSettings
+    let journalName: String
+    /// By group, for the partitions of the copies.
+    var ledgers: [String: OffsetLedger] = [:]
+    private let name: String
+    private let untilEnd: Bool
+    private let session: MirrorSession
+    private let completion: (Summary) -> Void
+    private var copier: ExportCopier?
+    private var round: ExportRound?
+    /// Set between rounds.
+    private var timer: DeadlineToken?
+    /// What kept the last round or transaction from its end.
+    private var problem: String?
+    private var notes: Set<String> = []
+    private var bytes: (copied: Int64, shown: Int64) = (0, 0)
+    private var hasBegun = false
+    private var isEnding = false
+
+    package init(
+        _ mirror: NewMirror, from source: Client, untilEnd: Bool, _ session: MirrorSession,
+        completion: @escaping (Summary) -> Void
+    ) {
+        (name, settings, journalName) = (mirror.name, mirror.settings, ExportJournal.name(of: mirror.name))
+        (self.source, self.untilEnd, self.session) = (source, untilEnd, session)
+        self.completion = completion
+    }
+
+    package var target: Client { session.client }
+    var eventLoop: EventLoop { session.eventLoop }
+
+    package func copyName(of partition: TopicPartition) -> TopicPartition {
+        TopicPartition(topic: settings.topics.targetName(of: partition.topic), partition: partition.partition)
+    }
+
+    package func start() {
+        if let option = unservedOption {
+            return session.refuse(
+                "\(option) works only into Martlet",
+                advice: "Into Apache Kafka, records, settings and the offsets of groups are copied, and nothing else.")
+        }
+        guard TopicName.problem(with: journalName) == nil else {
+            return session.refuse("'\(name)' cannot be a part of a topic's name", advice: "Choose another --name.")
+        }
+        session.report(
+            .interruptible { [self] in
+                if isEnding { session.fail(.interrupted) } else { end { [self] in summarize(isInterrupted: true) } }
+            })
+        schedule(after: .zero)
+        showProgress()
+    }
+
+    private var unservedOption: String? {
+        func isGiven(_ key: MirrorSettings.Key) -> Bool { settings.texts[key.rawValue] ?? "none" != "none" }
+        if settings.followsDeletions { return "--follow-deletions" }
+        return isGiven(.rules) ? "--acls" : isGiven(.schemas) ? "copying schemas" : nil
+    }
+
+    /// Reports something once.
+    package func note(_ text: String) {
+        if notes.count >= MirrorExport.maximumNotes { notes = [] }
+        guard notes.insert(text).inserted else { return }
+        session.report(.message("note: \(text.printable)"))
+    }
+
+    // MARK: Rounds
+
+    /// Has the next round begin now, unless one is under way.
+    func hurry() { if timer != nil, problem == nil { schedule(after: .zero) } }
+
+    private var isAtGoal: Bool {
+        untilEnd && copier?.copies.values.allSatisfy { $0.isStored && $0.table.position >= $0.goal } == true
+    }
+
+    private func schedule(after wait: Interval) {
+        guard !isEnding else { return }
+        if let timer { eventLoop.cancel(timer) }
+        timer = eventLoop.schedule(after: wait) { [self] in
+            timer = nil
+            let next = ExportRound(self, copier ?? ExportCopier(self), stored: round?.stored)
+            (copier, round) = (next.copier, next)
+            // The last round translates offsets by tables that were complete before it began.
+            let (wasAtGoal, count, began) = (isAtGoal, next.copier.copies.count, eventLoop.now)
+            next.run { [self] in
+                finished($0, isLast: wasAtGoal && copier?.copies.count == count, took: eventLoop.now - began)
+            }
+        }
+    }
+
+    private func finished(_ result: Result<Bool, ExportTrouble>, isLast: Bool, took: Interval) {
+        switch result {
+        case .failure(let trouble): handle(trouble)
+        case .success(let isComplete):
+            problem = nil
+            guard isComplete else { return schedule(after: MirrorExport.retryInterval) }
+            if !hasBegun { introduce() }
+            if isLast { return end { [self] in summarize(isInterrupted: false) } }
+            // A large source is asked for a fifth of the time at most.
+            schedule(after: isAtGoal ? .zero : max(MirrorExport.roundInterval, .nanoseconds(4 * took.nanoseconds)))
+        }
+    }
+
+    private func introduce() {
+        hasBegun = true
+        let topics = Set((copier?.copies ?? [:]).keys.map(\.topic))
+        session.report(
+            .message(
+                "mirror \(name) copies \(counted(topics.count, "topic")) from \(settings.source), with other offsets"))
+        if settings.rules != .none { note("ACLs, quotas and schemas are not copied into Apache Kafka") }
+    }
+
+    func committed(bytes count: Int64) {
+        bytes.copied += count
+        if isAtGoal { hurry() }
+    }
+
+    /// Brokers that are away for a while do not end the command, unless the source has never answered.
+    func handle(_ trouble: ExportTrouble) {
+        guard !isEnding else { return }
+        switch trouble {
+        case .source(let error) where error.isRetriable && source.metadata.clusterId != nil:
+            problem = "the source: \(error)"
+        case .target(let error) where error.isRetriable: problem = "the target: \(error)"
+        case .doubt(let reason):
+            problem = "\(reason); going on from the last commit"
+            copier?.close()
+            (copier, round) = (nil, nil)
+        case .source(let error): return end { [self] in session.fail(.source(error)) }
+        case .target(let error): return end { [self] in session.fail(.target(error)) }
+        case .refusal(let reason, let advice): return end { [self] in session.refuse(reason, advice: advice) }
+        }
+        session.report(.waiting(problem.map { [$0] } ?? []))
+        schedule(after: MirrorExport.retryInterval)
+    }
+
+    // MARK: Reporting
+
+    private func showProgress() {
+        guard !isEnding else { return }
+        let copies = copier?.copies ?? [:]
+        let blocked = copies.filter { untilEnd && $1.table.position >= $1.read.end && $1.table.position < $1.goal }
+        let open = "a transaction is open at the source in \(named(blocked.keys.sorted().map(\.description)))"
+        session.report(.waiting(problem.map { [$0] } ?? (blocked.isEmpty ? [] : [open])))
+        let lag = copies.values.map { max($0.read.end, $0.goal, $0.table.position) - $0.table.position }.reduce(0, &+)
+        session.report(
+            .progress(
+                "\(byteCountText(bytes.copied)) copied, \(byteCountText(bytes.copied - bytes.shown))/s, \(counted(lag, "offset")) behind"
+            ))
+        bytes.shown = bytes.copied
+        eventLoop.schedule(after: .seconds(1), showProgress)
+    }
+
+    private func end(then: @escaping () -> Void) {
+        isEnding = true
+        session.report(.progressEnded)
+        if let timer = timer.take() { eventLoop.cancel(timer) }
+        var next: (() -> Void)? = then
+        eventLoop.schedule(after: .seconds(5)) { next.take()?() }
+        if let copier { copier.end { next.take()?() } } else { next.take()?() }
+    }
+
+    private func summarize(isInterrupted: Bool) {
+        let copies = (copier?.copies ?? [:]).values.sorted { $0.name < $1.name }
+        completion(
+            Summary(
+                copies: copies.map { ($0.name, $0.table.position, $0.table.targetEnd) }, bytes: bytes.copied,
+                groupCount: ledgers.count, isInterrupted: isInterrupted))
+    }
+}

@@ -1,0 +1,172 @@
+import Admin
+import Bytes
+import KafkaClientCore
+import KafkaMessages
+import KafkaProtocol
+import Mirroring
+import PlainText
+import Runtime
+
+/// Ends the copying of topics, at the end of the source or at once.
+package final class Promotion {
+    private let name: String
+    private let topics: [String]
+    private let quietMs: Int64
+    private let session: MirrorSession
+    private let completion: (MirrorStatus, _ warnings: [String]) -> Void
+
+    /// - Parameter topics: empty for all.
+    package init(
+        of name: String, topics: [String], quietMs: Int64, _ session: MirrorSession,
+        completion: @escaping (MirrorStatus, _ warnings: [String]) -> Void
+    ) {
+        (self.name, self.topics, self.quietMs, self.session) = (name, topics, quietMs, session)
+        self.completion = completion
+    }
+
+    /// The status of the chosen topics alone.
+    private func chosen(_ status: MirrorStatus) -> MirrorStatus {
+        var chosen = status
+        chosen.topics.removeAll { !topics.isEmpty && !topics.contains($0.name) }
+        return chosen
+    }
+
+    // MARK: With the source
+
+    package func awaitEnd() {
+        session.watch(mirror: name) { [self] all in
+            let status = chosen(all)
+            if refuse(status) { return true }
+            let reasons = status.obstacles(quietMs: quietMs)
+            let advice = "'\(session.hint("martlet mirror promote \(name) TOPIC --now"))' gives up waiting for a topic"
+            session.report(.waiting(status.isTroubled ? reasons + [advice] : reasons))
+            session.report(.progress("\(counted(status.lag, "offset")) behind"))
+            guard reasons.isEmpty else { return false }
+            session.synchronize(mirror: name) { [self] all in
+                // The last round may have found records, partitions or topics that are new.
+                let again = chosen(all)
+                let isSame = again.rows.map(\.partition.verifiedOffset) == status.rows.map(\.partition.verifiedOffset)
+                if isSame, again.problem == nil, again.obstacles(quietMs: quietMs).isEmpty {
+                    promote(after: again)
+                } else {
+                    awaitEnd()
+                }
+            }
+            return true
+        }
+    }
+
+    /// Ends the command if waiting cannot help.
+    private func refuse(_ status: MirrorStatus) -> Bool {
+        let states = Set(status.rows.map(\.partition.mirroringState))
+        guard status.mirrorState == .paused || states.contains(.halted) else { return false }
+        session.report(.progressEnded)
+        if states.contains(.halted) {
+            session.refuse(
+                status.troubles.joined(separator: "; "), advice: String(status.haltAdvice(session.hint).dropLast()))
+        } else {
+            session.refuse(
+                "\(name) is paused",
+                advice: "Run '\(session.hint("martlet mirror resume \(name)"))' first, or add --now.")
+        }
+        return true
+    }
+
+    // MARK: Without the source
+
+    /// The producers of the source are forgotten with the promotion, so the leaders are asked for them before it.
+    package func promoteNow() {
+        session.send(MirrorCommand(.describe, name)) { [self] mirrors in
+            let all = mirrors.first ?? MirrorStatus()
+            let status = chosen(all)
+            guard
+                status.rows.contains(where: {
+                    $0.partition.mirroringState != .promoted && !$0.partition.transactions.isEmpty
+                })
+            else {
+                return promote(after: status, warnings: status.losses)
+            }
+            let partitions = all.rows.filter { $0.partition.mirroringState != .promoted }.map {
+                TopicPartition(topic: $1.name, partition: $2.index)
+            }
+            session.client.admin.transactions.openTransactions(
+                in: Set(partitions),
+                completion: session.orFail { [self] found in
+                    let torn = found.transactions.filter { open in
+                        status.topics.contains { $0.name == open.partition.topic }
+                    }.compactMap { open in
+                        let ended = found.partitions(pastTransaction: open).map(\.description)
+                        return ended.isEmpty
+                            ? nil
+                            : "the copy has only a part of a transaction of producer \(open.producerId): it has ended in \(named(ended)), "
+                                + "and not in \(open.partition)"
+                    }
+                    promote(after: status, warnings: status.losses + torn)
+                })
+        }
+    }
+
+    // MARK: The promotion
+
+    private func promote(after before: MirrorStatus, warnings: [String] = []) {
+        session.send(MirrorCommand(.promote, name, topics: topics)) { [self] _ in
+            let began = session.eventLoop.now
+            session.watch(mirror: name) { [self] all in
+                let status = chosen(all)
+                let open = status.rows.filter { $0.partition.mirroringState != .promoted }.map(\.name)
+                if !open.isEmpty, session.eventLoop.now - began > .seconds(2) {
+                    session.report(
+                        .waiting(["\(named(open)): a leader here and its in-sync replicas must store the end"]))
+                }
+                guard open.isEmpty else { return false }
+                session.report(.progressEnded)
+                completion(status, warnings + status.gapLines + status.abortedLines + before.remarks)
+                return true
+            }
+        }
+    }
+}
+
+extension MirrorStatus {
+    /// Why the copy cannot be called complete yet.
+    ///
+    /// - Parameter quietMs: for how long the source must have taken no record.
+    func obstacles(quietMs: Int64) -> [String] {
+        guard !isTroubled else { return troubles }
+        let open = rows.filter { $0.partition.mirroringState == .copying }
+        let checks: [(reason: String, applies: (MirroredPartitionStatus) -> Bool)] = [
+            ("the source does not answer", { $0.answerAgeMs > 2_000 }),
+            (
+                "records are still being copied, or the source's producers have only just stopped",
+                { $0.lag != 0 || $0.quietMs < quietMs }
+            ),
+            ("a transaction is open at the source", { !$0.transactions.isEmpty }),
+        ]
+        for check in checks {
+            let topics = Set(open.filter { check.applies($0.partition) }.map(\.topic.name)).sorted()
+            if !topics.isEmpty { return ["\(named(topics)): \(check.reason)"] }
+        }
+        return []
+    }
+
+    /// What may be missing beyond the offsets that the source was last seen to have.
+    fileprivate var losses: [String] {
+        let open = rows.filter { $0.partition.mirroringState != .promoted }
+        let (unknown, silent) = (
+            open.filter { $0.partition.answerAgeMs < 0 }, open.filter { $0.partition.answerAgeMs > 2_000 }
+        )
+        var lines: [String] = []
+        if let longest = silent.map(\.partition.answerAgeMs).max() {
+            lines.append(
+                "\(named(silent.map(\.name))): the source last answered \(Waiting.text(longest)) ago; what it took since is missing too"
+            )
+        }
+        if !unknown.isEmpty {
+            lines.append(
+                "\(named(unknown.map(\.name))): the source has not answered since the leader here began; how much is missing is not known"
+            )
+        }
+        return open.isEmpty
+            ? [] : lines + ["groups go on where they were at the mirror's last round, and may read records again"]
+    }
+}

@@ -1,0 +1,196 @@
+import Admin
+import Bytes
+import KafkaClientCore
+import KafkaConnections
+import KafkaMessages
+import MartletConfiguration
+import Mirroring
+import PlainText
+
+/// Finds out which partitions `mirror verify` compares and how far, and has them compared.
+package final class VerificationPlan {
+    /// A copy as its mirror knows it.
+    struct Copy {
+        let name: TopicPartition
+        let source: TopicPartition
+        /// The source's offset up to which it is compared; nil for all that the copy has.
+        let end: Int64?
+        var gaps: [Range<Int64>] = []
+        /// nil if the copy has the source's offsets.
+        var table: OffsetTable?
+    }
+
+    /// What is to be verified.
+    package struct Request {
+        /// The mirror.
+        package let name: String
+        /// The copies; empty for all.
+        package let topics: [String]
+        /// Nil for those that the mirror has.
+        let sourceAddresses: [BrokerAddress]?
+        let sourceSecurity: LinkSecurity
+        /// How many bytes of the source are read in a second at most.
+        package let bytesPerSecond: Int64?
+
+        package init(
+            name: String, topics: [String], sourceAddresses: [BrokerAddress]?, sourceSecurity: LinkSecurity,
+            bytesPerSecond: Int64?
+        ) {
+            self.name = name
+            self.topics = topics
+            self.sourceAddresses = sourceAddresses
+            self.sourceSecurity = sourceSecurity
+            self.bytesPerSecond = bytesPerSecond
+        }
+    }
+
+    private let request: Request
+    private let completion: (VerificationReport) -> Void
+    private let session: MirrorSession
+    private var reading: JournalReading?
+
+    package init(_ request: Request, _ session: MirrorSession, completion: @escaping (VerificationReport) -> Void) {
+        (self.request, self.session, self.completion) = (request, session, completion)
+    }
+
+    package func start() {
+        session.client.admin.mirrors.areSupported(
+            completion: session.orFail { [self] in if $0 { askMirror() } else { readJournal() } })
+    }
+
+    private func askMirror() {
+        session.send(MirrorCommand(.describe, request.name)) { [self] mirrors in
+            let copies = mirrors.flatMap(\.rows).map { _, topic, partition in
+                Copy(
+                    name: TopicPartition(topic: topic.name, partition: partition.index),
+                    source: TopicPartition(topic: topic.sourceName, partition: partition.index),
+                    end: partition.verifiedOffset < 0 ? nil : partition.verifiedOffset,
+                    gaps: partition.gaps.map { min($0.start, $0.end)..<$0.end })
+            }
+            survey(copies, at: request.sourceAddresses ?? mirrors.first?[.source].flatMap(BrokerAddress.list))
+        }
+    }
+
+    private func readJournal() {
+        let journal = ExportJournal.name(of: request.name)
+        session.client.describeCluster(
+            topics: [journal],
+            completion: session.orFail { [self] cluster in
+                guard cluster.topics[journal] != nil else {
+                    return session.refuse(
+                        "there is no mirror named \(request.name): this cluster has no topic \(journal)",
+                        advice: "Without --name, 'martlet mirror run' names a mirror after the source's host.")
+                }
+                reading = JournalReading(
+                    journal, client: session.client,
+                    completion: session.orFail { [self] tables in
+                        let copies = tables.sorted { $0.key < $1.key }.map { name, table in
+                            let source = TopicPartition(topic: table.sourceName, partition: name.partition)
+                            return Copy(name: name, source: source, end: table.position, table: table)
+                        }
+                        survey(copies, at: request.sourceAddresses)
+                    })
+            })
+    }
+
+    private func survey(_ all: [Copy], at addresses: [BrokerAddress]?) {
+        guard let addresses else {
+            return session.refuse("the source is not known", advice: "Name its brokers by --from HOST:PORT.")
+        }
+        let known = Set(all.map(\.name.topic))
+        if let unknown = request.topics.first(where: { !known.contains($0) }) {
+            return session.refuse(
+                "mirror \(request.name) has no copy named \(unknown)",
+                advice: known.isEmpty ? "It has copied nothing yet." : "It has \(named(known.sorted())).")
+        }
+        let copies = all.filter { request.topics.isEmpty || request.topics.contains($0.name.topic) }
+        let source = session.connect(to: addresses, security: request.sourceSecurity, of: request.name)
+        source.admin.survey.topics(
+            where: Set(copies.map(\.source.topic)).contains,
+            completion: orFailAtSource { [self] cluster, originals in
+                session.client.admin.survey.topics(
+                    where: known.contains,
+                    completion: session.orFail { [self] own, topics in
+                        guard cluster.clusterId == own.clusterId else {
+                            return measure(copies, source, originals, topics)
+                        }
+                        session.refuse("the source is this cluster itself", advice: "--from names the other one.")
+                    })
+            })
+    }
+
+    private func orFailAtSource<Value>(_ next: @escaping (Value) -> Void) -> (Result<Value, ClientError>) -> Void {
+        { [self] result in
+            switch result {
+            case .success(let value): next(value)
+            case .failure(let error): if error.code != .closed { session.fail(.source(error)) }
+            }
+        }
+    }
+
+    /// The copies' ends are taken first, so that a source that is shorter has lost records.
+    private func measure(_ copies: [Copy], _ source: Client, _ originals: [SourceTopic], _ topics: [SourceTopic]) {
+        let originals = Dictionary(originals.map { ($0.name, $0) }) { first, _ in first }
+        let topics = Dictionary(topics.map { ($0.name, $0) }) { first, _ in first }
+        var problems: [TopicPartition: String] = [:]
+        for copy in copies { problems[copy.name] = copy.problem(originals[copy.source.topic], topics[copy.name.topic]) }
+        let whole = copies.filter { problems[$0.name] == nil }
+        measure(whole.map(\.name), topics, by: session.client, failed: { [session] in session.fail(.target($0)) }) {
+            [self] targets in
+            let failed = { [session] (error: ClientError) in if error.code != .closed { session.fail(.source(error)) }
+            }
+            measure(whole.map(\.source), originals, by: source, failed: failed) { [self] sources in
+                let checks = whole.map {
+                    PartitionCheck($0, source: sources[$0.source] ?? .init(), target: targets[$0.name] ?? .init())
+                }
+                Verification(checks, source: source, rate: request.bytesPerSecond, session).run { [self] in
+                    completion(VerificationReport(checks: checks, problems: problems))
+                }
+            }
+        }
+    }
+
+    /// The last stable offsets are taken last, so that only a transaction that is still open keeps one below its log's end.
+    private func measure(
+        _ partitions: [TopicPartition], _ topics: [String: SourceTopic], by client: Client,
+        failed: @escaping (ClientError) -> Void, then: @escaping ([TopicPartition: PartitionCheck.Log]) -> Void
+    ) {
+        func ask(_ level: IsolationLevel, next: @escaping ([TopicPartition: Range<Int64>]) -> Void) {
+            client.bounds(of: partitions, isolationLevel: level) { result in
+                switch result {
+                case .success(let bounds): next(bounds)
+                case .failure(let error): failed(error)
+                }
+            }
+        }
+        ask(.readUncommitted) { all in
+            ask(.readCommitted) { stable in
+                var logs: [TopicPartition: PartitionCheck.Log] = [:]
+                for (partition, bounds) in all {
+                    let stableEnd = stable[partition]?.upperBound ?? .max
+                    logs[partition] = PartitionCheck.Log(
+                        bounds: bounds, isCompacted: topics[partition.topic]?.isCompacted == true,
+                        openFrom: stableEnd < bounds.upperBound ? stableEnd : nil)
+                }
+                then(logs)
+            }
+        }
+    }
+}
+
+extension VerificationPlan.Copy {
+    /// Why it cannot be compared; nil if it can.
+    fileprivate func problem(_ original: SourceTopic?, _ topic: SourceTopic?) -> String? {
+        guard let original, source.partition < original.partitionCount else { return "the source has no \(source)" }
+        guard let topic, name.partition < topic.partitionCount, table?.targetId.mayBe(topic.id) ?? true else {
+            return "the copy was deleted"
+        }
+        return table?.sourceId.mayBe(original.id) ?? true ? nil : "the source's topic was deleted and made anew"
+    }
+}
+
+extension SourceTopic {
+    fileprivate var isCompacted: Bool {
+        settings[TopicKey.cleanupPolicy.name]?.split { $0 == "," || $0 == " " }.contains("compact") == true
+    }
+}

@@ -1,0 +1,192 @@
+import Bytes
+import HTTPClient
+import PlainText
+import Runtime
+import SchemaCore
+import SchemaRegistry
+import TextFormats
+
+/// Why a command could not do its work with schemas.
+package struct SchemaFailure: Error, CustomStringConvertible {
+    package let description: String
+    /// The registry's `error_code`, if it refused.
+    package var code: RegistryError.Code?
+
+    package init(_ description: String, code: RegistryError.Code? = nil) {
+        (self.description, self.code) = (description, code)
+    }
+
+    /// A heading, then reasons. Each sentence of a reason gets a line.
+    package init(lines: [String], code: RegistryError.Code? = nil) {
+        let text = lines.map(\.printable).joined(separator: "\n  ")
+        let sentences = text.replacing(". At ", with: ".\n    At ").replacing(". To fix ", with: ".\n    To fix ")
+        self.init(sentences + (SchemaFailure.advice(on: text, code).map { "\n" + $0 } ?? ""), code: code)
+    }
+
+    private static func advice(on text: String, _ code: RegistryError.Code?) -> String? {
+        if code == .subjectNotFound {
+            return "'martlet schema list' shows the subjects. That of a topic's values is called TOPIC-value."
+        }
+        if code == .unauthorized || code == .forbidden {
+            return
+                "The login is that of --command-config. A topic's ACLs cover its subjects; others need 'martlet acl grant --subject'."
+        }
+        guard text.contains("Invalid schema") else { return nil }
+        if text.contains("references") {
+            return "Register what it imports under a subject of its own, and add --reference NAME=SUBJECT each time."
+        }
+        return text.contains("#/type") ? "If the file is an Avro schema, add --type avro." : nil
+    }
+}
+
+/// A version of a subject, as a registry describes it.
+package struct RegisteredSchema {
+    package let subject: String
+    package let version: Int
+    package let id: Int32
+    package let content: SchemaContent
+    package let json: JSON
+
+    package init(_ json: JSON) throws {
+        guard let subject = json["subject"]?.stringValue, let version = json["version"]?.integerValue,
+            let id = json["id"]?.integerValue.flatMap(Int32.init(exactly:))
+        else { throw SchemaFailure("the registry's response lacks a subject, a version or an id") }
+        (self.subject, self.version, self.id, self.json) = (subject, version, id, json)
+        content = try SchemaContent(json)
+    }
+
+    package var title: String { "version \(version) of \(subject.printable) (id \(id))" }
+}
+
+/// Asks any registry with Confluent's REST API. Each call waits for its response.
+package struct RegistryClient {
+    let url: String
+    package let timeout: Interval
+    let access: RegistryAccess
+
+    package init(url: String, timeout: Interval, access: RegistryAccess) {
+        self.url = url
+        self.timeout = timeout
+        self.access = access
+    }
+
+    /// - Parameter path: its segments, which are escaped here.
+    @discardableResult
+    package func send(_ method: String, _ path: [String], _ query: [String: String] = [:], body: JSON? = nil) throws
+        -> JSON
+    {
+        let parameters = query.map { "\($0.key)=\($0.value.percentEncoded)" }.sorted().joined(separator: "&")
+        let target = path.map(\.percentEncoded).joined(separator: "/") + (query.isEmpty ? "" : "?" + parameters)
+        var request = HTTPClientRequest(
+            url: url + (url.hasSuffix("/") ? "" : "/") + target, body: body?.serialized, timeout: timeout)
+        (request.method, request.connectTimeout) = (method, timeout)
+        request.headers = [("Content-Type", "application/vnd.schemaregistry.v1+json")]
+        try access.prepare(&request)
+        let response = try exchange(request)
+        guard let json = try? JSON(response.body) else {
+            throw SchemaFailure("\(place) answers with status \(response.status) and no JSON: is it a schema registry?")
+        }
+        guard response.status == 200 else {
+            let code = json["error_code"]?.integerValue.flatMap(RegistryError.Code.init)
+            let lines = (json["message"]?.stringValue ?? "status \(response.status)").split(separator: "\n")
+            throw SchemaFailure(
+                lines: lines.map(String.init), code: code)
+        }
+        return json
+    }
+
+    /// A whole list, asked for in parts: Confluent's registry answers with at most 1,000 schemas.
+    package func list(_ path: [String], _ query: [String: String]) throws -> [JSON] {
+        var (items, limit) = ([JSON](), 1_000)
+        while true {
+            do {
+                let query = query.merging(["offset": "\(items.count)", "limit": "\(limit)"]) { $1 }
+                let part = try send("GET", path, query).elements ?? []
+                // A registry that does not know these parameters answers the same again.
+                if part.first == items.first { return items }
+                items += part
+                if part.count != limit { return items }
+            } catch let failure as SchemaFailure where failure.code == .schemaTooLarge && limit > 1 {
+                limit /= 10
+            }
+        }
+    }
+
+    /// The address without a password that it may contain.
+    private var place: Substring { url.split(separator: "@").last ?? "" }
+
+    private func exchange(_ request: HTTPClientRequest) throws -> HTTPClientResponse {
+        var outcome: Result<HTTPClientResponse, HTTPClientError>?
+        try EventLoop.run(name: "registry") { eventLoop in
+            do throws(HTTPClientError) {
+                let client = try HTTPClient(on: eventLoop)
+                eventLoop.onEnd(client.close)
+                _ = client.send(request) {
+                    outcome = $0
+                    eventLoop.stop()
+                }
+            } catch {
+                outcome = .failure(error)
+                eventLoop.stop()
+            }
+        }
+        switch outcome {
+        case .success(let response): return response
+        case .failure(let error): throw SchemaFailure("the schema registry at \(place) does not answer: \(error)")
+        case nil: preconditionFailure("the loop is stopped by the outcome")
+        }
+    }
+
+    /// - Parameter version: a number, or `latest`.
+    package func schema(_ subject: String, _ version: String, includingDeleted: Bool = false) throws -> RegisteredSchema
+    {
+        try RegisteredSchema(
+            send("GET", ["subjects", subject, "versions", version], ["deleted": "\(includingDeleted)"]))
+    }
+
+    /// - Parameter subject: chooses the context of an id.
+    package func content(_ identifier: SchemaIdentifier, subject: String? = nil) throws -> JSON {
+        switch identifier {
+        case .id(let id): try send("GET", ["schemas", "ids", "\(id)"], subject.map { ["subject": $0] } ?? [:])
+        case .guid(let guid): try send("GET", ["schemas", "guids", guid.hyphenated])
+        }
+    }
+
+    /// Parses a schema of a subject, with all that it refers to.
+    package func parse(_ content: SchemaContent, of subject: String) throws -> any ParsedSchema {
+        var failure: (any Error)?
+        do throws(SchemaError) {
+            let dependencies = try content.dependencies(in: SubjectName(subject).context) { subject, version in
+                do {
+                    return try schema("\(subject)", "\(version)", includingDeleted: true).content
+                } catch {
+                    failure = error
+                    return nil
+                }
+            }
+            return try content.type.parse(content.text, dependencies: dependencies)
+        } catch {
+            throw failure ?? SchemaFailure("the schema is invalid: \(error)", code: .invalidSchema)
+        }
+    }
+}
+
+extension RegistryClient {
+    /// The version of the subject that is this schema; nil if there is none.
+    package func find(_ schema: JSON, in subject: String, _ query: [String: String] = [:]) throws
+        -> RegisteredSchema?
+    {
+        do {
+            // A registry also looks for the subject in other contexts.
+            let found = try RegisteredSchema(send("POST", ["subjects", subject], query, body: schema))
+            return SubjectName(found.subject).context == SubjectName(subject).context ? found : nil
+        } catch let failure as SchemaFailure where [.subjectNotFound, .schemaNotFound].contains(failure.code) {
+            return nil
+        }
+    }
+
+    package func compatibility(of subject: String?) throws -> String {
+        let response = try send("GET", ["config", subject].compactMap(\.self), ["defaultToGlobal": "true"])
+        return response["compatibilityLevel"]?.stringValue?.printable ?? "unknown"
+    }
+}
