@@ -1,5 +1,3 @@
-import ArgumentParsing
-
 /// Prints on the error stream what a command waits for, each time that changes.
 package final class WaitNotice {
     private let terminal: Terminal

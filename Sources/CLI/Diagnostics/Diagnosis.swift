@@ -37,11 +37,11 @@ package struct Diagnosis: Sendable {
 
     package init() {}
 
-    package mutating func observe(_ subject: String, _ state: String) {
+    mutating func observe(_ subject: String, _ state: String) {
         observations.append(Observation(subject: subject, state: state))
     }
 
-    package mutating func find(_ severity: Finding.Severity, _ code: String, _ what: String, why: String, fix: String) {
+    mutating func find(_ severity: Finding.Severity, _ code: String, _ what: String, why: String, fix: String) {
         findings.append(Finding(code: code, severity: severity, what: what, why: why, fix: fix))
     }
 

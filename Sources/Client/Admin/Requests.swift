@@ -1,4 +1,3 @@
-import Bytes
 import KafkaClientCore
 import KafkaProtocol
 

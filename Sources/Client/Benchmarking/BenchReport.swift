@@ -1,5 +1,4 @@
 import Admin
-import PlainText
 import TextFormats
 
 /// The results of a benchmark.

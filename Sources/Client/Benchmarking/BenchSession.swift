@@ -27,7 +27,7 @@ package final class BenchSession {
     /// Whether there are `progress` events.
     let measuresProgress: Bool
     let report: (Event) -> Void
-    package let finish: (Outcome) -> Void
+    let finish: (Outcome) -> Void
 
     package init(
         client: Client, eventLoop: EventLoop, measuresProgress: Bool, report: @escaping (Event) -> Void,

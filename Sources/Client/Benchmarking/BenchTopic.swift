@@ -6,9 +6,9 @@ import KafkaProtocol
 /// The topic of one benchmark. If no topic was named, it exists only during the benchmark.
 package final class BenchTopic {
     package let name: String
-    package private(set) var partitions: [TopicPartition] = []
+    private(set) var partitions: [TopicPartition] = []
     private let session: BenchSession
-    private let new: NewTopic
+    private let newTopic: NewTopic
     /// Whether the benchmark creates and deletes it.
     let isOwn: Bool
 
@@ -20,7 +20,7 @@ package final class BenchTopic {
         self.session = session
         isOwn = existing == nil
         name = existing ?? "martlet-bench-\(String(UInt32.random(in: 0 ... .max), radix: 16))"
-        new = NewTopic(
+        newTopic = NewTopic(
             name: name, partitionCount: partitionCount, replicationFactor: replicationFactor, configuration: settings)
     }
 
@@ -28,7 +28,7 @@ package final class BenchTopic {
     /// not called.
     package func open(_ completion: @escaping () -> Void) {
         guard isOwn else { return describe(completion) }
-        session.client.admin.topics.create([new]) { results in
+        session.client.admin.topics.create([newTopic]) { results in
             if case .failure(let error)? = results.first?.result { return self.session.finish(.notStarted(error)) }
             self.describe(completion)
         }

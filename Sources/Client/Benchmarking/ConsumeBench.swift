@@ -1,7 +1,6 @@
 import Admin
 import Bytes
 import KafkaClientCore
-import KafkaProtocol
 import Runtime
 import TextFormats
 
@@ -11,9 +10,9 @@ package final class ConsumeBench: ConsumerDelegate {
         /// How many records are read; nil for all.
         let records: Int?
         /// Bytes of the values that are written to a topic that the benchmark creates.
-        package let size: Int
+        let size: Int
         let producer: ProducerConfiguration
-        package let consumer: ConsumerConfiguration
+        let consumer: ConsumerConfiguration
 
         package init(records: Int?, size: Int, producer: ProducerConfiguration, consumer: ConsumerConfiguration) {
             self.records = records

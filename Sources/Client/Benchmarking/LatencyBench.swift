@@ -1,9 +1,7 @@
 import Admin
 import Bytes
 import KafkaClientCore
-import KafkaProtocol
 import Runtime
-import TextFormats
 
 /// Writes records that contain their number, and reads them again.
 package final class LatencyBench: ConsumerDelegate {
@@ -35,9 +33,7 @@ package final class LatencyBench: ConsumerDelegate {
     private var isInterrupted = false
     private var lastRead = MonotonicTime.current()
 
-    package init(
-        _ session: BenchSession, _ topic: BenchTopic, _ load: Load
-    ) {
+    package init(_ session: BenchSession, _ topic: BenchTopic, _ load: Load) {
         self.session = session
         self.topic = topic
         self.load = load

@@ -5,7 +5,7 @@ import TextFormats
 /// The records that a benchmark sends.
 package struct Load {
     /// Bytes of a value.
-    package let size: Int
+    let size: Int
     /// Records per second; nil for as many as the producer accepts.
     let rate: Int?
     /// How many are measured; nil for those of `duration`.

@@ -1,9 +1,7 @@
 import Admin
 import Bytes
 import KafkaClientCore
-import KafkaProtocol
 import Runtime
-import TextFormats
 
 /// Writes records and measures their acknowledgements.
 package final class ProduceBench {
@@ -20,9 +18,7 @@ package final class ProduceBench {
     private var firstError: ClientError?
     private var isInterrupted = false
 
-    package init(
-        _ session: BenchSession, _ topic: BenchTopic, _ load: Load
-    ) {
+    package init(_ session: BenchSession, _ topic: BenchTopic, _ load: Load) {
         self.session = session
         self.topic = topic
         self.load = load

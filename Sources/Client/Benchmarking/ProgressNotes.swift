@@ -1,4 +1,3 @@
-import PlainText
 import Runtime
 
 /// Reports the throughput and latency of a running benchmark every few seconds.

@@ -44,8 +44,8 @@ struct LoginExchange: Sendable {
             return try answer.withUnsafeBytes { bytes in
                 var cursor = ByteCursor(bytes)
                 return try isMechanismAgreed
-                    ? next.take(SaslAuthenticateResponse(from: &cursor, version: Self.version))
-                    : next.take(SaslHandshakeResponse(from: &cursor, version: Self.version))
+                    ? next.handle(SaslAuthenticateResponse(from: &cursor, version: Self.version))
+                    : next.handle(SaslHandshakeResponse(from: &cursor, version: Self.version))
             }
         } catch {
             return .refused("the login by \(mechanism.rawValue) failed: \(error)")

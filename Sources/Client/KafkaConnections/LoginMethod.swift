@@ -123,7 +123,8 @@ package final class CredentialSource {
         case .success(let client):
             client.send(request) { [self] result in
                 finish(
-                    result.mapError { LinkFailure.passing("the token endpoint does not answer: \($0)") }.flatMap(take))
+                    result.mapError { LinkFailure.passing("the token endpoint does not answer: \($0)") }.flatMap(handle)
+                )
             }
         }
     }

@@ -74,7 +74,7 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
             let answer = LoginExchange.answer(in: UnsafeRawBufferPointer(frame))
         {
             state = .working
-            securer.eventLoop.run(patientlyOn: securer.pool, job: { exchange.received(answer) }, then: take)
+            securer.eventLoop.run(patientlyOn: securer.pool, job: { exchange.received(answer) }, then: handle)
         } else {
             handler?.linkReceived(frame)
         }

@@ -1,8 +1,6 @@
 import Admin
-import Bytes
 import KafkaClientCore
 import KafkaMessages
-import KafkaProtocol
 import Mirroring
 import PlainText
 import Runtime

@@ -41,7 +41,7 @@ package final class MirrorSession {
     let eventLoop: EventLoop
     /// Completes a suggested command.
     package let hint: (String) -> String
-    package let report: (Event) -> Void
+    let report: (Event) -> Void
     let fail: (Failure) -> Void
 
     package init(

@@ -1,5 +1,4 @@
 import Admin
-import Bytes
 import KafkaClientCore
 import KafkaConnections
 import KafkaProtocol

@@ -69,12 +69,12 @@ package struct ImportFacts {
     /// The mirror, if it exists already.
     package var status: MirrorStatus?
     /// The selected topics of the source.
-    package var topics: [SourceTopic] = []
+    var topics: [SourceTopic] = []
     /// The source's topics that its login may see, but not read.
     var unreadableTopics: Set<String> = []
     /// What the brokers here have found in a round that stored nothing; nil if the mirror exists.
     var dryRun: MirrorStatus?
-    package var groups: [ListedGroup] = []
+    var groups: [ListedGroup] = []
     var quotaCount: Int?
     var transactions: [TransactionDescription] = []
     var tokens: [Token] = []

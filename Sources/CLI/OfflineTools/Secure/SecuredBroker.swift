@@ -8,12 +8,12 @@ package struct SecuredBroker {
     /// The directory for the broker's data.
     let data: String
     /// The name or address by which clients and other brokers reach it.
-    package let broker: String
-    package let port: Int
+    let broker: String
+    let port: Int
     let interBrokerPort: Int
     /// The name of the first user.
     let user: String
-    package let etcd: String?
+    let etcd: String?
     /// The path of the authority's key; nil for that in the data directory.
     let authorityKey: String?
 

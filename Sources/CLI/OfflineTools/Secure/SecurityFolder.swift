@@ -53,7 +53,7 @@ package struct SecurityFolder {
 
     func has(_ name: String) -> Bool { access(self[name], F_OK) == 0 }
 
-    package func write(_ name: String, _ text: String) throws { try SecurityFolder.write(text, to: self[name]) }
+    func write(_ name: String, _ text: String) throws { try SecurityFolder.write(text, to: self[name]) }
 
     /// Writes a new key and its certificate, for two years, into one file, so that both change at once.
     func issue(_ file: String, to name: String, isOrganization: Bool = false, hosts: [String]) throws {

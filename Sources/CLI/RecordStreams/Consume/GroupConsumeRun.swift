@@ -3,7 +3,6 @@ import Bytes
 import CommandSession
 import KafkaClientCore
 import KafkaProtocol
-import Runtime
 
 /// Prints the records that a member of a group reads, and commits their offsets after they are printed.
 package final class GroupConsumeRun: GroupConsumerDelegate {

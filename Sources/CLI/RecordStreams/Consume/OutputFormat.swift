@@ -17,7 +17,7 @@ package enum OutputFormat {
     case template(OutputTemplate)
 
     /// Appends a record.
-    package func append(
+    func append(
         _ record: ConsumedRecord, _ partition: TopicPartition, _ decoded: DecodedParts, null: [UInt8],
         to output: inout [UInt8]
     ) {
@@ -79,7 +79,7 @@ package struct OutputTemplate: ExpressibleByArgument {
     }
 
     /// Appends a record and a line end.
-    package func append(
+    func append(
         _ record: ConsumedRecord, _ partition: TopicPartition, _ decoded: DecodedParts, null: [UInt8],
         to output: inout [UInt8]
     ) {
@@ -101,7 +101,7 @@ package struct OutputTemplate: ExpressibleByArgument {
 }
 
 extension [UInt8] {
-    package mutating func append(bytes: UnsafeRawBufferPointer?, null: [UInt8]) {
+    mutating func append(bytes: UnsafeRawBufferPointer?, null: [UInt8]) {
         if let bytes { append(contentsOf: bytes) } else { append(contentsOf: null) }
     }
 

@@ -9,7 +9,7 @@ package struct RecordOutput {
     /// The text that stands for null.
     let null: [UInt8]
     /// Writes the collected output. Returns false if nothing more can be written.
-    package let write: ([UInt8]) -> Bool
+    let write: ([UInt8]) -> Bool
     /// nil if keys and values are printed as they are.
     package var decoder: SchemaDecoder?
     private var pending: [UInt8] = []
@@ -23,7 +23,7 @@ package struct RecordOutput {
     /// Adds a record to the output.
     ///
     /// - Returns: false if nothing more can be written.
-    package mutating func append(_ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {
+    mutating func append(_ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {
         guard let decoded = decoder == nil ? [:] : decoder?.decode(record, of: partition) else { return false }
         format.append(record, partition, decoded, null: null, to: &pending)
         return pending.count < RecordOutput.flushSize || flush()

@@ -9,7 +9,7 @@ import SchemaRegistry
 import TextFormats
 
 /// The parts of a record that were decoded by their schemas.
-package typealias DecodedParts = [RecordPart: JSON]
+typealias DecodedParts = [RecordPart: JSON]
 
 /// Decodes keys and values by the schemas that they name, and asks the registry once for each.
 package final class SchemaDecoder {

@@ -1,5 +1,3 @@
-import ArgumentParsing
-
 /// Tracks which lines of the input were written. When all outcomes are known, every line before the first lost one is
 /// written.
 struct LineOutcomes {

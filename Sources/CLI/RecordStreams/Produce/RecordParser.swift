@@ -21,7 +21,7 @@ package struct RecordParser {
     let topic: String
     let input: Input
     /// The key of records whose line has none.
-    package var key: [UInt8]?
+    var key: [UInt8]?
     var partition: Int32?
     /// Whether partitions in JSON lines are ignored, so that the key determines the partition.
     var ignoresPartitions = false

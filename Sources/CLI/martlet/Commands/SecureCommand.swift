@@ -3,7 +3,6 @@ import CommandSession
 import EtcdGateway
 import OfflineTools
 import PlainText
-import Runtime
 import TLS
 
 struct SecureCommand: ParsableCommand {

@@ -8,7 +8,6 @@ import KafkaConnections
 import KafkaProtocol
 import PlainText
 import SASL
-import TextFormats
 
 struct UserCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

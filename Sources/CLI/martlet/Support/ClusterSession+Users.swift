@@ -1,7 +1,6 @@
 import Admin
 import Bytes
 import CommandSession
-import KafkaClientCore
 import Metadata
 import PlainText
 

@@ -1,7 +1,6 @@
 import Authorization
 import KafkaClientCore
 import KafkaMessages
-import KafkaProtocol
 import Metadata
 
 /// Reads and changes ACLs.

@@ -1,6 +1,5 @@
 import KafkaClientCore
 import KafkaMessages
-import KafkaProtocol
 import SASL
 import TextFormats
 

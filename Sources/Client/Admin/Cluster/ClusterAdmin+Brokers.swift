@@ -2,7 +2,6 @@ import KafkaClientCore
 import KafkaConnections
 import KafkaMessages
 import KafkaProtocol
-import Runtime
 
 /// A broker that has registered with its cluster.
 public struct RegisteredBroker: Sendable, Equatable {

@@ -1,9 +1,7 @@
-import Bytes
 import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import PlainText
-import Runtime
 import TextFormats
 
 /// What a group's coordinator remembers of it. Times are milliseconds since 1970.

@@ -1,7 +1,6 @@
 import Bytes
 import KafkaClientCore
 import KafkaConnections
-import KafkaProtocol
 import Runtime
 
 extension GroupAdmin {

@@ -2,7 +2,6 @@ import Bytes
 import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
-import Runtime
 
 /// Lists, describes and deletes groups, and changes their offsets.
 public struct GroupAdmin {

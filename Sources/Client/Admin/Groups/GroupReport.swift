@@ -2,7 +2,6 @@ import Bytes
 import KafkaClientCore
 import KafkaConnections
 import PlainText
-import Runtime
 import TextFormats
 
 /// The state of a group: its members, and how far it has read each partition.

@@ -1,6 +1,5 @@
 import KafkaClientCore
 import KafkaMessages
-import KafkaProtocol
 import Mirroring
 import Runtime
 

@@ -1,7 +1,6 @@
 import Bytes
 import KafkaClientCore
 import KafkaConnections
-import KafkaProtocol
 import Runtime
 
 /// Lets the brokers carry out a plan, and follows them until all new replicas are in sync.

@@ -1,5 +1,4 @@
 import Bytes
-import KafkaClientCore
 import PlainText
 
 /// New replicas for some partitions of a cluster.

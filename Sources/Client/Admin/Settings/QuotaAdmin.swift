@@ -1,7 +1,6 @@
 import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
-import Runtime
 import TextFormats
 
 /// A part of what a quota holds for. A user and a client id may stand together; an address stands alone.

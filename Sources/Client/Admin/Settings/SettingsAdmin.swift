@@ -1,8 +1,5 @@
-import Bytes
 import KafkaClientCore
 import KafkaMessages
-import KafkaProtocol
-import Runtime
 import TextFormats
 
 /// What has settings of its own.

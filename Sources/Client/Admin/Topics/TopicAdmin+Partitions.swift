@@ -1,7 +1,6 @@
 import Bytes
 import KafkaClientCore
 import KafkaMessages
-import KafkaProtocol
 import Runtime
 
 extension TopicAdmin {

@@ -1,4 +1,3 @@
-import Bytes
 import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol

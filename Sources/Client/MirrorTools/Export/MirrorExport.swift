@@ -53,7 +53,7 @@ package final class MirrorExport {
     package var target: Client { session.client }
     var eventLoop: EventLoop { session.eventLoop }
 
-    package func copyName(of partition: TopicPartition) -> TopicPartition {
+    func copyName(of partition: TopicPartition) -> TopicPartition {
         TopicPartition(topic: settings.topics.targetName(of: partition.topic), partition: partition.partition)
     }
 
@@ -81,7 +81,7 @@ package final class MirrorExport {
     }
 
     /// Reports something once.
-    package func note(_ text: String) {
+    func note(_ text: String) {
         if notes.count >= MirrorExport.maximumNotes { notes = [] }
         guard notes.insert(text).inserted else { return }
         session.report(.message("note: \(text.printable)"))

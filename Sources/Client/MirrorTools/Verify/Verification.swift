@@ -19,7 +19,6 @@ final class Verification: ConsumerDelegate {
     private let clients: [Side: Client]
     private let consumers: [Side: Consumer]
     private let rate: Int64?
-
     private var upcoming: ArraySlice<PartitionCheck>
     private var running: [Side: [TopicPartition: PartitionCheck]] = [:]
     private var records = 0

@@ -25,7 +25,7 @@ package final class VerificationPlan {
         /// The mirror.
         package let name: String
         /// The copies; empty for all.
-        package let topics: [String]
+        let topics: [String]
         /// Nil for those that the mirror has.
         let sourceAddresses: [BrokerAddress]?
         let sourceSecurity: LinkSecurity

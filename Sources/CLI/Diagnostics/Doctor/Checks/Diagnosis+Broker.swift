@@ -1,6 +1,5 @@
 import MartletConfiguration
 import PlainText
-import Runtime
 
 extension Diagnosis {
     /// Checks this machine for a broker.

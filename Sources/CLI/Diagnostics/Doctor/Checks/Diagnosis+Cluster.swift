@@ -2,7 +2,6 @@ import Admin
 import Bytes
 import KafkaClientCore
 import KafkaConnections
-import KafkaProtocol
 import PlainText
 import Runtime
 

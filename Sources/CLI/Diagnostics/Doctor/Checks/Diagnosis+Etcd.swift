@@ -1,5 +1,4 @@
 import Admin
-import KafkaClientCore
 import PlainText
 
 /// Checks of what the brokers of a cluster say about etcd.

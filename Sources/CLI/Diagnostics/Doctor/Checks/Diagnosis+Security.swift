@@ -1,6 +1,5 @@
 import Admin
 import PlainText
-import Runtime
 import TLS
 
 /// Checks of certificates, ciphers and the login at etcd.

@@ -2,7 +2,6 @@ import Admin
 import Bytes
 import KafkaClientCore
 import KafkaConnections
-import KafkaProtocol
 import Metadata
 
 /// The facts about a running cluster, as seen by a client.

@@ -24,7 +24,7 @@ package struct ListenerFacts: Sendable {
     /// The setting that has the address.
     let key: String
     let address: HostPort
-    package var addresses: [SocketAddress] = []
+    var addresses: [SocketAddress] = []
     var isEncrypted = false
     /// Whether each client has to prove who it is.
     var authenticates = false

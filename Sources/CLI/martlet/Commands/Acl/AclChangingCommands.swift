@@ -1,9 +1,7 @@
 import Admin
 import ArgumentParsing
 import Authorization
-import Bytes
 import CommandSession
-import KafkaClientCore
 import Metadata
 import PlainText
 

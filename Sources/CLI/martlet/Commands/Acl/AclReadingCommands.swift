@@ -5,7 +5,6 @@ import Bytes
 import CommandSession
 import Metadata
 import PlainText
-import TextFormats
 
 struct AclListCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,11 +1,7 @@
 import ArgumentParsing
 import Benchmarking
-import Bytes
 import CommandSession
 import KafkaClientCore
-import KafkaProtocol
-import PlainText
-import Runtime
 
 struct BenchLatencyCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,9 +1,6 @@
 import ArgumentParsing
 import Benchmarking
-import Bytes
 import CommandSession
-import KafkaClientCore
-import Runtime
 
 struct BenchProduceCommand: ParsableCommand {
     static let standardLinger = 5

@@ -1,9 +1,6 @@
 import Admin
 import ArgumentParsing
 import Benchmarking
-import Bytes
-import KafkaClientCore
-import KafkaProtocol
 
 /// The topic that a benchmark writes to and reads from.
 struct BenchTopicOptions: ParsableArguments {

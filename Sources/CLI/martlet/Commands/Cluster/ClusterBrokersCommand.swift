@@ -1,11 +1,8 @@
 import Admin
 import ArgumentParsing
 import CommandSession
-import KafkaClientCore
-import KafkaConnections
 import PlainText
 import Runtime
-import TextFormats
 
 struct ClusterBrokersCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

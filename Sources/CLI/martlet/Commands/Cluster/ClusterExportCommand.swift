@@ -1,6 +1,5 @@
 import ArgumentParsing
 import Broker
-import Bytes
 import CommandSession
 import EtcdStore
 import Files

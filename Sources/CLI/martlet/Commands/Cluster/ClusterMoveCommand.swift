@@ -2,8 +2,6 @@ import Admin
 import ArgumentParsing
 import Bytes
 import CommandSession
-import KafkaClientCore
-import KafkaProtocol
 
 struct ClusterMoveCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

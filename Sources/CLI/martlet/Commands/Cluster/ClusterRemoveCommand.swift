@@ -1,7 +1,6 @@
 import Admin
 import ArgumentParsing
 import CommandSession
-import KafkaClientCore
 import PlainText
 
 struct ClusterRemoveCommand: ParsableCommand {

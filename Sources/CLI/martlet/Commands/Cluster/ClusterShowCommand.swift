@@ -2,7 +2,6 @@ import Admin
 import ArgumentParsing
 import CommandSession
 import KafkaClientCore
-import KafkaConnections
 import PlainText
 
 struct ClusterShowCommand: ParsableCommand {

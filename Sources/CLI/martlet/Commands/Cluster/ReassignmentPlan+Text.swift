@@ -1,6 +1,5 @@
 import Admin
 import Bytes
-import KafkaClientCore
 import PlainText
 
 extension ReassignmentPlan {

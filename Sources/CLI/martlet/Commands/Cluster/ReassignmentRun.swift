@@ -2,7 +2,6 @@ import Admin
 import ArgumentParsing
 import Bytes
 import CommandSession
-import KafkaClientCore
 import PlainText
 
 /// Shows a plan, and the progress of its `Reassignment`.
@@ -119,7 +118,7 @@ struct ReassignmentRun {
         progress.clear()
         session.terminal.writeError(
             """
-            The brokers go on\(!isThrottled ? "" : ", within the limit of --throttle"). Run the same command again to see \
+            The brokers go on\(isThrottled ? ", within the limit of --throttle" : ""). Run the same command again to see \
             the progress, or stop them: \(session.hint("martlet cluster cancel"))
 
             """)

@@ -4,7 +4,6 @@ import CommandSession
 import KafkaClientCore
 import KafkaProtocol
 import PlainText
-import TextFormats
 
 struct ConfigGetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,6 +1,5 @@
 import Admin
 import ArgumentParsing
-import KafkaClientCore
 
 /// The options that name the owner of settings: a topic, a group, a broker, all brokers, or a broker's loggers.
 struct ResourceOptions: ParsableArguments {

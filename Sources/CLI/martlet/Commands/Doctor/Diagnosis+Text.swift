@@ -2,7 +2,6 @@ import Admin
 import ArgumentParsing
 import Diagnostics
 import PlainText
-import TextFormats
 
 extension Diagnosis {
     func text(_ style: Style) -> String {

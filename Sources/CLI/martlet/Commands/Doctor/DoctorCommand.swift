@@ -3,8 +3,6 @@ import ArgumentParsing
 import CommandSession
 import Diagnostics
 import MartletConfiguration
-import PlainText
-import Runtime
 
 struct DoctorCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -2,7 +2,6 @@ import Admin
 import ArgumentParsing
 import Bytes
 import CommandSession
-import KafkaClientCore
 import PlainText
 import Runtime
 

@@ -1,5 +1,4 @@
 import Admin
-import KafkaClientCore
 import PlainText
 
 /// The members that a group waits for, as readable text.

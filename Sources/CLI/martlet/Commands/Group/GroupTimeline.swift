@@ -1,7 +1,5 @@
 import Admin
 import ArgumentParsing
-import Bytes
-import KafkaClientCore
 import PlainText
 
 /// The history of a group as readable text.

@@ -1,11 +1,9 @@
 import Admin
-import ArgumentParsing
 import Bytes
 import CommandSession
 import KafkaClientCore
 import KafkaProtocol
 import PlainText
-import TextFormats
 
 /// Looks up a group's present and new offsets, shows them, and sets the new ones if `executes` is true.
 final class OffsetReset {

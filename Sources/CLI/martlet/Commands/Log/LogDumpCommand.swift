@@ -6,7 +6,6 @@ import PlainText
 import RecordStreams
 import Records
 import Runtime
-import TextFormats
 
 struct LogDumpCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

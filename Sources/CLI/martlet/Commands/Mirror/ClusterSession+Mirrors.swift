@@ -2,12 +2,8 @@ import Admin
 import ArgumentParsing
 import CommandSession
 import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
 import MirrorTools
-import Mirroring
 import PlainText
-import Runtime
 
 extension ClusterSession {
     /// Runs a command that only Martlet's brokers can serve.

@@ -1,13 +1,10 @@
 import Admin
 import ArgumentParsing
-import Bytes
 import CommandSession
-import KafkaClientCore
 import KafkaMessages
 import MirrorTools
 import Mirroring
 import PlainText
-import Runtime
 
 struct MirrorPromoteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

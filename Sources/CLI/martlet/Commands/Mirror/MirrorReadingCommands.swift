@@ -5,7 +5,6 @@ import KafkaMessages
 import MirrorTools
 import Mirroring
 import PlainText
-import TextFormats
 
 struct MirrorListCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,13 +1,9 @@
 import Admin
 import ArgumentParsing
 import CommandSession
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
 import MirrorTools
 import Mirroring
 import PlainText
-import Runtime
 
 struct MirrorRunCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,6 +1,5 @@
 import Admin
 import ArgumentParsing
-import KafkaClientCore
 
 /// The options that name the user, client ID or address of a quota.
 struct QuotaEntityOptions: ParsableArguments {

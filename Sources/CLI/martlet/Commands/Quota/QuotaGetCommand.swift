@@ -1,9 +1,7 @@
 import Admin
 import ArgumentParsing
 import CommandSession
-import KafkaClientCore
 import PlainText
-import TextFormats
 
 struct QuotaGetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

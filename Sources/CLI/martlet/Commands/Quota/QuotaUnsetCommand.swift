@@ -1,6 +1,5 @@
 import ArgumentParsing
 import CommandSession
-import KafkaClientCore
 
 struct QuotaUnsetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,7 +1,5 @@
 import ArgumentParsing
-import Bytes
 import CommandSession
-import PlainText
 import SchemaClient
 import SchemaRegistry
 import TextFormats

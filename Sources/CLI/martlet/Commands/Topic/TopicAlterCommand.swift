@@ -1,7 +1,6 @@
 import Admin
 import ArgumentParsing
 import CommandSession
-import KafkaClientCore
 
 struct TopicAlterCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

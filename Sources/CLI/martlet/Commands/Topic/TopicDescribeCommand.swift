@@ -3,9 +3,7 @@ import ArgumentParsing
 import Bytes
 import CommandSession
 import KafkaClientCore
-import KafkaProtocol
 import PlainText
-import TextFormats
 
 struct TopicDescribeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

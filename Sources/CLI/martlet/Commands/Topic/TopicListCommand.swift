@@ -1,8 +1,6 @@
 import Admin
 import ArgumentParsing
 import CommandSession
-import KafkaClientCore
-import TextFormats
 
 struct TopicListCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,12 +1,7 @@
 import Admin
-import ArgumentParsing
-import Bytes
 import CommandSession
-import KafkaClientCore
-import KafkaProtocol
 import PlainText
 import Runtime
-import TextFormats
 
 extension ClusterSession {
     /// Finds the open transactions of the chosen partitions, and which of them hang. An error ends the command.

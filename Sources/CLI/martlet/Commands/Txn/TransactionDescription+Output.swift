@@ -1,9 +1,7 @@
 import Admin
 import ArgumentParsing
 import Bytes
-import KafkaClientCore
 import PlainText
-import TextFormats
 
 extension TransactionDescription {
     func ageText(now: Int64) -> String { age(now: now).map(Waiting.text) ?? "-" }

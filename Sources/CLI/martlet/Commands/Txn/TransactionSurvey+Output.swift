@@ -1,8 +1,6 @@
 import Admin
 import Bytes
-import KafkaClientCore
 import PlainText
-import TextFormats
 
 extension TransactionSurvey.Row {
     static let headings = [

@@ -1,8 +1,6 @@
 import Admin
 import ArgumentParsing
-import Bytes
 import CommandSession
-import KafkaClientCore
 import PlainText
 
 struct TxnAbortCommand: ParsableCommand {

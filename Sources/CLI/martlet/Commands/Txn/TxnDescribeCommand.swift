@@ -1,10 +1,8 @@
 import Admin
 import ArgumentParsing
-import Bytes
 import CommandSession
 import KafkaClientCore
 import Runtime
-import TextFormats
 
 struct TxnDescribeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

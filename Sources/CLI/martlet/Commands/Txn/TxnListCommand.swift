@@ -1,10 +1,8 @@
 import Admin
 import ArgumentParsing
 import CommandSession
-import KafkaClientCore
 import PlainText
 import Runtime
-import TextFormats
 
 struct TxnListCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
