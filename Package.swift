@@ -75,6 +75,7 @@ let supportTargets: [Target] = [
     tests("Support/MartletMetrics"),
     library("Support/TextFormats"),
     tests("Support/TextFormats"),
+    library("Support/PlainText", ["TextFormats"]),
     library("Support/RegularExpressions", ["CRe2"]),
     library("Support/Cryptography", ["COpenSSL"], links: openSSL),
     library("Support/BugInjection"),
@@ -129,8 +130,8 @@ let storageTargets: [Target] = [
 
 /// Settings, metadata, the controller, and where the metadata is stored.
 let clusterTargets: [Target] = [
-    library("Cluster/MartletConfiguration", ["Cryptography", "SASL"]),
-    tests("Cluster/MartletConfiguration"),
+    library("Cluster/MartletConfiguration", ["Cryptography", "SASL", "TextFormats"]),
+    tests("Cluster/MartletConfiguration", ["SASL"]),
     library("Cluster/Metadata", ["Bytes", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL"]),
     tests("Cluster/Metadata", ["Bytes", "SASL"]),
     library(
@@ -184,7 +185,7 @@ let serverTargets: [Target] = [
         [
             "BrokerCore", "Bytes", "ControlPlane", "DiskScheduler", "EtcdGateway", "EtcdStore", "Files", "GroupService",
             "HTTPServer", "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
-            "MirrorService", "Partitions", "RegistryService", "Replication", "Runtime", "SchemaRegistry", "TLS",
+            "MirrorService", "Partitions", "RegistryService", "Replication", "Runtime", "SASL", "SchemaRegistry", "TLS",
             "TransactionService",
         ]),
     tests(
@@ -242,7 +243,7 @@ let featuresTargets: [Target] = [
     library(
         "Features/Mirrors/MirrorService",
         [
-            "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "Files",
+            "Admin", "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "Files",
             "GroupCoordinator", "GroupService", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
             "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Records", "RegistryService", "Replication",
@@ -277,41 +278,87 @@ let clientTargets: [Target] = [
         "Client/KafkaConnections",
         [
             "Bytes", "Cryptography", "Files", "HTTPClient", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "MartletConfiguration", "Runtime", "SASL", "TLS", "TextFormats",
+            "Runtime", "SASL", "TLS", "TextFormats",
         ]),
     tests("Client/KafkaConnections", ["Bytes", "KafkaProtocol", "Runtime"]),
     library(
         "Client/KafkaClientCore",
-        [
-            "Authorization", "Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "Metadata", "Mirroring", "Records", "Runtime", "SASL",
-        ]),
+        ["Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections", "Records", "Runtime"]),
     tests(
         "Client/KafkaClientCore",
         [
-            "Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Records", "ReferenceKafka", "Runtime",
-            "ScriptedLinks",
+            "Admin", "Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Records", "ReferenceKafka",
+            "Runtime", "ScriptedLinks",
         ]),
+    library(
+        "Client/Admin",
+        [
+            "Authorization", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Runtime", "SASL", "TextFormats",
+        ]),
+    library(
+        "Client/SchemaClient",
+        [
+            "Bytes", "HTTPClient", "KafkaConnections", "PlainText", "Runtime", "SASL", "SchemaCore", "SchemaRegistry",
+            "TLS", "TextFormats",
+        ]),
+    library(
+        "Client/MirrorTools",
+        [
+            "Admin", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Records", "Runtime", "TextFormats",
+        ]),
+    library(
+        "Client/Benchmarking",
+        ["Admin", "Bytes", "KafkaClientCore", "KafkaProtocol", "PlainText", "Runtime", "TextFormats"]),
 ]
 
-/// The `martlet` executable.
+/// The `martlet` executable, and the libraries that only it uses.
 let cliTargets: [Target] = [
     library("CLI/ArgumentParsing"),
     tests("CLI/ArgumentParsing"),
+    library(
+        "CLI/CommandSession",
+        [
+            "Admin", "ArgumentParsing", "KafkaClientCore", "KafkaConnections", "KafkaProtocol", "MartletConfiguration",
+            "Mirroring", "PlainText", "Runtime", "TLS", "TextFormats",
+        ]),
+    library(
+        "CLI/RecordStreams",
+        [
+            "Admin", "ArgumentParsing", "Bytes", "CommandSession", "KafkaClientCore", "KafkaProtocol", "PlainText",
+            "ProtobufSchemas", "Records", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TextFormats",
+        ]),
+    library(
+        "CLI/OfflineTools",
+        [
+            "Authorization", "Broker", "Bytes", "Cryptography", "EtcdGateway", "EtcdStore", "Files",
+            "MartletCollections", "MartletConfiguration", "Metadata", "PlainText", "Runtime", "SASL", "TLS",
+        ]),
+    library(
+        "CLI/Diagnostics",
+        [
+            "Admin", "Authorization", "Broker", "BrokerCore", "Bytes", "CProgram", "EtcdGateway", "EtcdStore", "Files",
+            "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
+            "MartletConfiguration", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "Records",
+            "Runtime", "SASL", "TLS", "TextFormats",
+        ]),
     executable(
         "Sources/CLI/martlet",
         [
-            "ArgumentParsing", "Authorization", "Broker", "BrokerCore", "Bytes", "CProgram", "Cryptography",
-            "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
-            "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "Metadata",
-            "Mirroring", "ProtobufSchemas", "Records", "RegularExpressions", "Runtime", "SASL", "SchemaCore",
-            "SchemaRegistry", "TLS", "TextFormats",
+            "Admin", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "BrokerCore", "Bytes", "CProgram",
+            "CommandSession", "Cryptography", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "KafkaClientCore",
+            "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration",
+            "MartletLogging", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "RecordStreams",
+            "Records", "RegularExpressions", "Runtime", "SASL", "SchemaClient", "SchemaCore", "SchemaRegistry", "TLS",
+            "TextFormats",
         ], exclude: ["README.md"]),
     tests(
         "CLI/martlet",
         [
-            "ArgumentParsing", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaProtocol", "MartletConfiguration",
-            "MartletTesting", "ReferenceKafka", "Runtime",
+            "Admin", "ArgumentParsing", "Benchmarking", "Bytes", "CommandSession", "Diagnostics", "KafkaClientCore",
+            "KafkaConnections", "KafkaProtocol", "MartletConfiguration", "MartletTesting", "PlainText", "RecordStreams",
+            "ReferenceKafka", "Runtime",
         ]),
 ]
 
@@ -342,7 +389,7 @@ let testTargets: [Target] = [
     testSupport(
         "Simulator",
         [
-            "Broker", "BrokerCore", "BugInjection", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore",
+            "Admin", "Broker", "BrokerCore", "BugInjection", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore",
             "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "Records", "Replication", "Runtime",
             "SchemaRegistry", "SimulatedDisk", "TransactionCoordinator",

@@ -44,15 +44,15 @@ struct LoginExchange: Sendable {
             return try answer.withUnsafeBytes { bytes in
                 var cursor = ByteCursor(bytes)
                 return try isMechanismAgreed
-                    ? next.take(SaslAuthenticateResponse(from: &cursor, version: Self.version))
-                    : next.take(SaslHandshakeResponse(from: &cursor, version: Self.version))
+                    ? next.handle(SaslAuthenticateResponse(from: &cursor, version: Self.version))
+                    : next.handle(SaslHandshakeResponse(from: &cursor, version: Self.version))
             }
         } catch {
             return .refused("the login by \(mechanism.rawValue) failed: \(error)")
         }
     }
 
-    private mutating func take(_ response: SaslHandshakeResponse) throws(SaslError) -> Step {
+    private mutating func handle(_ response: SaslHandshakeResponse) throws(SaslError) -> Step {
         switch ErrorCode(rawValue: response.errorCode) {
         case .none:
             isMechanismAgreed = true
@@ -63,7 +63,7 @@ struct LoginExchange: Sendable {
         }
     }
 
-    private mutating func take(_ response: SaslAuthenticateResponse) throws(SaslError) -> Step {
+    private mutating func handle(_ response: SaslAuthenticateResponse) throws(SaslError) -> Step {
         guard response.errorCode == 0 else {
             throw SaslError(response.errorMessage ?? "\(ErrorCode(rawValue: response.errorCode))")
         }

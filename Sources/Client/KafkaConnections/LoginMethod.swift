@@ -123,12 +123,13 @@ package final class CredentialSource {
         case .success(let client):
             client.send(request) { [self] result in
                 finish(
-                    result.mapError { LinkFailure.passing("the token endpoint does not answer: \($0)") }.flatMap(take))
+                    result.mapError { LinkFailure.passing("the token endpoint does not answer: \($0)") }.flatMap(handle)
+                )
             }
         }
     }
 
-    private func take(_ answer: HTTPClientResponse) -> Outcome {
+    private func handle(_ answer: HTTPClientResponse) -> Outcome {
         let json = try? JSON(answer.body)
         guard answer.status == 200, let text = json?["access_token"]?.stringValue else {
             let reason = "the token endpoint gives no token: status \(answer.status)"

@@ -1,9 +1,12 @@
 import ArgumentParsing
 import Broker
 import BrokerCore
+import CommandSession
 import Glibc
 import MartletConfiguration
 import MartletLogging
+import OfflineTools
+import PlainText
 import Runtime
 
 /// Runs a broker until SIGTERM, SIGINT or SIGHUP, then stops it cleanly.

@@ -1,11 +1,13 @@
+import Admin
 import ArgumentParsing
+import CommandSession
 import Cryptography
 import Glibc
 import KafkaClientCore
 import KafkaConnections
 import KafkaProtocol
+import PlainText
 import SASL
-import TextFormats
 
 struct UserCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -30,7 +32,7 @@ struct UserAddCommand: ParsableCommand {
 
     @Argument(help: "The name of the user.")
     var user: String
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let password = try readPassword()
@@ -38,7 +40,7 @@ struct UserAddCommand: ParsableCommand {
             session.change(ScramMechanism.allCases[...], saying: "the user \(user.printable) has the password now") {
                 mechanism, then in
                 let salting = ScramSalting(randomBytes: .secureRandom(count: 17))
-                session.client.setPassword(password, of: user, for: mechanism, salting, completion: then)
+                session.admin.users.setPassword(password, of: user, for: mechanism, salting, completion: then)
             }
         }
     }
@@ -62,26 +64,22 @@ struct UserListCommand: ParsableCommand {
 
     @Flag(help: "Write one JSON object per line.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.describeUsers(completion: session.orFail { show($0, session) })
+            session.call(session.admin.users.list) { show($0, session) }
         }
     }
 
-    private func show(_ users: [String: [ScramMechanism]], _ session: ClusterSession) {
-        let rows = users.mapValues { $0.map(\.sasl.rawValue).sorted() }.sorted { $0.key < $1.key }
+    private func show(_ users: [UserSummary], _ session: ClusterSession) {
         if json {
-            for (user, mechanisms) in rows {
-                let row = JSON(members: ["user": .string(user), "mechanisms": .array(mechanisms.map(JSON.string))])
-                session.write("\(row)\n")
-            }
-        } else if rows.isEmpty {
+            session.write(users.jsonLines)
+        } else if users.isEmpty {
             session.terminal.writeError("there is no user\n")
         } else {
             var table = TextTable(["user", "mechanisms"])
-            for (user, mechanisms) in rows { table.append([user, mechanisms.joined(separator: ", ")]) }
+            for user in users { table.append([user.name, user.mechanisms.joined(separator: ", ")]) }
             session.write(table.text)
         }
         session.finish()
@@ -102,7 +100,7 @@ struct UserDeleteCommand: ParsableCommand {
     @Argument(help: "The name of the user.")
     var user: String
     @OptionGroup var confirmation: ConfirmationOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     /// Whoever deletes another user keeps the right to add one, so only this can leave a cluster without an administrator.
     private func confirmOwnDeletion() throws {
@@ -117,14 +115,14 @@ struct UserDeleteCommand: ParsableCommand {
     func run() throws {
         try confirmOwnDeletion()
         try ClusterSession.run(connection) { session in
-            session.client.describeUsers(
+            session.admin.users.describe(
                 completion: session.orFail { users in
                     guard let mechanisms = users[user] else {
                         return session.fail(
                             ClientError(.broker(.resourceNotFound), "there is no user \(user.printable)"))
                     }
                     session.change(mechanisms[...], saying: "deleted the user \(user.printable)") {
-                        session.client.deletePassword(of: user, for: $0, completion: $1)
+                        session.admin.users.deletePassword(of: user, for: $0, completion: $1)
                     }
                 })
         }

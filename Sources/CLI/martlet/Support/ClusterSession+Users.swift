@@ -1,6 +1,8 @@
+import Admin
 import Bytes
-import KafkaClientCore
+import CommandSession
 import Metadata
+import PlainText
 
 extension ClusterSession {
     /// Prints a note if the cluster has no password for a user, whose name may be misspelt. Certificates and tokens name users
@@ -11,7 +13,7 @@ extension ClusterSession {
         guard principal.type == "User", principal != .everybody, principal != .anonymous, !name.contains("=") else {
             return then()
         }
-        client.describeUsers { [self] result in
+        client.admin.users.describe { [self] result in
             if case .success(let users) = result, users[name] == nil {
                 terminal.writeError(
                     """

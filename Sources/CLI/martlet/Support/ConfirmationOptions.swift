@@ -1,4 +1,6 @@
 import ArgumentParsing
+import CommandSession
+import PlainText
 
 /// For commands that delete something for good. They ask first on a terminal.
 struct ConfirmationOptions: ParsableArguments {

@@ -14,7 +14,7 @@ extension Client {
     ///   - refusal: reads the error of the whole out of a response. A retriable one is tried again; when time is up, the
     ///     last response is handed over as it is.
     ///   - willRetry: is told what failed before each further attempt.
-    func sendToCoordinator<Request: KafkaRequest>(
+    package func sendToCoordinator<Request: KafkaRequest>(
         of key: CoordinatorKey, _ request: Request, timeout: Interval? = nil,
         versions: ClosedRange<Int16> = Request.versions,
         adapt: @escaping (_ request: inout Request, _ version: Int16) -> Void = { (_, _) in },
@@ -24,13 +24,13 @@ extension Client {
     ) {
         let attempts = Attempts(
             client: self, deadline: loop.now + (timeout ?? configuration.callTimeout),
-            patience: configuration.requestTimeout, refusal: refusal,
-            attempt: { client, left, answered in
+            attemptTimeout: configuration.requestTimeout, refusal: refusal,
+            attempt: { client, left, responded in
                 client.askCoordinator(of: key, request, timeout: left, versions: versions, adapt: adapt) { outcome in
                     if case .success(let response) = outcome, refusal(response).meansOtherCoordinator {
                         client.forgetCoordinator(of: key)
                     }
-                    answered(outcome)
+                    responded(outcome)
                 }
             }, willRetry: { willRetry($1) }, completion: completion)
         attempts.start()
@@ -95,6 +95,9 @@ extension Client {
                     })
             })
     }
+
+    /// The broker at which a coordinator was last found.
+    package func knownCoordinator(of key: CoordinatorKey) -> Int32? { coordinators[key] }
 
     /// A coordinator was not where it was thought to be, or cannot be reached.
     func forgetCoordinator(of key: CoordinatorKey) { coordinators[key] = nil }

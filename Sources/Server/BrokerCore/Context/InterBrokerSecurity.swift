@@ -1,6 +1,7 @@
 import KafkaConnections
 import MartletConfiguration
 import Runtime
+import SASL
 import TLS
 
 /// How this broker connects to the others: by the protocol, the certificates and the login of its listener for them.

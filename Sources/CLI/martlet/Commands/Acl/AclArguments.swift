@@ -1,7 +1,9 @@
+import Admin
 import ArgumentParsing
 import Authorization
 import Bytes
 import Metadata
+import PlainText
 import Runtime
 
 extension Principal: ExpressibleByArgument {

@@ -1,8 +1,9 @@
+import Admin
 import ArgumentParsing
 import Authorization
-import Bytes
-import KafkaClientCore
+import CommandSession
 import Metadata
+import PlainText
 
 struct AclGrantCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -21,7 +22,7 @@ struct AclGrantCommand: ParsableCommand {
     }
 
     @OptionGroup var arguments: AclRuleArguments
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let rules = try arguments.rules(.allow)
@@ -47,7 +48,7 @@ struct AclDenyCommand: ParsableCommand {
     }
 
     @OptionGroup var arguments: AclRuleArguments
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let rules = try arguments.rules(.deny)
@@ -70,7 +71,7 @@ struct AclRevokeCommand: ParsableCommand {
     @OptionGroup var arguments: AclRuleArguments
     @Flag(help: "Take back a denial.")
     var deny = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let rules = try arguments.rules(deny ? .deny : .allow)
@@ -82,7 +83,7 @@ struct AclRevokeCommand: ParsableCommand {
                 }
                 session.finish(removed == rules ? .success : .failure)
             }
-            session.client.deleteAcls(rules, completion: done)
+            session.admin.acls.delete(rules, completion: done)
         }
     }
 }
@@ -102,29 +103,17 @@ struct AclSuggestCommand: ParsableCommand {
 
     @Flag(help: "Add the rules.")
     var apply = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            AccessPolicy.read(session) { policy in
+            session.readPolicy { policy in
                 guard policy.isOfMartlet else {
                     session.terminal.writeError("error: only brokers of Martlet observe what they would refuse\n")
                     return session.finish(.failure)
                 }
-                collect(from: policy.brokers[...], [], session) {
-                    suggest(Authorizer(policy.authorizer.acls).missing(of: $0), session)
-                }
+                session.admin.acls.suggestions(for: policy, completion: session.orFail { suggest($0, session) })
             }
-        }
-    }
-
-    private func collect(
-        from brokers: ArraySlice<Int32>, _ found: [AclBinding], _ session: ClusterSession,
-        then: @escaping ([AclBinding]) -> Void
-    ) {
-        guard let broker = brokers.first else { return then(found) }
-        session.readRules(withSubjects: true, suggestedBy: broker) {
-            collect(from: brokers.dropFirst(), found + $0, session, then: then)
         }
     }
 
@@ -138,21 +127,6 @@ struct AclSuggestCommand: ParsableCommand {
     }
 }
 
-extension AclBinding {
-    /// Clients choose what is observed. So a name must not be read as a wider pattern or as an option, and no right may
-    /// lead to others.
-    fileprivate var isSafeToSuggest: Bool {
-        let name = pattern.name.text
-        guard principal != .anonymous, !name.contains("*"), name.first != "-" else { return false }
-        switch pattern.type {
-        case .cluster: return [.describe, .describeConfigs, .idempotentWrite].contains(operation)
-        case .topic: return name.first != "_"
-        case .group, .transactionalID, .subject: return true
-        case .user, .delegationToken: return false
-        }
-    }
-}
-
 extension ClusterSession {
     /// Adds rules and prints them, or fails the command.
     fileprivate func add(_ rules: [AclBinding], then: @escaping () -> Void) {
@@ -162,6 +136,6 @@ extension ClusterSession {
             for rule in part { write("added: \(rule.text.printable)\n") }
             add(Array(rules.dropFirst(part.count)), then: then)
         }
-        client.createAcls(part, completion: added)
+        client.admin.acls.create(part, completion: added)
     }
 }

@@ -1,5 +1,6 @@
+import Admin
 import ArgumentParsing
-import KafkaClientCore
+import CommandSession
 
 struct ClusterBalanceCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -16,7 +17,7 @@ struct ClusterBalanceCommand: ParsableCommand {
     }
 
     @OptionGroup var plan: PlanOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ReassignmentRun.run(

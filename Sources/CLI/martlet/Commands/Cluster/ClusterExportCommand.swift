@@ -1,11 +1,12 @@
 import ArgumentParsing
 import Broker
-import Bytes
+import CommandSession
 import EtcdStore
 import Files
 import LogStorage
 import MartletConfiguration
 import Metadata
+import PlainText
 
 struct ClusterExportCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,4 +1,6 @@
+import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 
 struct ClusterGrowCommand: ParsableCommand {
@@ -24,7 +26,7 @@ struct ClusterGrowCommand: ParsableCommand {
         valueName: "ADDRESS",
         help: "Where the cluster keeps its metadata: etcd://HOST:PORT,HOST:PORT/NAME, with a name of your choice.")
     var store: String
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in
@@ -45,7 +47,7 @@ struct ClusterGrowCommand: ParsableCommand {
             return session.finish(.failure)
         }
         let change = SettingOverride(name: "martlet.metadata.store", value: store)
-        session.client.alterSettings(of: .broker(broker), [change]) { result in
+        session.admin.settings.alter(of: .broker(broker), [change]) { result in
             switch result {
             case .failure(let error): session.fail(error)
             case .success:

@@ -1,7 +1,7 @@
+import Admin
 import ArgumentParsing
 import Bytes
-import KafkaClientCore
-import KafkaProtocol
+import CommandSession
 
 struct ClusterMoveCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -20,11 +20,11 @@ struct ClusterMoveCommand: ParsableCommand {
     }
 
     @Argument(isRequired: true, valueName: "TOPIC[:N,…]", help: "Topics, or some partitions of them.")
-    var topics: [PartitionsArgument]
+    var topics: [PartitionSelection]
     @Option(valueName: "NODE,…", help: "The brokers, by their node.id.")
     var to: BrokersArgument
     @OptionGroup var plan: PlanOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let names = topics.map(\.argumentText).joined(separator: ", ")
@@ -42,7 +42,7 @@ struct ClusterMoveCommand: ParsableCommand {
     }
 }
 
-extension PartitionsArgument {
+extension PartitionSelection {
     /// Says what the argument names that does not exist; nil if all of it exists.
     ///
     /// - Parameter existing: partitions that the topic has.

@@ -1,5 +1,7 @@
+import Admin
 import ArgumentParsing
-import KafkaClientCore
+import CommandSession
+import PlainText
 
 struct ClusterRemoveCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -14,18 +16,18 @@ struct ClusterRemoveCommand: ParsableCommand {
 
     @Argument(valueName: "NODE", help: "The broker, by its node.id.")
     var node: Int32
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            ClusterLayout.read(session) { layout in
+            session.call(session.admin.cluster.layout) { layout in
                 let count = layout.partitionCount(of: node)
                 guard count == 0 else {
                     return session.refuse(
                         "broker \(node) has \(counted(count, "partition"))",
                         "Move them to other brokers first: \(session.hint("martlet cluster drain \(node)"))")
                 }
-                session.ask({ session.client.unregisterBroker(node, completion: $0) }) {
+                session.call({ session.admin.cluster.unregisterBroker(node, completion: $0) }) {
                     session.write("removed broker \(node)\n")
                     session.finish()
                 }

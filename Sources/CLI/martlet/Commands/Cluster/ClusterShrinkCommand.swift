@@ -1,5 +1,6 @@
+import Admin
 import ArgumentParsing
-import KafkaClientCore
+import CommandSession
 
 struct ClusterShrinkCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -19,13 +20,15 @@ struct ClusterShrinkCommand: ParsableCommand {
     @Option(valueName: "NODE", help: "The broker that stays, by its node.id.")
     var to: Int32
     @OptionGroup var plan: PlanOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
-        try ClusterSession.run(connection) { session in ClusterLayout.read(session) { take($0, session) } }
+        try ClusterSession.run(connection) { session in
+            session.call(session.admin.cluster.layout) { shrink($0, session) }
+        }
     }
 
-    private func take(_ layout: ClusterLayout, _ session: ClusterSession) {
+    private func shrink(_ layout: ClusterLayout, _ session: ClusterSession) {
         guard layout.active.contains(where: { $0.id == to }) else {
             return session.refuse("there is no running broker \(to)", "'martlet cluster brokers' shows all.")
         }
@@ -51,7 +54,7 @@ struct ClusterShrinkCommand: ParsableCommand {
 
     private func remove(_ brokers: ArraySlice<Int32>, _ session: ClusterSession) {
         guard let broker = brokers.first else { return leaveEtcd(session) }
-        session.ask({ session.client.unregisterBroker(broker, completion: $0) }) {
+        session.call({ session.admin.cluster.unregisterBroker(broker, completion: $0) }) {
             session.write("removed broker \(broker)\n")
             remove(brokers.dropFirst(), session)
         }
@@ -61,8 +64,8 @@ struct ClusterShrinkCommand: ParsableCommand {
         // Nobody could create topics otherwise.
         let factor = SettingOverride(name: "default.replication.factor", value: "1")
         let store = SettingOverride(name: "martlet.metadata.store", value: nil)
-        session.ask({ session.client.alterSettings(of: .brokerDefaults, [factor], completion: $0) }) {
-            session.ask({ session.client.alterSettings(of: .broker(to), [store], completion: $0) }) {
+        session.call({ session.admin.settings.alter(of: .brokerDefaults, [factor], completion: $0) }) {
+            session.call({ session.admin.settings.alter(of: .broker(to), [store], completion: $0) }) {
                 session.write(
                     """
                     broker \(to) is alone now: its metadata is in its own log directory, and it needs no etcd

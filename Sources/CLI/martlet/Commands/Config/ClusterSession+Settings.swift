@@ -1,4 +1,6 @@
+import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaClientCore
 
 extension ClusterSession {
@@ -23,7 +25,7 @@ extension ClusterSession {
     /// Changes settings, prints the changes, and ends the command.
     func alter(_ resource: SettingsOwner, _ changes: [SettingOverride]) {
         reach(resource) {
-            self.client.alterSettings(of: resource, changes) { result in
+            self.client.admin.settings.alter(of: resource, changes) { result in
                 switch result {
                 case .failure(let error):
                     self.report(error, changing: changes.map(\.name), of: resource)

@@ -1,5 +1,6 @@
+import Admin
 import ArgumentParsing
-import KafkaClientCore
+import CommandSession
 
 struct GroupDeleteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -12,7 +13,7 @@ struct GroupDeleteCommand: ParsableCommand {
     @Argument(isRequired: true, valueName: "GROUP", help: "Names of the groups.")
     var groups: [String]
     @OptionGroup var confirmation: ConfirmationOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try confirmation.confirmDeletion(
@@ -22,7 +23,7 @@ struct GroupDeleteCommand: ParsableCommand {
 
     private func delete(_ names: ArraySlice<String>, _ session: ClusterSession, hasFailed: Bool) {
         guard let name = names.first else { return session.finish(hasFailed ? .failure : .success) }
-        session.client.deleteGroup(name) { result in
+        session.admin.groups.delete(name) { result in
             switch result {
             case .success: session.write("deleted \(name)\n")
             case .failure(let error): session.report(error)

@@ -1,6 +1,8 @@
+import Admin
 import ArgumentParsing
 import Bytes
-import KafkaClientCore
+import CommandSession
+import PlainText
 import Runtime
 
 struct GroupResetOffsetsCommand: ParsableCommand {
@@ -36,7 +38,7 @@ struct GroupResetOffsetsCommand: ParsableCommand {
     @Argument(valueName: "GROUP", help: "The name of the group.")
     var group: String
     @Option(name: .long(short: "t"), valueName: "TOPIC[:N,…]", help: "A topic, or some partitions of it.")
-    var topic: [PartitionsArgument]
+    var topic: [PartitionSelection]
     @Flag(help: "All partitions for which the group has an offset.")
     var allTopics = false
     @OptionGroup(title: "Where to") var target: OffsetTargetOptions
@@ -50,7 +52,7 @@ struct GroupResetOffsetsCommand: ParsableCommand {
     var export: String?
     @Flag(help: "Write one JSON object per line.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws {
         if allTopics, !topic.isEmpty { throw ValidationError("--topic and --all-topics exclude each other") }

@@ -1,4 +1,5 @@
-import KafkaClientCore
+import Admin
+import PlainText
 
 /// The members that a group waits for, as readable text.
 extension GroupTimeline {

@@ -1,7 +1,9 @@
 import ArgumentParsing
+import CommandSession
 import Files
 import Glibc
 import LogStorage
+import PlainText
 import Runtime
 
 struct LogVerifyCommand: ParsableCommand {

@@ -1,4 +1,6 @@
 import ArgumentParsing
+import CommandSession
+import PlainText
 
 struct ProfileCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,5 +1,5 @@
+import Admin
 import ArgumentParsing
-import KafkaClientCore
 
 /// The options that name the user, client ID or address of a quota.
 struct QuotaEntityOptions: ParsableArguments {
@@ -71,9 +71,4 @@ extension QuotaEntityKind {
         case .ip: "address"
         }
     }
-}
-
-extension Double {
-    /// The number as text, without a point if it is whole.
-    var quotaText: String { Int64(exactly: self).map { "\($0)" } ?? "\(self)" }
 }

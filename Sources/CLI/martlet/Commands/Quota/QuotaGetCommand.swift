@@ -1,6 +1,7 @@
+import Admin
 import ArgumentParsing
-import KafkaClientCore
-import TextFormats
+import CommandSession
+import PlainText
 
 struct QuotaGetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -18,11 +19,11 @@ struct QuotaGetCommand: ParsableCommand {
     @OptionGroup(title: "Whose quotas") var target: QuotaEntityOptions
     @Flag(help: "Write one JSON object per line.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.describeQuotas(of: target.entity) { result in
+            session.admin.quotas.describe(of: target.entity) { result in
                 switch result {
                 case .failure(let error): session.fail(error)
                 case .success(let quotas): show(quotas.sorted { $0.entity.text < $1.entity.text }, session)
@@ -33,9 +34,7 @@ struct QuotaGetCommand: ParsableCommand {
 
     private func show(_ quotas: [DescribedQuotas], _ session: ClusterSession) {
         if json {
-            var output: [UInt8] = []
-            for entry in quotas { output.appendQuotas(entry) }
-            session.write(output)
+            session.write(quotas.jsonLines)
         } else if quotas.isEmpty {
             session.terminal.writeError("no quota is set\n")
         } else {
@@ -48,25 +47,5 @@ struct QuotaGetCommand: ParsableCommand {
             session.write(table.text)
         }
         session.finish()
-    }
-}
-
-extension [UInt8] {
-    fileprivate mutating func appendQuotas(_ quotas: DescribedQuotas) {
-        append(contentsOf: "{\"entity\":{".utf8)
-        var isFirst = true
-        for kind in QuotaEntityKind.allCases {
-            guard let name = quotas.entity[kind] else { continue }
-            append(contentsOf: (isFirst ? "\"\(kind.rawValue)\":" : ",\"\(kind.rawValue)\":").utf8)
-            appendJSON(optional: name)
-            isFirst = false
-        }
-        append(contentsOf: "},\"quotas\":{".utf8)
-        appendList(quotas.values.sorted { $0.key < $1.key }) { output, entry in
-            let (key, value) = entry
-            output.appendJSON(key.utf8)
-            output.append(contentsOf: ":\(value.isFinite ? value.quotaText : "null")".utf8)
-        }
-        append(contentsOf: "}}\n".utf8)
     }
 }

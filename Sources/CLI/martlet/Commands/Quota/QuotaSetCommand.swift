@@ -1,5 +1,6 @@
+import Admin
 import ArgumentParsing
-import KafkaClientCore
+import CommandSession
 import Metadata
 
 struct QuotaSetCommand: ParsableCommand {
@@ -25,7 +26,7 @@ struct QuotaSetCommand: ParsableCommand {
     @Argument(isRequired: true, valueName: "KEY=NUMBER", help: "Quotas and their values.")
     var quotas: [QuotaArgument]
     @OptionGroup(title: "Whose quotas") var target: QuotaEntityOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws { try target.requireEntity() }
 
@@ -56,7 +57,7 @@ struct QuotaArgument: ExpressibleByArgument {
 extension ClusterSession {
     /// Changes quotas, prints the changes, and ends the command.
     func alterQuotas(of entity: QuotaEntity, _ changes: [(key: String, value: Double?)]) {
-        client.alterQuotas(of: entity, changes) { result in
+        client.admin.quotas.alter(of: entity, changes) { result in
             switch result {
             case .failure(let error): self.fail(error)
             case .success:

@@ -1,5 +1,5 @@
 import ArgumentParsing
-import KafkaClientCore
+import CommandSession
 
 struct QuotaUnsetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -18,7 +18,7 @@ struct QuotaUnsetCommand: ParsableCommand {
     @Argument(isRequired: true, valueName: "KEY", help: "Names of quotas.")
     var keys: [String]
     @OptionGroup(title: "Whose quotas") var target: QuotaEntityOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws { try target.requireEntity() }
 

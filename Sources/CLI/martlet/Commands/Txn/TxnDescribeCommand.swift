@@ -1,8 +1,8 @@
+import Admin
 import ArgumentParsing
-import Bytes
+import CommandSession
 import KafkaClientCore
 import Runtime
-import TextFormats
 
 struct TxnDescribeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -24,7 +24,7 @@ struct TxnDescribeCommand: ParsableCommand {
     @Flag(help: "Write one JSON object per line.")
     var json = false
     @OptionGroup(title: "Partition options") var scope: PartitionOptions
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws {
         if ids.isEmpty == (scope.topic == nil) {
@@ -47,7 +47,7 @@ struct TxnDescribeCommand: ParsableCommand {
 
     private func describe(_ ids: ArraySlice<String>, _ session: ClusterSession, hasFailed: Bool) {
         guard let id = ids.first else { return session.finish(hasFailed ? .failure : .success) }
-        session.client.describeTransaction(id) { result in
+        session.admin.transactions.describe(id) { result in
             switch result {
             case .failure(let error) where error.code == .closed || error.isOfConnection:
                 session.fail(error)
@@ -59,7 +59,7 @@ struct TxnDescribeCommand: ParsableCommand {
                     show(transaction, open, session)
                     describe(ids.dropFirst(), session, hasFailed: hasFailed || !open.problems.isEmpty)
                 }
-                session.client.openTransactions(in: transaction.partitions, completion: found)
+                session.admin.transactions.openTransactions(in: transaction.partitions, completion: found)
             }
         }
     }

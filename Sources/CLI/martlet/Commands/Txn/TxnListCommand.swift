@@ -1,7 +1,8 @@
+import Admin
 import ArgumentParsing
-import KafkaClientCore
+import CommandSession
+import PlainText
 import Runtime
-import TextFormats
 
 struct TxnListCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -17,11 +18,12 @@ struct TxnListCommand: ParsableCommand {
     var all = false
     @Flag(help: "Write one JSON object per line.")
     var json = false
-    @OptionGroup(title: "Connection options") var connection: ConnectionOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.describeTransactions(all ? .all : .open, completion: session.orFail { show($0, session) })
+            session.admin.transactions.describeAll(
+                all ? .all : .open, completion: session.orFail { show($0, session) })
         }
     }
 

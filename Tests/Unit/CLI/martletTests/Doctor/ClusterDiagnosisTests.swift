@@ -3,6 +3,8 @@ import KafkaConnections
 import KafkaProtocol
 import Testing
 
+@testable import Admin
+@testable import Diagnostics
 @testable import KafkaClientCore
 @testable import martlet
 

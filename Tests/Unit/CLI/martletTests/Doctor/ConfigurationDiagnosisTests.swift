@@ -2,6 +2,8 @@ import ArgumentParsing
 import MartletConfiguration
 import Testing
 
+@testable import Admin
+@testable import Diagnostics
 @testable import martlet
 
 /// The findings of `martlet doctor` about settings.

@@ -1,6 +1,9 @@
 import MartletConfiguration
 import Testing
 
+@testable import Admin
+@testable import Diagnostics
+@testable import PlainText
 @testable import martlet
 
 /// The findings of `martlet doctor` about log directories.

@@ -1,0 +1,90 @@
+import KafkaClientCore
+import KafkaProtocol
+
+public typealias AdminCompletion<Value> = (Result<Value, ClientError>) -> Void
+
+extension Client {
+
+    /// Asks for one item after another and joins the responses. The first error ends it.
+    func collect<Item, Row>(
+        _ items: ArraySlice<Item>, after earlier: [[Row]] = [],
+        each: @escaping (Item, @escaping AdminCompletion<[Row]>) -> Void, completion: @escaping AdminCompletion<[Row]>
+    ) {
+        guard let item = items.first else { return completion(.success(Array(earlier.joined()))) }
+        each(item) { result in
+            result.onSuccess(else: completion) {
+                self.collect(items.dropFirst(), after: earlier + [$0], each: each, completion: completion)
+            }
+        }
+    }
+}
+
+extension Result {
+    /// Continues with the value, or hands the error to `completion`.
+    func onSuccess<Other>(else completion: (Result<Other, Failure>) -> Void, _ body: (Success) -> Void) {
+        switch self {
+        case .success(let value): body(value)
+        case .failure(let error): completion(.failure(error))
+        }
+    }
+}
+
+extension Array {
+    func chunks(ofCount size: Int) -> [[Element]] {
+        stride(from: 0, to: count, by: size).map { Array(self[$0...].prefix(size)) }
+    }
+}
+
+/// What a broker answers to a change of one thing.
+package struct ChangeResult {
+    package let errorCode: Int16
+    let errorMessage: String?
+
+    init(_ errorCode: Int16, _ errorMessage: String?) {
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+    }
+}
+
+extension Client {
+    /// Asks for a change of one thing, again where a broker did nothing and may do it a little later.
+    ///
+    /// - Parameters:
+    ///   - subject: what is changed, for messages.
+    ///   - what: what is done to it, for messages.
+    ///   - outcome: reads the one row of the response; nil when it has none.
+    package func change<Request: KafkaRequest>(
+        _ request: Request, to destination: Destination = .controller, subject: String, doing what: String,
+        outcome: @escaping (Request.Response) -> ChangeResult?,
+        completion: @escaping (Result<Void, ClientError>) -> Void
+    ) {
+        send(
+            request, to: destination,
+            refusal: { ErrorCode(rawValue: outcome($0)?.errorCode ?? 0).retriedByAdministration }
+        ) { result in
+            completion(
+                result.flatMap { response -> Result<Void, ClientError> in
+                    guard let row = outcome(response) else { return .failure(.leftOut(subject)) }
+                    guard row.errorCode == 0 else {
+                        let text = row.errorMessage.flatMap { $0.isEmpty ? nil : $0 }
+                        return .failure(ClientError(row.errorCode, text, doing: what))
+                    }
+                    return .success(())
+                })
+        }
+    }
+}
+
+extension ErrorCode {
+    /// Itself where a broker did nothing and may do it a little later, otherwise `none`.
+    var retriedByAdministration: ErrorCode {
+        self == .notController || self == .throttlingQuotaExceeded ? self : .none
+    }
+}
+
+/// Returns a completion that continues with `body`, or hands the error to `completion`.
+package func orFail<Value, Other>(
+    _ completion: @escaping AdminCompletion<Other>, _ body: @escaping (Value) -> Void
+) -> AdminCompletion<Value> {
+    { $0.onSuccess(else: completion, body) }
+}
