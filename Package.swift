@@ -8,16 +8,24 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
+/// Targets that do nothing for each record or request. A release compiles them without optimization, in a quarter of the time.
+let unoptimized: Set = [
+    "Admin", "ArgumentParsing", "Broker", "CommandSession", "Diagnostics", "OfflineTools", "SchemaClient", "martlet",
+]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
 let openSSL = [":libssl.a", ":libcrypto.a"]
 
 /// A target has the name of its folder.
 func name(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
 
+func swiftSettings(_ path: String) -> [SwiftSetting] {
+    strict + (unoptimized.contains(name(path)) ? [.unsafeFlags(["-Onone"], .when(configuration: .release))] : [])
+}
+
 func library(_ path: String, _ dependencies: [Target.Dependency] = [], links: [String] = []) -> Target {
     .target(
         name: name(path), dependencies: dependencies, path: "Sources/\(path)", exclude: ["README.md"],
-        swiftSettings: strict, linkerSettings: links.map { .linkedLibrary($0) })
+        swiftSettings: swiftSettings(path), linkerSettings: links.map { .linkedLibrary($0) })
 }
 
 func cLibrary(_ path: String, _ dependencies: [Target.Dependency] = [], links: [String] = [], exclude: [String] = [])
@@ -31,7 +39,8 @@ func cLibrary(_ path: String, _ dependencies: [Target.Dependency] = [], links: [
 func systemLibrary(_ path: String) -> Target { .systemLibrary(name: name(path), path: "Sources/\(path)") }
 
 func executable(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
-    .executableTarget(name: name(path), dependencies: dependencies, path: path, exclude: exclude, swiftSettings: strict)
+    .executableTarget(
+        name: name(path), dependencies: dependencies, path: path, exclude: exclude, swiftSettings: swiftSettings(path))
 }
 
 /// The tests of a target, at the same path below `Tests/Unit`.
