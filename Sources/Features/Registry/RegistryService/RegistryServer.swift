@@ -44,7 +44,7 @@ package final class RegistryServer {
 
     /// Answers a request that another broker has passed on, or with nil if this broker does not lead `_schemas-0`.
     func serve(forwarded operation: RegistryOperation, then: @escaping (RegistryResponse?) -> Void) {
-        admit(operation, then: then) { write(operation, mayForward: false, $0) }
+        admit(operation, then: then) { write(operation, nil, mayForward: false, $0) }
     }
 
     private typealias Answer = (RegistryResponse?) -> Void
@@ -83,14 +83,17 @@ package final class RegistryServer {
         }
     }
 
-    /// Most registrations are of schemas that are there already, so every request is first decided here.
+    /// The broker that got a request decides on it, with the sender's rights. If it leads, this decision is stored. Otherwise the leader
+    /// has to decide over its own image.
     private func decide(_ operation: RegistryOperation, _ changed: @escaping Changed, _ respond: @escaping Answer) {
-        guard let image = reader.replay?.image else { preconditionFailure("a complete round leaves an image") }
-        workers.decide(operation, over: image, on: loop) { [self] decision in
+        guard let replay = reader.replay else { preconditionFailure("a complete round leaves an image") }
+        let (leader, offset) = (reader.leader, replay.nextOffset)
+        workers.decide(operation, over: replay.image, on: loop) { [self] decision in
             if decision.records.isEmpty {
                 respond(decision.response)
             } else {
-                write(operation, mayForward: true) { response in
+                let decided = RegistryWriter.Decided(decision: decision, offset: offset, leader: leader)
+                write(operation, decided, mayForward: true) { response in
                     if let response, response.isSuccess || response.status >= 500 {
                         changed(decision.summary, response.isSuccess)
                     }
@@ -101,8 +104,11 @@ package final class RegistryServer {
     }
 
     /// The response waits until this broker has read the change, so that the client's next lookup sees it.
-    private func write(_ operation: RegistryOperation, mayForward: Bool, _ respond: @escaping Answer) {
-        writer.write(operation, mayForward: mayForward) { [reader] response in
+    private func write(
+        _ operation: RegistryOperation, _ decided: RegistryWriter.Decided?, mayForward: Bool,
+        _ respond: @escaping Answer
+    ) {
+        writer.write(operation, decided, mayForward: mayForward) { [reader] response in
             guard response?.isSuccess == true else { return respond(response) }
             reader.catchUp(within: .seconds(1)) { _ in respond(response) }
         }

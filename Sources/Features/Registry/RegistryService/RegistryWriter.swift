@@ -11,15 +11,24 @@ import SchemaRegistry
 
 /// Carries out the requests that change the registry, one at a time.
 ///
-/// The leader of `_schemas-0` reads to its end, decides, and appends; another broker passes the request on to the leader.
+/// The leader of `_schemas-0` appends what was decided over the end of its log; another broker passes the request on to the leader.
 /// An attempt that fails is made again from the beginning, until the request's time is up.
 final class RegistryWriter {
     /// Has the shard with the log make a `ConditionalAppend`.
     typealias Append = (Buffer, _ offset: Int64, LocalSchemasLeader, @escaping (ConditionalAppend.Outcome) -> Void) ->
         Void
 
+    /// A decision over the image that ended at `offset` of this leader's log.
+    struct Decided {
+        let decision: RegistryDecision
+        let offset: Int64
+        let leader: (any SchemasLeader)?
+    }
+
     private struct Write {
         let operation: RegistryOperation
+        /// Only for the first attempt.
+        var decided: Decided?
         /// A request that another broker has passed on is not passed on again. Its response is nil instead.
         let mayForward: Bool
         let completion: Awaited<RegistryResponse?>
@@ -45,14 +54,17 @@ final class RegistryWriter {
         (self.topics, self.proposals, self.append) = (topics, proposals, append)
     }
 
-    func write(_ operation: RegistryOperation, mayForward: Bool, then: @escaping (RegistryResponse?) -> Void) {
+    func write(
+        _ operation: RegistryOperation, _ decided: Decided?, mayForward: Bool,
+        then: @escaping (RegistryResponse?) -> Void
+    ) {
         // The leader gives up first, because it knows the reason.
         let completion = Awaited(on: loop, within: .seconds(mayForward ? 10 : 8), else: { [self] in timedOut }) {
             [self] in
             then($0)
             loop.perform(beginNext)
         }
-        queue.append(Write(operation: operation, mayForward: mayForward, completion: completion))
+        queue.append(Write(operation: operation, decided: decided, mayForward: mayForward, completion: completion))
         beginNext()
     }
 
@@ -71,7 +83,9 @@ final class RegistryWriter {
 
     private func attempt(_ write: Write) {
         guard !write.completion.isFinished else { return }
-        if let leader = reader.leader as? LocalSchemasLeader { return decide(write, as: leader) }
+        var write = write
+        let decided = write.decided.take()
+        if let leader = reader.leader as? LocalSchemasLeader { return decide(write, as: leader, unless: decided) }
         guard write.mayForward else { return write.completion.finish(nil) }
         if let leader = reader.leader as? RemoteSchemasLeader { return forward(write, to: leader) }
         guard topics[SchemasTerm.topic] == nil else { return retry(write, because: "it has no leader") }
@@ -106,10 +120,14 @@ final class RegistryWriter {
 
     // MARK: As the leader
 
-    private func decide(_ write: Write, as leader: LocalSchemasLeader) {
+    private func decide(_ write: Write, as leader: LocalSchemasLeader, unless decided: Decided?) {
         guard topics[SchemasTerm.topic]?.configuration.cleanupPolicy == .compact else {
             let message = "The topic _schemas would lose schemas: it needs cleanup.policy=compact."
             return write.completion.finish(RegistryResponse(RegistryError(.storeFailed, message)))
+        }
+        // The append is refused if the log has grown since, and the next attempt decides again.
+        if let decided, decided.leader === leader, decided.offset == reader.replay?.nextOffset {
+            return store(decided.decision, of: write, at: decided.offset, as: leader)
         }
         reader.catchUp(within: .seconds(1)) { [self] isCurrent in
             guard isCurrent, reader.leader === leader, let replay = reader.replay else { return attempt(write) }
