@@ -126,7 +126,7 @@ def versions(word):
 
 def requests():
     """All requests, by key."""
-    found = [parse(path.read_text()) for path in sorted((brokers.ROOT / "Schemas").glob("*.message"))]
+    found = [parse(path.read_text()) for path in sorted((brokers.ROOT / "Protocol").glob("*.message"))]
     return {request.key: request for request in found if request}
 
 

@@ -29,6 +29,22 @@ package struct OutgoingRequest {
     }
 }
 
+extension OutgoingRequest {
+    /// One of Martlet's own requests for a broker that lacks its key. The body of its response is valid only within `complete`.
+    var enveloped: OutgoingRequest {
+        OutgoingRequest(apiKey: .envelope, versions: 0...0, deadline: deadline) { (writer, _) throws(EncodeError) in
+            let start = writer.count
+            try encode(&writer, 0)
+            LegacyEnvelope.wrapRequest(of: apiKey, in: &writer, from: start)
+        } complete: { result in
+            guard case .success(let envelope) = result else { return complete(result) }
+            // An empty body makes the sender report a malformed response.
+            var body = (try? LegacyEnvelope.unwrapResponse(of: apiKey, envelope.body)) ?? []
+            body.withUnsafeMutableBytes { complete(.success(ReceivedResponse(version: 0, mutableBody: $0))) }
+        }
+    }
+}
+
 /// The body of a response. The bytes are valid, and may be changed, until the end of the tick.
 package struct ReceivedResponse {
     package let version: Int16

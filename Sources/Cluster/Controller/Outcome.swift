@@ -40,4 +40,4 @@ extension UnregisterBrokerResponse: Outcome {}
 extension UpdateFeaturesResponse: Outcome {}
 extension DescribeUserScramCredentialsResponse: Outcome {}
 extension DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult: Outcome {}
-extension EnvelopeResponse: Outcome {}
+extension ManageMirrorsResponse: Outcome {}

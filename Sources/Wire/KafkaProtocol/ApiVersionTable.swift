@@ -1,4 +1,4 @@
-/// The requests of Kafka 4.3 with their versions, whether Martlet serves them or not.
+/// The requests of Kafka 4.3 with their versions, whether Martlet serves them or not, and Martlet's own.
 public enum ApiVersionTable {
     public enum Listener: Sendable {
         case broker
@@ -53,10 +53,17 @@ public enum ApiVersionTable {
         return versions
     }()
 
-    static func row(_ key: ApiKey) -> Row { rows[positions[Int(key.rawValue)]] }
+    static func position(of key: ApiKey) -> Int { positions[Int(key.rawValue)] }
+    static func row(_ key: ApiKey) -> Row { rows[position(of: key)] }
 }
 
 extension ApiKey {
+    /// Whether it is Martlet's, and not Kafka's.
+    public var isOwn: Bool { rawValue >= 1_000 }
+
+    /// The index of its row in `ApiVersionTable.all`, for tables without the gaps between the keys.
+    public var position: Int { ApiVersionTable.position(of: self) }
+
     /// Its row in the version table.
     public var row: ApiVersionTable.Row { ApiVersionTable.row(self) }
 

@@ -4,6 +4,7 @@ import KafkaClientCore
 import KafkaConnections
 import KafkaMessages
 import KafkaProtocol
+import Mirroring
 import Runtime
 import Synchronization
 
@@ -127,7 +128,7 @@ final class SiteClient {
     }
 
     @discardableResult
-    func send(_ command: EnvelopeRequest.MirrorCommand) throws -> [EnvelopeResponse.MirrorStatus] {
+    func send(_ command: MirrorCommand) throws -> [ManageMirrorsResponse.MirrorStatus] {
         try call { $0.client.admin.mirrors.send(command, doing: "a mirror's command", completion: $1) }
     }
 }

@@ -24,8 +24,7 @@ public struct MirrorAdmin {
         mirror name: String, _ settings: MirrorSettings,
         completion: @escaping (Result<MirrorStatus, ClientError>) -> Void
     ) {
-        var request = EnvelopeRequest()
-        request.mirror = MirrorCommand(.dryRun, name, settings: settings.texts)
+        let request = MirrorCommand(.dryRun, name, settings: settings.texts)
         client.attempt(request, to: .controller, timeout: .seconds(600)) { result in
             completion(
                 result.flatMap { response in
@@ -38,13 +37,11 @@ public struct MirrorAdmin {
 
     /// Sends a command for mirrors to a broker of Martlet, and gives the mirrors that its response describes.
     public func send(
-        _ command: EnvelopeRequest.MirrorCommand, doing what: String,
-        completion: @escaping (Result<[EnvelopeResponse.MirrorStatus], ClientError>) -> Void
+        _ command: MirrorCommand, doing what: String,
+        completion: @escaping (Result<[ManageMirrorsResponse.MirrorStatus], ClientError>) -> Void
     ) {
-        var request = EnvelopeRequest()
-        request.mirror = command
-        var mirrors: [EnvelopeResponse.MirrorStatus] = []
-        client.change(request, subject: "the mirror", doing: what) { response in
+        var mirrors: [ManageMirrorsResponse.MirrorStatus] = []
+        client.change(command, subject: "the mirror", doing: what) { response in
             mirrors = response.mirrors
             return ChangeResult(response.errorCode, response.errorMessage)
         } completion: {

@@ -108,8 +108,7 @@ extension TopicSummary: JSONRepresentable {
 
 extension TopicDescription: JSONRepresentable {
     package var json: JSON {
-        // The text of these lists has a space after each comma, which `JSON.array` alone does not write.
-        func list(_ ids: [Int32]) -> JSON { .array(ids.enumerated().map { .number($0 == 0 ? "\($1)" : " \($1)") }) }
+        func list(_ ids: [Int32]) -> JSON { .array(ids.map { .integer($0) }) }
         let partitions = topic.partitions.map {
             JSON(members: [
                 "partition": .integer($0.index), "leader": .nullable($0.leader),

@@ -23,7 +23,7 @@ final class MirrorDryRuns {
     init(_ supervisor: MirrorSupervisor) { self.supervisor = supervisor }
 
     /// The response has the mirror's status, with a `problem` if the mirror would be refused or could not begin.
-    func begin(_ command: MirrorCommand, then: @escaping (EnvelopeResponse) -> Void) {
+    func begin(_ command: MirrorCommand, then: @escaping (ManageMirrorsResponse) -> Void) {
         var creation = command
         creation.action = MirrorAction.create.rawValue
         supervisor.manager.proposals.decide { [creation] controller, _ in
@@ -37,21 +37,23 @@ final class MirrorDryRuns {
         }
     }
 
-    private static func response(_ status: MirrorStatus) -> EnvelopeResponse {
-        var response = EnvelopeResponse()
+    private static func response(_ status: MirrorStatus) -> ManageMirrorsResponse {
+        var response = ManageMirrorsResponse()
         response.mirrors = [status]
         return response
     }
 
     /// - Parameter texts: the settings that the command changes.
-    private func run(_ command: MirrorCommand, over texts: [String: String], then: @escaping (EnvelopeResponse) -> Void)
-    {
+    private func run(
+        _ command: MirrorCommand, over texts: [String: String], then: @escaping (ManageMirrorsResponse) -> Void
+    ) {
         guard running.count < MirrorDryRuns.maximumRunning else {
             return then(
-                EnvelopeResponse(ControllerError(.policyViolation, "Other dry runs are under way: try again later.")))
+                ManageMirrorsResponse(
+                    ControllerError(.policyViolation, "Other dry runs are under way: try again later.")))
         }
         let settings: MirrorSettings
-        do { settings = try command.applied(to: texts) } catch { return then(EnvelopeResponse(error)) }
+        do { settings = try command.applied(to: texts) } catch { return then(ManageMirrorsResponse(error)) }
         count += 1
         let number = count
         let dryRun = MirrorDryRun { [unowned self] change in

@@ -1,6 +1,7 @@
 import BrokerCore
 import BugInjection
 import Bytes
+import Files
 import KafkaClientCore
 import KafkaConnections
 import KafkaProtocol

@@ -41,7 +41,7 @@ package final class MirrorManager: ShardService {
         (audit, self.peers) = (shard.environment.access.audit, peers)
     }
 
-    package var apis: [ServedApi] { [ServedApi(.envelope, self, EnvelopeHandler.handle)] }
+    package var apis: [ServedApi] { [ServedApi(.manageMirrors, self, ManageMirrorsHandler.handle)] }
 
     var loop: EventLoop { writer.loop }
 

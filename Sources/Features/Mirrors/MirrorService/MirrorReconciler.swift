@@ -271,7 +271,7 @@ final class MirrorReconciler {
             if !rows.isEmpty { commands[coordinator, default: MirrorCommand(.storeOffsets, name)].offsets += rows }
         }
         round.status.groups = Int32(clamping: round.offsets.count)
-        let gathered = ResultCollector<EnvelopeResponse>(count: commands.count) { [self] answers in
+        let gathered = ResultCollector<ManageMirrorsResponse>(count: commands.count) { [self] answers in
             guard !hasEnded else { return }
             round.status.remarks += answers.flatMap(\.mirrors).flatMap(\.remarks)
             let failure = answers.first { $0.errorCode != 0 }?.errorMessage

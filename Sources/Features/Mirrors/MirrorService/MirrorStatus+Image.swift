@@ -12,7 +12,7 @@ extension MirrorStatus {
         self.name = name
         let texts = image.mirrors.settings[name] ?? [:]
         settings = texts.filter { !MirrorSettings.isSecret($0.key) }.sorted { $0.key < $1.key }.map { key, value in
-            var setting = EnvelopeResponse.MirrorSetting()
+            var setting = ManageMirrorsResponse.MirrorSetting()
             (setting.name, setting.value) = (key, value)
             return setting
         }
@@ -47,7 +47,7 @@ extension MirroredPartitionStatus {
         index = key.partition
         if reported == nil { problem = "its leader here is missing, or does not answer" }
         gaps = notes.gaps.map { offsets in
-            var gap = EnvelopeResponse.MirrorGap()
+            var gap = ManageMirrorsResponse.MirrorGap()
             (gap.start, gap.end) = (offsets.lowerBound, offsets.upperBound)
             return gap
         }
@@ -68,7 +68,7 @@ extension MirroredPartitionStatus {
     }
 }
 
-extension EnvelopeResponse.UnfinishedTransaction {
+extension ManageMirrorsResponse.UnfinishedTransaction {
     init(_ transaction: MirrorEnd.Transaction) {
         self.init()
         (producerId, producerEpoch, firstOffset) = (

@@ -11,7 +11,7 @@ import Runtime
 
 extension MirrorManager {
     /// Has shard 0 answer a command that changes no metadata.
-    func serve(_ command: MirrorCommand, then: @escaping (EnvelopeResponse) -> Void) {
+    func serve(_ command: MirrorCommand, then: @escaping (ManageMirrorsResponse) -> Void) {
         peers.ask(0, { $0.ownSupervisor.serve(command, then: $1) }, then: then)
     }
 
@@ -63,24 +63,24 @@ final class MirrorSupervisor {
         (reconcilers, connections) = ([:], [:])
     }
 
-    func serve(_ command: MirrorCommand, then: @escaping (EnvelopeResponse) -> Void) {
+    func serve(_ command: MirrorCommand, then: @escaping (ManageMirrorsResponse) -> Void) {
         let (name, action) = (command.name, MirrorAction(rawValue: command.action))
         if action == .dryRun { return dryRuns.begin(command, then: then) }
         if action == .report { return report(name, then: then) }
         guard view.image.mirrors.settings[name] != nil || name.isEmpty && action == .describe else {
-            return then(EnvelopeResponse(.noMirror(name)))
+            return then(ManageMirrorsResponse(.noMirror(name)))
         }
         switch action {
         case .storeOffsets: return offsets.commit(command.offsets, of: name, then: then)
         case .synchronize, .attend:
             guard view.image.controllerID == view.nodeID else {
-                return then(EnvelopeResponse(.init(.notController, nil)))
+                return then(ManageMirrorsResponse(.init(.notController, nil)))
             }
             if action == .attend { reconcilers[name]?.attended() } else { reconcilers[name]?.hurry() }
         default: break
         }
         describe(name) { mirrors in
-            var response = EnvelopeResponse()
+            var response = ManageMirrorsResponse()
             response.mirrors = mirrors
             then(response)
         }
@@ -106,14 +106,14 @@ final class MirrorSupervisor {
     }
 
     /// What this broker knows beyond the metadata.
-    private func report(_ name: String, then: @escaping (EnvelopeResponse) -> Void) {
+    private func report(_ name: String, then: @escaping (ManageMirrorsResponse) -> Void) {
         manager.peers.askAll { manager in
             manager.partitions.values.filter { name.isEmpty || $0.topic.mirror == name }.map {
                 (mirror: $0.topic.mirror, topic: $0.hosted.id.topic, status: $0.status(on: manager.loop))
             }
         } then: { [self] shards in
             let byMirror = Dictionary(grouping: shards.joined(), by: \.mirror)
-            var response = EnvelopeResponse()
+            var response = ManageMirrorsResponse()
             response.mirrors = view.image.mirrors.settings.keys.filter { name.isEmpty || $0 == name }.map { mirror in
                 var status = reconcilers[mirror]?.status ?? MirrorStatus()
                 status.name = mirror
@@ -130,10 +130,11 @@ final class MirrorSupervisor {
 
     /// Has a broker, which may be this one, answer a command. Without a response the error is NETWORK_EXCEPTION.
     func ask(
-        _ broker: NodeID, _ command: MirrorCommand, within time: Interval, then: @escaping (EnvelopeResponse) -> Void
+        _ broker: NodeID, _ command: MirrorCommand, within time: Interval,
+        then: @escaping (ManageMirrorsResponse) -> Void
     ) {
         guard broker != view.nodeID else { return serve(command, then: then) }
-        let silence = EnvelopeResponse(.init(.networkException, "broker \(broker) does not answer"))
+        let silence = ManageMirrorsResponse(.init(.networkException, "broker \(broker) does not answer"))
         let listeners = InterBrokerListeners(view.context.configuration)
         guard !manager.hasEnded, let address = view.image.brokers[broker].flatMap(listeners.address) else {
             return then(silence)
@@ -144,8 +145,6 @@ final class MirrorSupervisor {
                 endpoint: address, loop: manager.environment.links,
                 configuration: .init(clientId: "broker-\(view.nodeID)-mirrors"), seed: 0)
         connections[address] = connection
-        var request = EnvelopeRequest()
-        request.mirror = command
-        connection.ask(request, deadline: manager.loop.now + time) { then((try? $0.get()) ?? silence) }
+        connection.ask(command, deadline: manager.loop.now + time) { then((try? $0.get()) ?? silence) }
     }
 }

@@ -13,7 +13,7 @@ import Runtime
 
 /// Commits the offsets that groups have at the source of a mirror, with the coordinators of this broker.
 final class OffsetCommitter {
-    typealias Offset = EnvelopeRequest.SourceOffset
+    typealias Offset = ManageMirrorsRequest.SourceOffset
 
     private static let reasons: [ErrorCode: String] = [
         .unknownMemberId: "it has members here", .offsetOutOfRange: "it is further here than at the source",
@@ -33,13 +33,13 @@ final class OffsetCommitter {
     /// The response has an error if trying again may help, and a remark for each group that is left as it is.
     ///
     /// - Parameter offsets: those of all groups of the mirror that this broker coordinates.
-    func commit(_ offsets: [Offset], of mirror: String, then: @escaping (EnvelopeResponse) -> Void) {
+    func commit(_ offsets: [Offset], of mirror: String, then: @escaping (ManageMirrorsResponse) -> Void) {
         let byGroup = Dictionary(grouping: offsets, by: \.group)
         let groups = byGroup.keys.sorted()
         ledgers[mirror] = ledgers[mirror]?.filter { byGroup[$0.key] != nil }
         let gathered = ResultCollector<ErrorCode>(count: groups.count) { errors in
             let failed = zip(groups, errors).filter { $1 != .none }
-            var response = EnvelopeResponse(
+            var response = ManageMirrorsResponse(
                 failed.first { $1.isRetriable }.map { ControllerError($1, "group \($0): \($1)") })
             var status = MirrorStatus()
             status.remarks = failed.filter { !$1.isRetriable }.map { group, error in
@@ -114,6 +114,6 @@ final class OffsetCommitter {
     }
 }
 
-extension EnvelopeRequest.SourceOffset {
+extension ManageMirrorsRequest.SourceOffset {
     fileprivate var place: TopicPartition { TopicPartition(topic: topic, partition: partition) }
 }

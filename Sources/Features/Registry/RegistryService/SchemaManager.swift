@@ -1,6 +1,7 @@
 import BrokerCore
 import Bytes
 import HTTPServer
+import KafkaProtocol
 import MartletConfiguration
 import Metadata
 import Partitions
@@ -54,6 +55,8 @@ package final class SchemaManager: ShardService {
     }
 
     package var workers: RegistryWorkers { shared.workers }
+
+    package var apis: [ServedApi] { [ServedApi(.forwardSchema, self, ForwardSchemaHandler.handle)] }
 
     package func brokerStarted(logins: LoginManager) {
         guard let http = shared.http else { return }

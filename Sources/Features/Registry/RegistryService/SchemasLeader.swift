@@ -138,9 +138,9 @@ final class RemoteSchemasLeader: SchemasLeader {
         _ request: RegistryRequest, deadline: MonotonicTime,
         then: @escaping (Result<RegistryResponse?, RequestError>) -> Void
     ) {
-        var envelope = EnvelopeRequest()
-        envelope.requestData = request.encoded
-        writing.ask(envelope, deadline: deadline) { result in
+        var forwarded = ForwardSchemaRequest()
+        forwarded.requestData = request.encoded
+        writing.ask(forwarded, deadline: deadline) { result in
             then(result.map { $0.responseData.flatMap(RegistryResponse.init(encoded:)) })
         }
     }

@@ -17,7 +17,7 @@ enum ApiVersionsHandler {
         }
         context.session.usage.software =
             context.version >= 3 ? "\(body.clientSoftwareName) \(body.clientSoftwareVersion)" : nil
-        response.apiKeys = table(context.shard.dispatch)
+        response.apiKeys = table(context.shard.dispatch, withOwnApis: body.clientSoftwareName == "martlet")
         if context.version >= 3 { addFeatures(&response, version: context.version, context.image) }
         context.respond(response)
     }
@@ -27,12 +27,12 @@ enum ApiVersionsHandler {
     static func refuse(_ head: RequestHead, _ session: ClientSession, _ dispatch: DispatchTable) {
         var response = ApiVersionsResponse()
         response.errorCode = ErrorCode.unsupportedVersion.rawValue
-        response.apiKeys = table(dispatch).filter { $0.apiKey == ApiKey.apiVersions.rawValue }
+        response.apiKeys = table(dispatch, withOwnApis: false).filter { $0.apiKey == ApiKey.apiVersions.rawValue }
         session.respond(Reply(key: .apiVersions, version: 0, correlationID: head.correlationID), response)
     }
 
-    private static func table(_ dispatch: DispatchTable) -> [ApiVersionsResponse.ApiVersion] {
-        dispatch.apis.filter { $0.key != .envelope }.map { api in
+    private static func table(_ dispatch: DispatchTable, withOwnApis: Bool) -> [ApiVersionsResponse.ApiVersion] {
+        dispatch.apis.filter { withOwnApis || !$0.key.isOwn }.map { api in
             var row = ApiVersionsResponse.ApiVersion()
             row.apiKey = api.key.rawValue
             row.minVersion = api.advertised.lowerBound

@@ -103,10 +103,8 @@ final class RequestMetrics {
         var count: Int64 = 1
     }
 
-    private static let keyCount = Int(ApiKey.allCases.map(\.rawValue).max() ?? 0) + 1
-
-    /// By API key. Always changed in place, because a copy would also copy the histograms.
-    private var apis = [ApiCounts](repeating: ApiCounts(), count: RequestMetrics.keyCount)
+    /// By `ApiKey.position`. Always changed in place, because a copy would also copy the histograms.
+    private var apis = [ApiCounts](repeating: ApiCounts(), count: ApiVersionTable.all.count)
     private var beganRuns: [Run] = []
     private var answeredRuns: [Run] = []
     private var errorRuns: [ErrorRun] = []
@@ -137,7 +135,7 @@ final class RequestMetrics {
 
     /// Counts a pause that the client has to make after a request.
     func throttled(_ key: ApiKey, _ pause: Interval) {
-        apis[Int(key.rawValue)].durations.throttle.record(nanoseconds: pause.nanoseconds)
+        apis[key.position].durations.throttle.record(nanoseconds: pause.nanoseconds)
     }
 
     /// Counts an error code in a response, for the whole request or for one partition.
@@ -155,18 +153,18 @@ final class RequestMetrics {
         guard !beganRuns.isEmpty || !answeredRuns.isEmpty || !errorRuns.isEmpty else { return }
         let now = MonotonicTime.current()
         for run in beganRuns {
-            let index = Int(run.key.rawValue)
+            let index = run.key.position
             ApiCounts.add(run.count, at: Int(run.version), to: &apis[index].requests)
             apis[index].durations.began(run.times, count: run.count, local: now - beginning)
         }
         beganRuns.clear()
         for run in answeredRuns {
-            apis[Int(run.key.rawValue)].durations
+            apis[run.key.position].durations
                 .ended(run.times, count: run.count, workedFrom: beginning, to: now)
         }
         answeredRuns.clear()
         for run in errorRuns {
-            ApiCounts.add(run.count, at: max(Int(run.error.rawValue) + 1, 0), to: &apis[Int(run.key.rawValue)].errors)
+            ApiCounts.add(run.count, at: max(Int(run.error.rawValue) + 1, 0), to: &apis[run.key.position].errors)
         }
         errorRuns.clear()
     }
@@ -174,8 +172,8 @@ final class RequestMetrics {
     /// The counts up to the end of the last tick.
     var counts: [ApiKey: ApiCounts] {
         var counts: [ApiKey: ApiCounts] = [:]
-        for (index, api) in apis.enumerated() where !api.requests.isEmpty || !api.errors.isEmpty {
-            if let key = ApiKey(rawValue: Int16(index)) { counts[key] = api }
+        for (row, api) in zip(ApiVersionTable.all, apis) where !api.requests.isEmpty || !api.errors.isEmpty {
+            counts[row.key] = api
         }
         return counts
     }

@@ -19,7 +19,11 @@ package struct Request {
     }
 
     var version: Int16 { head.version }
-    var reply: Reply { Reply(key: key, version: head.version, correlationID: head.correlationID) }
+    var reply: Reply {
+        Reply(
+            key: key, version: head.version, correlationID: head.correlationID,
+            isEnveloped: head.apiKey == ApiKey.envelope.rawValue)
+    }
 
     /// Valid only while the handler runs.
     package var clientID: String { head.clientID }

@@ -92,6 +92,8 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case describeShareGroupOffsets = 90
     case alterShareGroupOffsets = 91
     case deleteShareGroupOffsets = 92
+    case manageMirrors = 1000
+    case forwardSchema = 1001
 }
 
 extension ApiVersionTable {
@@ -185,5 +187,7 @@ extension ApiVersionTable {
         Row(.describeShareGroupOffsets, "DescribeShareGroupOffsets", 0...1, flexibleFrom: 0, on: [.broker]),
         Row(.alterShareGroupOffsets, "AlterShareGroupOffsets", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.deleteShareGroupOffsets, "DeleteShareGroupOffsets", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.manageMirrors, "ManageMirrors", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.forwardSchema, "ForwardSchema", 0...0, flexibleFrom: 0, on: [.broker]),
     ]
 }

@@ -77,6 +77,32 @@ struct RequestChannelTests {
         }
     }
 
+    @Test(arguments: [ApiKey.manageMirrors, .envelope])
+    func anOwnRequestIsEnvelopedForABrokerThatLacksItsKey(expected: ApiKey) throws {
+        var (channel, writer) = (RequestChannel(clientId: "me"), ByteWriter())
+        channel.opened(into: &writer)
+        var range = ApiVersionsResponse.ApiVersion()
+        range.apiKey = ApiKey.manageMirrors.rawValue
+        var body = ApiVersionsResponse()
+        body.apiKeys = expected == .envelope ? [] : [range]
+        let versions = try response(0, headerVersion: 0) {
+            try body.encode(into: &$0, version: ApiVersionsRequest.versions.upperBound)
+        }
+        #expect(receive(versions, &channel, &writer) == "negotiated")
+        writer.truncate(to: 0)
+        let request = OutgoingRequest(
+            apiKey: .manageMirrors, versions: 0...0, deadline: .distantFuture, encode: { _, _ in },
+            complete: { [outcomes] in outcomes.list.append("\((try? $0.get()).map { Array($0.body) } ?? [])") })
+        let refusal = channel.send(request, into: &writer)
+        #expect(refusal == nil)
+        #expect(try headers(writer).map(\.apiKey) == [expected])
+        // The error code 40, without a message and without mirrors.
+        let bytes: [UInt8] = expected == .envelope ? [0, 0, 40, 0] : [0, 40, 0, 1, 0]
+        let frame = response(1, headerVersion: 1) { writer in for byte in bytes { writer.write(byte) } }
+        #expect(receive(frame, &channel, &writer) == "response")
+        #expect(outcomes.list == ["[0, 40, 0, 1, 0]"])
+    }
+
     @Test func requestsWaitUntilVersionsAreAgreed() throws {
         var channel = RequestChannel(clientId: "me")
         var writer = ByteWriter()

@@ -318,9 +318,8 @@ import Testing
         defer { withExtendedLifetime(source) {} }
         try source.client.createTopic("copied", partitions: 1)
         let address = "127.0.0.1:\(try #require(source.server.endpoints.first).port)"
-        var envelope = EnvelopeRequest()
-        envelope.mirror = MirrorCommand(.create, "m", settings: ["bootstrap.servers": address, "topics": "copied"])
-        #expect(try broker.client.ask(envelope, version: 0).errorCode == 0)
+        let command = MirrorCommand(.create, "m", settings: ["bootstrap.servers": address, "topics": "copied"])
+        #expect(try broker.client.ask(command, version: 0).errorCode == 0)
         // Shares of time need an earlier sample, a transaction has a series once it is a second old, and a mirror with its first topic.
         for _ in 0..<300 {
             let series = try broker.samples().keys

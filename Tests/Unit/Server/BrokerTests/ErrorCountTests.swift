@@ -202,7 +202,8 @@ import Testing
 
     private static func askOfTheCluster(_ asker: inout Asker) throws {
         try asker.ask(ApiVersionsRequest.self)
-        try asker.ask(EnvelopeRequest.self) {
+        try asker.ask(ManageMirrorsRequest.self)
+        try asker.ask(ForwardSchemaRequest.self) {
             $0.requestData = RegistryRequest(method: "DELETE", segments: ["config"], query: [], body: []).encoded
         }
         try asker.ask(SaslHandshakeRequest.self)

@@ -129,19 +129,17 @@ import Testing
         #expect(try bystander.ask(request, version: 4).coordinators.map(\.key) == request.coordinatorKeys)
     }
 
-    @Test func anEnvelopeIsDecodedOnlyAfterItsRightAndWithinLimits() throws {
+    @Test func aMirrorCommandIsDecodedOnlyAfterItsRightAndWithinLimits() throws {
         defer { broker.stop() }
-        var command = EnvelopeRequest.MirrorCommand()
+        var command = ManageMirrorsRequest()
         command.action = 1
         command.settings = .init(repeating: .init(), count: 25_000)
-        var envelope = EnvelopeRequest()
-        envelope.mirror = command
-        try expectClosed { _ = try $0.ask(envelope, version: 0) }
+        try expectClosed { _ = try $0.ask(command, version: 0) }
         let guarded = try TestBroker(settings: [
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
         ])
         defer { guarded.stop() }
-        let answer = try WireClient(port: guarded.port).ask(envelope, version: 0)
+        let answer = try WireClient(port: guarded.port).ask(command, version: 0)
         #expect(answer.errorCode == ErrorCode.clusterAuthorizationFailed.rawValue)
     }
 

@@ -14,7 +14,7 @@ struct KafkaDefinitionsTests {
         let definitions = try KafkaDefinitionsTests.definitions(in: "\(home)/protocol/messages-4.3")
         let schemas = try readSchemas()
         var compared: Set<String> = []
-        for schema in schemas {
+        for schema in schemas where schema.api?.key ?? 0 < 1_000 {
             for message in schema.messages {
                 let definition = try #require(definitions[message.name], "Kafka has no \(message.name)")
                 compare(message, of: schema, with: definition)

@@ -1,10 +1,10 @@
 import KafkaMessages
 
-/// What the commands ask a broker about mirrors, and brokers each other. It travels in an Envelope.
-public typealias MirrorCommand = EnvelopeRequest.MirrorCommand
-public typealias MirrorStatus = EnvelopeResponse.MirrorStatus
-public typealias MirroredTopicStatus = EnvelopeResponse.MirroredTopicStatus
-public typealias MirroredPartitionStatus = EnvelopeResponse.MirroredPartitionStatus
+/// What the commands ask a broker about mirrors, and brokers each other.
+public typealias MirrorCommand = ManageMirrorsRequest
+public typealias MirrorStatus = ManageMirrorsResponse.MirrorStatus
+public typealias MirroredTopicStatus = ManageMirrorsResponse.MirroredTopicStatus
+public typealias MirroredPartitionStatus = ManageMirrorsResponse.MirroredPartitionStatus
 
 public enum MirrorAction: Int8, Sendable {
     /// Asks for the status of a mirror, or of all, in the whole cluster.
@@ -48,7 +48,7 @@ extension MirrorCommand {
         self.init()
         (self.action, self.name, self.topics) = (action.rawValue, name, topics)
         self.settings = settings.sorted { $0.key < $1.key }.map { name, value in
-            var change = EnvelopeRequest.MirrorSettingChange()
+            var change = ManageMirrorsRequest.MirrorSettingChange()
             (change.name, change.value) = (name, value)
             return change
         }
@@ -57,6 +57,21 @@ extension MirrorCommand {
     /// Pauses a mirror, or lets it run.
     public init(_ name: String, becomes state: MirrorSettings.State) {
         self.init(.alter, name, settings: [MirrorSettings.Key.state.rawValue: state.rawValue])
+    }
+}
+
+extension MirrorCommand.MirrorSettingChange {
+    /// nil unsets.
+    public var value: String? {
+        get { valueBytes.map { String(decoding: $0, as: UTF8.self) } }
+        set { valueBytes = newValue.map { Array($0.utf8) } }
+    }
+}
+
+extension ManageMirrorsResponse.MirrorSetting {
+    public var value: String {
+        get { String(decoding: valueBytes, as: UTF8.self) }
+        set { valueBytes = Array(newValue.utf8) }
     }
 }
 
@@ -80,13 +95,13 @@ extension MirroredPartitionStatus {
 extension MirroredTopicStatus {
     /// What a group commits here for its offset at the source: the same, but at most the end of the copy. nil if the partition has
     /// ended or halted, or its copy has not begun.
-    public func offset(_ offset: Int64, of group: String, in index: Int32, metadata: String) -> EnvelopeRequest
+    public func offset(_ offset: Int64, of group: String, in index: Int32, metadata: String) -> ManageMirrorsRequest
         .SourceOffset?
     {
         guard partitions.indices.contains(Int(index)), case let partition = partitions[Int(index)],
             [.copying, .waiting].contains(partition.mirroringState), offset == 0 || partition.committedOffset > 0
         else { return nil }
-        var row = EnvelopeRequest.SourceOffset()
+        var row = ManageMirrorsRequest.SourceOffset()
         (row.group, row.topic, row.partition) = (group, name, index)
         (row.offset, row.metadata) = (min(offset, partition.committedOffset), metadata)
         return row

@@ -1,0 +1,28 @@
+import Authorization
+import BrokerCore
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import SchemaRegistry
+
+/// ForwardSchema, version 0: Martlet's own API by which a broker forwards a request of the registry to the leader of `_schemas-0`.
+enum ForwardSchemaHandler {
+    static func handle(_ context: RequestContext, _ schemas: SchemaManager) throws {
+        // The right is checked first, because decoding may take forty times the memory of the request.
+        guard context.may(.clusterAction, .cluster) else {
+            return context.session.close("only brokers forward requests")
+        }
+        let body = try context.decode(ForwardSchemaRequest.self, maximumElements: 0, maximumBytes: .max)
+        guard let request = RegistryRequest(encoded: body.requestData) else {
+            return context.session.close("what was forwarded is no request of the schema registry")
+        }
+        let operation = try RegistryOperation(request)
+        let respond: (ForwardSchemaResponse) -> Void = context.respondLater()
+        schemas.serve(forwarded: operation) { served in
+            var response = ForwardSchemaResponse()
+            response.responseData = served?.encoded
+            response.errorCode = (served == nil ? ErrorCode.notLeaderOrFollower : .none).rawValue
+            respond(response)
+        }
+    }
+}
