@@ -41,7 +41,7 @@ enum Journals {
         ) { opened = try? $0.get() }
         guard let log = opened else { return nil }
         let follower = MetadataFollower()
-        log.follow(follower.take) {}
+        log.follow(follower.receive) {}
         return follower.failure == nil ? (log, follower.image) : nil
     }
 

@@ -33,7 +33,7 @@ package struct MetadataLogModelRun: ModelRun {
         injectFaults()
         if let log = try open() {
             let follower = MetadataFollower()
-            log.follow(follower.take) {}
+            log.follow(follower.receive) {}
             try compare(follower, "after the start")
             failed = []
             var hasFailed = false

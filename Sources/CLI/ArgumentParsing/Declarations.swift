@@ -48,7 +48,7 @@ public struct ParameterDeclaration: Sendable {
     public var section: String = ""
 
     /// Whether `--name` selects this parameter.
-    func answers(to name: String) -> Bool { self.name == name || aliases.contains(name) }
+    func responds(to name: String) -> Bool { self.name == name || aliases.contains(name) }
 
     /// The name in messages: `--partitions`, or `TOPIC`.
     public var displayName: String {

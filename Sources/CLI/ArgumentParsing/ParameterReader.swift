@@ -46,9 +46,9 @@ struct ParameterReader {
         let attached = name.utf8.count < body.utf8.count ? String(body.dropFirst(name.count + 1)) : nil
         for parameter in parameters {
             switch parameter.declaration.role {
-            case .option where parameter.declaration.answers(to: name):
+            case .option where parameter.declaration.responds(to: name):
                 return try accept(try value(attached, &words, for: parameter), for: parameter)
-            case .flag(let negative) where parameter.declaration.answers(to: name) || negative == name:
+            case .flag(let negative) where parameter.declaration.responds(to: name) || negative == name:
                 guard attached == nil else { throw error("--\(name) takes no value") }
                 return try accept(name == negative ? "false" : "true", for: parameter)
             default:

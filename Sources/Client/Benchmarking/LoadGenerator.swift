@@ -65,7 +65,7 @@ final class LoadGenerator {
     }
 
     func run() {
-        producer.onRoom = { [weak self] in self?.scheduleStep() }
+        producer.onSpaceAvailable = { [weak self] in self?.scheduleStep() }
         scheduleStep()
     }
 

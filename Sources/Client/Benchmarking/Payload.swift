@@ -13,11 +13,11 @@ struct Payload {
     func value(_ index: Int) -> [UInt8] { values[index % values.count] }
 
     private static func letters(_ count: Int, _ generator: inout some RandomNumberGenerator) -> [UInt8] {
-        [UInt8](unsafeUninitializedCapacity: count) { room, filled in
+        [UInt8](unsafeUninitializedCapacity: count) { destination, filled in
             while filled < count {
                 var bits = generator.next()
                 for _ in 0..<min(8, count - filled) {
-                    room[filled] = UInt8(ascii: "A") + UInt8(truncatingIfNeeded: ((bits & 0xFF) * 26) >> 8)
+                    destination[filled] = UInt8(ascii: "A") + UInt8(truncatingIfNeeded: ((bits & 0xFF) * 26) >> 8)
                     bits >>= 8
                     filled += 1
                 }

@@ -90,7 +90,7 @@ package final class BrokerConnection {
         }
         transmit(writer)
         armDeadline()
-        finishUnanswered()
+        finishWithoutResponse()
     }
 
     /// Connects now, and not only when there is something to send.
@@ -153,8 +153,8 @@ package final class BrokerConnection {
     }
 
     /// Without a response to wait for, having been written is all that can be known.
-    private func finishUnanswered() {
-        for request in channel.takeUnanswered() {
+    private func finishWithoutResponse() {
+        for request in channel.takeWithoutResponse() {
             request.complete(
                 .success(
                     ReceivedResponse(version: -1, mutableBody: UnsafeMutableRawBufferPointer(start: nil, count: 0))))
@@ -206,7 +206,7 @@ extension BrokerConnection: ClientLinkHandler {
             request.complete(.success(response))
         case .negotiated(let refused):
             for (request, error) in refused { request.complete(.failure(error)) }
-            finishUnanswered()
+            finishWithoutResponse()
             if channel.state == .ready { onReady?() }
         case .violation(let reason):
             fail(.disconnected, reason)

@@ -32,16 +32,16 @@ struct LoginExchange: Sendable {
     }
 
     /// The body of a frame; nil if it answers no request of a login.
-    static func answer(in frame: UnsafeRawBufferPointer) -> [UInt8]? {
+    static func responseBytes(in frame: UnsafeRawBufferPointer) -> [UInt8]? {
         var cursor = ByteCursor(frame)
         return (try? cursor.int32()) == correlationId ? Array(frame.suffix(cursor.remaining)) : nil
     }
 
     /// May take milliseconds.
-    func received(_ answer: [UInt8]) -> Step {
+    func received(_ responseBytes: [UInt8]) -> Step {
         var next = self
         do {
-            return try answer.withUnsafeBytes { bytes in
+            return try responseBytes.withUnsafeBytes { bytes in
                 var cursor = ByteCursor(bytes)
                 return try isMechanismAgreed
                     ? next.handle(SaslAuthenticateResponse(from: &cursor, version: Self.version))

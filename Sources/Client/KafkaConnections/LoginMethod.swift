@@ -103,7 +103,7 @@ package final class CredentialSource {
         case .tokenEndpoint(let request):
             if let token, eventLoop.now < token.renewal { return then(.success(.bearer(token: token.text))) }
             waiting.append(then)
-            if waiting.count == 1 { ask(request) }
+            if waiting.count == 1 { requestToken(request) }
         }
     }
 
@@ -117,7 +117,7 @@ package final class CredentialSource {
         return .success(.bearer(token: String(decoding: bytes.filter { $0 > UInt8(ascii: " ") }, as: UTF8.self)))
     }
 
-    private func ask(_ request: HTTPClientRequest) {
+    private func requestToken(_ request: HTTPClientRequest) {
         switch http {
         case .failure(let error): finish(.failure(.refused("\(error)")))
         case .success(let client):
@@ -129,11 +129,11 @@ package final class CredentialSource {
         }
     }
 
-    private func handle(_ answer: HTTPClientResponse) -> Outcome {
-        let json = try? JSON(answer.body)
-        guard answer.status == 200, let text = json?["access_token"]?.stringValue else {
-            let reason = "the token endpoint gives no token: status \(answer.status)"
-            return .failure(answer.status >= 500 || answer.status == 429 ? .passing(reason) : .refused(reason))
+    private func handle(_ response: HTTPClientResponse) -> Outcome {
+        let json = try? JSON(response.body)
+        guard response.status == 200, let text = json?["access_token"]?.stringValue else {
+            let reason = "the token endpoint gives no token: status \(response.status)"
+            return .failure(response.status >= 500 || response.status == 429 ? .passing(reason) : .refused(reason))
         }
         let seconds = UInt16(clamping: json?["expires_in"]?.integerValue ?? 0)
         token = (text, eventLoop.now + .milliseconds(Int64(seconds) * 800))

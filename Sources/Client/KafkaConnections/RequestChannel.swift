@@ -37,7 +37,7 @@ struct RequestChannel {
     private var supported: [Int16: ClosedRange<Int16>] = [:]
     private var pending = Deque<Pending>()
     private var waiting = Deque<OutgoingRequest>()
-    private var unanswered: [OutgoingRequest] = []
+    private var withoutResponse: [OutgoingRequest] = []
     private var nextCorrelationId: Int32 = 0
 
     init(clientId: String) { self.clientId = clientId }
@@ -93,9 +93,9 @@ struct RequestChannel {
     }
 
     /// Takes out the requests that were written and get no response.
-    mutating func takeUnanswered() -> [OutgoingRequest] {
-        defer { unanswered = [] }
-        return unanswered
+    mutating func takeWithoutResponse() -> [OutgoingRequest] {
+        defer { withoutResponse = [] }
+        return withoutResponse
     }
 
     /// When the next request is over its time; nil when none is outstanding.
@@ -198,7 +198,7 @@ extension RequestChannel {
         if request.expectsResponse {
             pending.append(Pending(correlationId: header.correlationId, version: version, request: request))
         } else {
-            unanswered.append(request)
+            withoutResponse.append(request)
         }
         return nil
     }

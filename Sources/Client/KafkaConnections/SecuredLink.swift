@@ -34,7 +34,7 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
         case passing(until: MonotonicTime)
         /// The credentials or the next message are being made.
         case working
-        case awaitingAnswer(LoginExchange)
+        case awaitingResponse(LoginExchange)
     }
 
     private let securer: LinkSecurer
@@ -70,11 +70,11 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
     package func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition {
         framesReceived += 1
         if framesReceived == 2 { securer.rebuffs = nil }
-        if case .awaitingAnswer(let exchange) = state,
-            let answer = LoginExchange.answer(in: UnsafeRawBufferPointer(frame))
+        if case .awaitingResponse(let exchange) = state,
+            let responseBytes = LoginExchange.responseBytes(in: UnsafeRawBufferPointer(frame))
         {
             state = .working
-            securer.eventLoop.run(patientlyOn: securer.pool, job: { exchange.received(answer) }, then: handle)
+            securer.eventLoop.run(patientlyOn: securer.pool, job: { exchange.received(responseBytes) }, then: handle)
         } else {
             handler?.linkReceived(frame)
         }
@@ -110,7 +110,7 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
             fail(.refused(reason))
         case (_, nil): fail(.passing("it was closed during the login"))
         case (.send(let frame, let exchange), let connection?):
-            state = .awaitingAnswer(exchange)
+            state = .awaitingResponse(exchange)
             connection.withOutput { $0.write(frame) }
         case (.done(let lifetimeMs), let connection?):
             let used = Interval.milliseconds(Int64(UInt32(clamping: lifetimeMs)) * 85 / 100)

@@ -138,12 +138,12 @@ package final class ControlThread {
 
     package func receive(_ message: ControlMessage) {
         switch message {
-        case .meet(let shards): publisher.shards = shards
+        case .attach(let shards): publisher.shards = shards
         case .measure(let shards): metrics.start(shards)
         case .watch(let shards):
             contacts = shards
             isolation = IsolationWatch(
-                loop, shards, answeredAt: { [unowned self] in cluster?.etcdAnsweredAt },
+                loop, shards, respondedAt: { [unowned self] in cluster?.etcdRespondedAt },
                 isLeftBehind: { [unowned self] in cluster?.isLeftBehind ?? false })
         case .publishStart(let done): publishStart(done)
         case .register(let endpoints, let done): register(endpoints, done)

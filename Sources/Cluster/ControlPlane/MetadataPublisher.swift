@@ -26,7 +26,7 @@ final class MetadataPublisher {
         newest += 1
         sent[newest] = Publication(missing: shards.count)
         let update = MetadataUpdate(delta: delta, number: newest)
-        for tell in shards { tell(update) }
+        for subscriber in shards { subscriber(update) }
     }
 
     /// Runs `action` when all shards have applied the newest change. Earlier changes may still be unfinished then.

@@ -63,8 +63,8 @@ extension Controller {
     }
 
     /// Refuses a quota of another cluster that no request could set here.
-    func checkCopiedQuota(_ key: String, _ value: Double, of copied: ClientQuotaEntity) throws(ControllerError) {
-        let parts = copied.parts.map { part in
+    func checkMirroredQuota(_ key: String, _ value: Double, of mirrored: ClientQuotaEntity) throws(ControllerError) {
+        let parts = mirrored.parts.map { part in
             var named = AlterClientQuotasRequest.EntityData()
             (named.entityType, named.entityName) = (part.kind.name, part.name?.text)
             return named

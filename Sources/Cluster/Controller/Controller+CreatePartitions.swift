@@ -40,7 +40,7 @@ extension Controller {
         guard let topic = image.topics[wanted.name] else {
             throw ControllerError(.unknownTopicOrPartition, nil)
         }
-        if let refusal = ControllerError(changingCopy: topic, in: image) { throw refusal }
+        if let refusal = ControllerError(changingMirrored: topic, in: image) { throw refusal }
         return try addPartitions(wanted, to: topic, atMost: limit, using: &generator)
     }
 

@@ -107,7 +107,7 @@ private struct TopicDeletion {
             let message = "\(topic.name) cannot be deleted: open transactions would never end."
             return respond(topic.name, topic.id, ControllerError(.policyViolation, message))
         }
-        if let refusal = ControllerError(changingCopy: topic, in: image) {
+        if let refusal = ControllerError(changingMirrored: topic, in: image) {
             return respond(topic.name, topic.id, refusal)
         }
         guard permits(topic.partitions.count) else { return respond(topic.name, topic.id, .overQuota) }

@@ -38,7 +38,7 @@ extension Controller {
         for (entity, values) in survey.quotas ?? [:] {
             for (key, value) in values {
                 do throws(ControllerError) {
-                    try checkCopiedQuota(key, value, of: entity)
+                    try checkMirroredQuota(key, value, of: entity)
                 } catch {
                     survey.quotas?[entity]?[key] = nil
                     remarks.append("a quota is not copied: \(error.message ?? key)")
@@ -66,12 +66,13 @@ private struct TopicAlignment {
         let name = settings.topics.targetName(of: source.name)
         do throws(ControllerError) {
             guard let topic = image.topics[name] else { return try create(name, source, using: &generator) }
-            guard let copy = image.mirrors.topics[topic.id], copy.mirror == mirror else {
+            guard let mirrored = image.mirrors.topics[topic.id], mirrored.mirror == mirror else {
                 try checkOrigin(of: source)
                 throw ControllerError(.topicAlreadyExists, "this cluster has a topic \(name) already")
             }
             // The leaders halt the copy of a topic that was made anew.
-            guard !copy.isPromoted, copy.sourceID.isZero || source.id.isZero || copy.sourceID == source.id else {
+            guard !mirrored.isPromoted, mirrored.sourceID.isZero || source.id.isZero || mirrored.sourceID == source.id
+            else {
                 return
             }
             try update(topic, source, using: &generator)
@@ -104,7 +105,7 @@ private struct TopicAlignment {
         var topic = CreateTopicsRequest.CreatableTopic()
         (topic.name, topic.numPartitions) = (name, source.partitionCount)
         topic.replicationFactor = max(min(source.replicationFactor, brokers), controller.defaultReplicationFactor)
-        let wanted = settingsOfCopy(of: source, replicationFactor: topic.replicationFactor)
+        let wanted = mirroredSettings(of: source, replicationFactor: topic.replicationFactor)
         topic.configs = wanted.map { key, value in
             var config = CreateTopicsRequest.CreatableTopicConfig()
             (config.name, config.value) = (key, value)
@@ -124,9 +125,9 @@ private struct TopicAlignment {
     }
 
     /// The source's settings that mean something here, the mirror's own, and the copy's origins.
-    private mutating func settingsOfCopy(of source: SourceTopic, replicationFactor: Int16) -> [String: String] {
+    private mutating func mirroredSettings(of source: SourceTopic, replicationFactor: Int16) -> [String: String] {
         let rules = controller.topicSettings
-        var wanted = source.settingsOfCopy(replicationFactor: replicationFactor) { rules.effective($0).text }
+        var wanted = source.mirroredSettings(replicationFactor: replicationFactor) { rules.effective($0).text }
         for (key, value) in wanted.sorted(by: { $0.key < $1.key }) {
             guard (try? TopicKey(rawValue: key)?.definition.parse(value)) == nil else { continue }
             wanted[key] = nil
@@ -142,9 +143,9 @@ private struct TopicAlignment {
         let resource = ConfigurationResource.topic(topic.name)
         let present = image.configuration(of: resource)
         var wanted = present
-        for key in SourceTopic.copiedKeys { wanted[key.name] = nil }
+        for key in SourceTopic.mirroredKeys { wanted[key.name] = nil }
         let factor = Int16(clamping: topic.partitions.first?.replicas.count ?? 1)
-        wanted.merge(settingsOfCopy(of: source, replicationFactor: factor)) { $1 }
+        wanted.merge(mirroredSettings(of: source, replicationFactor: factor)) { $1 }
         guard wanted != present else { return }
         var update = SettingsUpdate(controller)
         do throws(ControllerError) {

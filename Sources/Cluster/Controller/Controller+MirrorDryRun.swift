@@ -26,9 +26,9 @@ extension Controller {
             next = next.after(round.records)
             if round.records.isEmpty || round.reply.isEmpty { break }
         }
-        status.topics = next.image.copies(of: mirror).map { topic, copy in
+        status.topics = next.image.mirroredTopics(of: mirror).map { topic, mirrored in
             var row = MirroredTopicStatus()
-            (row.name, row.sourceName) = (topic.name, copy.sourceName)
+            (row.name, row.sourceName) = (topic.name, mirrored.sourceName)
             return row
         }
         return status

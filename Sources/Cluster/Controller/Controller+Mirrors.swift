@@ -32,14 +32,14 @@ extension Controller {
                 throw ControllerError(
                     .topicDeletionDisabled, "Topic deletion is disabled, and a copy is made anew by deleting it.")
             }
-            return try copies(of: name, named: command.topics).map { topic, copy throws(ControllerError) in
-                if copy.isPromoted {
+            return try mirroredTopics(of: name, named: command.topics).map { topic, mirrored throws(ControllerError) in
+                if mirrored.isPromoted {
                     throw ControllerError(.policyViolation, "\(topic.name) is promoted, and no copy any more.")
                 }
                 return .topicRemoval(TopicRemovalRecord(topicId: topic.id))
             }
         case .delete:
-            if let open = try copies(of: name, named: []).first(where: { !$0.copy.isPromoted }) {
+            if let open = try mirroredTopics(of: name, named: []).first(where: { !$0.mirrored.isPromoted }) {
                 throw ControllerError(
                     .policyViolation,
                     "\(open.topic.name) is still a copy: end it by 'martlet mirror promote \(name)', with --now to give it up."
@@ -85,8 +85,9 @@ extension Controller {
         var records: [MetadataRecord] = []
         var update = SettingsUpdate(self)
         var patterns: Set<ResourcePattern> = []
-        for (topic, copy) in try copies(of: command.name, named: command.topics) where !copy.isPromoted {
-            var promoted = copy
+        for (topic, mirrored) in try mirroredTopics(of: command.name, named: command.topics) where !mirrored.isPromoted
+        {
+            var promoted = mirrored
             promoted.promotedPartitions = Int32(clamping: topic.partitions.count)
             records.append(.mirror(.topic(topic.id, promoted)))
             // The topic and its rules are this cluster's own now, and may be copied back to where they came from.
@@ -119,10 +120,10 @@ extension Controller {
     }
 
     /// The named topics of a mirror; all if there are no names.
-    private func copies(of mirror: String, named names: [String]) throws(ControllerError) -> [(
-        topic: TopicImage, copy: MirroredTopic
+    private func mirroredTopics(of mirror: String, named names: [String]) throws(ControllerError) -> [(
+        topic: TopicImage, mirrored: MirroredTopic
     )] {
-        let all = image.copies(of: mirror)
+        let all = image.mirroredTopics(of: mirror)
         let wanted = Set(names)
         if let missing = wanted.subtracting(all.map(\.topic.name)).min() {
             throw ControllerError(.invalidRequest, "The mirror \(mirror) has no copy named \(missing).")
@@ -203,11 +204,11 @@ extension ControllerError {
     }
 
     /// The refusal to delete a topic or to add partitions; nil unless the topic is a copy that has not been promoted.
-    init?(changingCopy topic: TopicImage, in image: ClusterImage) {
-        guard let copy = image.mirrors.topics[topic.id], !copy.isPromoted else { return nil }
+    init?(changingMirrored topic: TopicImage, in image: ClusterImage) {
+        guard let mirrored = image.mirrors.topics[topic.id], !mirrored.isPromoted else { return nil }
         self.init(
             .policyViolation,
-            "\(topic.name) is a copy that follows its source until 'martlet mirror promote \(copy.mirror) \(topic.name)'."
+            "\(topic.name) is a copy that follows its source until 'martlet mirror promote \(mirrored.mirror) \(topic.name)'."
         )
     }
 }

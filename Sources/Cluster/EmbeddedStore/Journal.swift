@@ -38,7 +38,7 @@ struct Journal {
             try writer.withUnsafeBytes { (bytes) throws(FileError) in try file.writeAll([bytes], at: size) }
         } catch {
             guard error.isOutOfSpace else { throw .stopped(error) }
-            try takeBack(after: error)
+            try rollBack(after: error)
         }
         do { if !PlantedBug.journalNotSynced.isOn { try file.sync() } } catch { throw .stopped(error) }
         size += Int64(writer.count)
@@ -46,7 +46,7 @@ struct Journal {
 
     /// Cuts off a partly written frame, and syncs the cut. Otherwise the next frame could be followed by remains of
     /// this one.
-    private func takeBack(after error: FileError) throws(StoreError) -> Never {
+    private func rollBack(after error: FileError) throws(StoreError) -> Never {
         do {
             try file.truncate(to: size)
             try file.sync()

@@ -29,7 +29,7 @@ public enum EtcdLogNotice: Sendable, Equatable {
     case availableAgain
     /// Most changes of the metadata are refused until there is more room.
     case nearlyFull(EtcdUsage)
-    case hasRoomAgain
+    case hasSpaceAgain
     /// etcd refuses all changes, also those that replace a dead broker.
     case full
     case writableAgain

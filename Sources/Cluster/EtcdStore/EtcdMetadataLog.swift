@@ -66,7 +66,7 @@ public final class EtcdMetadataLog: MetadataLog {
     ///   - candidate: is the response if there is no id yet.
     ///   - mayStore: whether the candidate is stored then.
     ///   - then: runs when etcd has answered, however long that takes.
-    public func takeClusterID(_ candidate: String, mayStore: Bool, then: @escaping (String) -> Void) {
+    public func resolveClusterID(_ candidate: String, mayStore: Bool, then: @escaping (String) -> Void) {
         let key = reader.keys.clusterID
         let transaction = EtcdTransaction(
             if: [.absent(key: key)], mayStore ? [.put(key: key, value: Array(candidate.utf8))] : [],

@@ -26,7 +26,7 @@ final class SpaceGuard {
         client.etcd.readUsage { [self] result in
             let (wasNearlyFull, wasFull) = (isNearlyFull, isFull)
             if case .success(let found) = result { usage = found }
-            if isNearlyFull != wasNearlyFull, let usage { notify(isNearlyFull ? .nearlyFull(usage) : .hasRoomAgain) }
+            if isNearlyFull != wasNearlyFull, let usage { notify(isNearlyFull ? .nearlyFull(usage) : .hasSpaceAgain) }
             if isFull != wasFull { notify(isFull ? .full : .writableAgain) }
         }
         client.timers.schedule(afterMilliseconds: SpaceGuard.interval) { [self] in start() }

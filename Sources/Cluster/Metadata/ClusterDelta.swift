@@ -181,7 +181,7 @@ public struct ClusterDelta: Sendable {
         guard let topic = image.topics[record.topicId] else { throw .unknownTopic(record.topicId) }
         image.topics.remove(topic)
         changedTopics.remove(topic.id)
-        if image.mirrors.removeCopy(topic.id) { mirrorsChanged = true }
+        if image.mirrors.removeMirroredTopic(topic.id) { mirrorsChanged = true }
         if base.topics[topic.id] != nil { removedTopics[topic.id] = topic.name }
         let resource = ConfigurationResource.topic(topic.name)
         guard image.configurations[resource] != nil else { return }

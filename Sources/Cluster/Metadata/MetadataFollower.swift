@@ -30,7 +30,7 @@ public final class MetadataFollower {
     public func subscribe(_ subscriber: @escaping (ClusterDelta) -> Void) { subscribers.append(subscriber) }
 
     /// Applies a delivery as one change.
-    public func take(_ delivery: MetadataDelivery) {
+    public func receive(_ delivery: MetadataDelivery) {
         guard failure == nil else { return }
         do throws(Failure) {
             switch delivery {

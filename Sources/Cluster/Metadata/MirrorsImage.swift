@@ -95,7 +95,7 @@ public struct MirrorsImage: Sendable, Equatable {
 
     /// The offset from which on the partition takes this cluster's records: `max` while it is being copied, nil if it never was.
     public func firstOwnOffset(of topic: UUID, _ partition: Int32) -> Int64? {
-        guard let copy = topics[topic], partition < copy.promotedPartitions ?? .max else { return nil }
+        guard let mirrored = topics[topic], partition < mirrored.promotedPartitions ?? .max else { return nil }
         return notes[topic]?[partition]?.end?.firstOwnOffset ?? .max
     }
 
@@ -134,7 +134,7 @@ public struct MirrorsImage: Sendable, Equatable {
     }
 
     /// Returns whether the topic was a copy.
-    mutating func removeCopy(_ id: UUID) -> Bool {
+    mutating func removeMirroredTopic(_ id: UUID) -> Bool {
         guard topics[id] != nil else { return false }
         (topics[id], notes[id]) = (nil, nil)
         return true
@@ -162,8 +162,10 @@ public struct MirrorsImage: Sendable, Equatable {
 
 extension ClusterImage {
     /// The topics that a mirror copies or has copied, by name.
-    public func copies(of mirror: String) -> [(topic: TopicImage, copy: MirroredTopic)] {
-        mirrors.topics.filter { $0.value.mirror == mirror }.compactMap { id, copy in topics[id].map { ($0, copy) } }
-            .sorted { $0.topic.name < $1.topic.name }
+    public func mirroredTopics(of mirror: String) -> [(topic: TopicImage, mirrored: MirroredTopic)] {
+        mirrors.topics.filter { $0.value.mirror == mirror }.compactMap { id, mirrored in
+            topics[id].map { ($0, mirrored) }
+        }
+        .sorted { $0.topic.name < $1.topic.name }
     }
 }

@@ -30,7 +30,7 @@ extension BrokerShard {
             loop.startAccepting()
             then(.success(bound))
         }
-        proposals.control?.post(.register(endpoints, done: registered))
+        controllerChannel.control?.post(.register(endpoints, done: registered))
     }
 
     private func startTLS(of listener: MartletConfiguration.Listener) throws(StartupError) {
@@ -75,16 +75,16 @@ extension BrokerShard {
     // MARK: Registration
 
     private func advertised(_ listener: MartletConfiguration.Listener, port: UInt16) -> BrokerEndpoint? {
-        guard let told = view.context.configuration.advertisedAddress(of: listener) else { return nil }
-        var host = told.host
-        if told.isWildcard {
+        guard let configured = view.context.configuration.advertisedAddress(of: listener) else { return nil }
+        var host = configured.host
+        if configured.isWildcard {
             host = ProcessSetup.hostName
             environment.log.warning(
                 "clients are told to connect to this machine's name: use --advertise if they need another one",
                 metadata: ["listener": "\(listener.name)", "host": "\(host)"])
         }
         return BrokerEndpoint(
-            listener: listener.name, host: host, port: told.port == 0 ? port : told.port,
+            listener: listener.name, host: host, port: configured.port == 0 ? port : configured.port,
             securityProtocol: listener.securityProtocol.id)
     }
 }

@@ -229,14 +229,14 @@ struct BrokerStartup {
     /// Gives every thread the mailboxes of the others, before any other message.
     private func introduce(_ shards: [Mailbox<ShardMessage>], _ control: Mailbox<ControlMessage>) {
         for mailbox in shards {
-            mailbox.post(.call { shard in shard.meet(peers: shards, control: control) })
+            mailbox.post(.call { shard in shard.attach(peers: shards, control: control) })
         }
-        control.post(.meet(shards.map { shard in { shard.post(.metadata($0)) } }))
+        control.post(.attach(shards.map { shard in { shard.post(.metadata($0)) } }))
         control.post(.measure(shards))
         let contacts = shards.map { shard in
             ShardContacts(
                 followers: { reply in shard.post(.call { reply($0.fetches.followers) }) },
-                tell: { reached in shard.post(.call { $0.partitions.roles.takeReached(reached) }) },
+                setReachable: { reached in shard.post(.call { $0.partitions.roles.setReachableBrokers(reached) }) },
                 doubt: { brokers in shard.post(.call { $0.environment.lostBrokers.doubt(brokers) }) },
                 admit: { admits in shard.post(.call { $0.connections.admit(admits) }) })
         }

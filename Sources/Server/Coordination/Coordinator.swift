@@ -8,7 +8,7 @@ public import MartletCollections
 /// everything decided before it is committed, so that no client is told what a crash could undo. When a write fails,
 /// the machine returns to the state that the log has, and every later decision fails too.
 public final class Coordinator<Machine: CoordinatorMachine> {
-    public typealias Answer = (token: ReplyToken, outcome: Result<Machine.Reply, CoordinatorFailure>)
+    public typealias Response = (token: ReplyToken, outcome: Result<Machine.Reply, CoordinatorFailure>)
 
     @usableFromInline var state: Machine
     @inlinable public var machine: Machine { state }
@@ -32,7 +32,7 @@ public final class Coordinator<Machine: CoordinatorMachine> {
     @usableFromInline var underWay: Deque<StateVersion> = []
     /// Replies and notes that wait until a version is committed, in order.
     @usableFromInline var waiting: Deque<(version: StateVersion, outcome: Waiting)> = []
-    @usableFromInline var answers: [Answer] = []
+    @usableFromInline var responses: [Response] = []
 
     @usableFromInline struct Decision {
         @usableFromInline var version: StateVersion
@@ -119,7 +119,7 @@ public final class Coordinator<Machine: CoordinatorMachine> {
         for (timer, deadline) in effects.timers {
             if let deadline { timers.set(timer, deadline) } else { timers.cancel(timer) }
         }
-        guard keep(effects) else { return takeBack(effects, at: now) }
+        guard keep(effects) else { return rollBack(effects, at: now) }
         let version = untaken.last?.version ?? underWay.last ?? committed
         for (token, reply) in effects.replies { wait(.reply(token, reply), for: version) }
         for note in effects.notes { wait(.note(note), for: version) }
@@ -164,9 +164,9 @@ public final class Coordinator<Machine: CoordinatorMachine> {
     }
 
     /// Undoes the newest decision: its records exceed what the log accepts.
-    @usableFromInline func takeBack(_ effects: Effects<Machine>, at now: CoordinatorTime) {
+    @usableFromInline func rollBack(_ effects: Effects<Machine>, at now: CoordinatorTime) {
         state.revert(to: decided)
-        for (token, _) in effects.replies { answers.append((token, .failure(.tooLarge))) }
+        for (token, _) in effects.replies { responses.append((token, .failure(.tooLarge))) }
         for note in effects.notes { decide(at: now) { $0.ended(note, failure: .tooLarge, &$1) } }
         decide(at: now) { $0.reverted(because: .tooLarge, &$1) }
     }
@@ -227,7 +227,7 @@ public final class Coordinator<Machine: CoordinatorMachine> {
         }
         for outcome in lost.reversed() {
             switch outcome {
-            case .reply(let token, _): answers.append((token, .failure(failure)))
+            case .reply(let token, _): responses.append((token, .failure(failure)))
             case .note(let note): decide(at: now) { $0.ended(note, failure: failure, &$1) }
             }
         }
@@ -242,7 +242,7 @@ public final class Coordinator<Machine: CoordinatorMachine> {
         while let first = waiting.first, first.version <= committed {
             _ = waiting.popFirst()
             switch first.outcome {
-            case .reply(let token, let reply): answers.append((token, .success(reply)))
+            case .reply(let token, let reply): responses.append((token, .success(reply)))
             case .note(let note): decide(at: now) { $0.ended(note, failure: nil, &$1) }
             }
         }
@@ -251,8 +251,8 @@ public final class Coordinator<Machine: CoordinatorMachine> {
     // MARK: Answers
 
     /// Returns the responses that became due since the last call, in order.
-    @inlinable public func takeAnswers() -> [Answer] {
-        defer { answers.removeAll() }
-        return answers
+    @inlinable public func takeResponses() -> [Response] {
+        defer { responses.removeAll() }
+        return responses
     }
 }

@@ -30,7 +30,7 @@ public struct MutationQuotas: Sendable {
                 throttleMs = bucket.throttleMs(quota.limit, now: now, window)
                 guard throttleMs == 0 else { return false }
             }
-            bucket.take(Double(partitions), quota.limit, now: now, window)
+            bucket.consume(Double(partitions), quota.limit, now: now, window)
             if !isStrict { throttleMs = bucket.throttleMs(quota.limit, now: now, window) }
             return true
         }

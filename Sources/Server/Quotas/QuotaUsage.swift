@@ -112,13 +112,13 @@ public struct QuotaUsage<Key: Hashable & Sendable>: Sendable {
 
     // MARK: - Keeping
 
-    private mutating func withEntry<Answer>(of key: Key, now: Int64, _ body: (inout Entry) -> Answer) -> Answer {
-        if entries.count >= capacity, entries[key] == nil { makeRoom(now: now) }
+    private mutating func withEntry<Value>(of key: Key, now: Int64, _ body: (inout Entry) -> Value) -> Value {
+        if entries.count >= capacity, entries[key] == nil { evictIfFull(now: now) }
         return body(&entries[key, default: Entry(at: now)])
     }
 
     /// Drops an eighth of the measures, so that the next new measures need no search.
-    private mutating func makeRoom(now: Int64) {
+    private mutating func evictIfFull(now: Int64) {
         expire(now: now)
         guard entries.count >= capacity else { return }
         let oldest = entries.sorted { $0.value.lastUse < $1.value.lastUse }.prefix(max(capacity / 8, 1))

@@ -17,7 +17,7 @@ public struct TokenBucket: Sendable {
         min(tokens + limit * Double(now - filled) / 1_000, window.seconds * limit)
     }
 
-    public mutating func take(_ count: Double, _ limit: Double, now: Int64, _ window: QuotaWindow) {
+    public mutating func consume(_ count: Double, _ limit: Double, now: Int64, _ window: QuotaWindow) {
         tokens = balance(limit, now: now, window) - count
         filled = now
     }

@@ -6,19 +6,19 @@ package enum Instant {
     /// seconds, the whole time, or the zone (then UTC) may be omitted.
     package static func milliseconds(_ text: String) -> Int64? {
         var reader = FieldReader(text)
-        guard let year = reader.number(4), reader.take("-"), let month = reader.number(2), reader.take("-"),
+        guard let year = reader.number(4), reader.skip("-"), let month = reader.number(2), reader.skip("-"),
             let day = reader.number(2), let date = CivilDate(year: Int(year), month: Int(month), day: Int(day))
         else { return nil }
         let days = Int64(date.daysSince1970)
         if reader.isAtEnd { return days * 86_400_000 }
-        guard reader.take("T") || reader.take(" "), let hour = reader.number(2), hour < 24, reader.take(":"),
+        guard reader.skip("T") || reader.skip(" "), let hour = reader.number(2), hour < 24, reader.skip(":"),
             let minute = reader.number(2), minute < 60
         else { return nil }
         var milliseconds = (days * 86_400 + hour * 3_600 + minute * 60) * 1_000
-        if reader.take(":") {
+        if reader.skip(":") {
             guard let second = reader.number(2), second < 60 else { return nil }
             milliseconds += second * 1_000
-            if reader.take(".") {
+            if reader.skip(".") {
                 guard let fraction = reader.fraction() else { return nil }
                 milliseconds += fraction
             }
@@ -95,7 +95,7 @@ private struct FieldReader {
 
     var isAtEnd: Bool { rest.isEmpty }
 
-    mutating func take(_ character: Unicode.Scalar) -> Bool {
+    mutating func skip(_ character: Unicode.Scalar) -> Bool {
         guard rest.first == UInt8(ascii: character) else { return false }
         rest.removeFirst()
         return true
@@ -126,9 +126,9 @@ private struct FieldReader {
 
     /// Reads `Z`, `+01:00`, or nothing for UTC. Returns the offset in milliseconds.
     mutating func zoneOffset() -> Int64? {
-        if isAtEnd || take("Z") { return 0 }
+        if isAtEnd || skip("Z") { return 0 }
         let sign: Int64 = rest.first == UInt8(ascii: "-") ? -1 : 1
-        guard take("+") || take("-"), let hours = number(2), take(":"), let minutes = number(2), hours < 24,
+        guard skip("+") || skip("-"), let hours = number(2), skip(":"), let minutes = number(2), hours < 24,
             minutes < 60
         else { return nil }
         return sign * (hours * 60 + minutes) * 60_000

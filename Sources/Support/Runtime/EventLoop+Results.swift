@@ -26,12 +26,12 @@ extension EventLoop {
     public func expect<Value: Sendable>(_ then: @escaping (Value) -> Void) -> @Sendable (Value) -> Void {
         let result = JobResult<Value>()
         let token = nextJob
-        let answers = jobCompletions
+        let completions = jobCompletions
         nextJob += 1
         waitingJobs[token] = { if let value = result.take() { then(value) } }
         return { value in
             result.put(value)
-            answers.post(token)
+            completions.post(token)
         }
     }
 }

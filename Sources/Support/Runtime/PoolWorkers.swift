@@ -30,10 +30,10 @@ final class PoolWorkers: Sendable {
 
     var statistics: BlockingPool.Statistics {
         state.withLock { (state) in
-            var answer = state.statistics
-            answer.threads = state.threads.count
-            answer.queued = state.jobs.count
-            return answer
+            var snapshot = state.statistics
+            snapshot.threads = state.threads.count
+            snapshot.queued = state.jobs.count
+            return snapshot
         }
     }
 

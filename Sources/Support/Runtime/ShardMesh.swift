@@ -64,32 +64,32 @@ public struct Peers<Part> {
     }
 
     /// Runs `message` on a shard. It is asynchronous for this shard too.
-    public func tell(_ shard: ShardIndex, _ message: @escaping @Sendable (Part) -> Void) { sender(shard)(message) }
+    public func send(_ shard: ShardIndex, _ message: @escaping @Sendable (Part) -> Void) { sender(shard)(message) }
 
     /// Runs `message` on every shard but this one.
-    public func tellOthers(_ message: @escaping @Sendable (Part) -> Void) {
-        for other in 0..<count() where other != index.rawValue { tell(ShardIndex(other), message) }
+    public func sendToOthers(_ message: @escaping @Sendable (Part) -> Void) {
+        for other in 0..<count() where other != index.rawValue { send(ShardIndex(other), message) }
     }
 
-    /// Runs `question` on a shard, and `then` here with its reply, at once or later. For this shard it is a direct
+    /// Runs `work` on a shard, and `then` here with its reply, at once or later. For this shard it is a direct
     /// call.
-    public func ask<Value: Sendable>(
-        _ shard: ShardIndex, _ question: @escaping @Sendable (Part, @escaping (Value) -> Void) -> Void,
+    public func call<Value: Sendable>(
+        _ shard: ShardIndex, _ work: @escaping @Sendable (Part, @escaping (Value) -> Void) -> Void,
         then: @escaping (Value) -> Void
     ) {
-        if shard == index { return question(own(), then) }
-        let answered = loop.expect(then)
-        tell(shard) { question($0, answered) }
+        if shard == index { return work(own(), then) }
+        let complete = loop.expect(then)
+        send(shard) { work($0, complete) }
     }
 
     /// Runs the question on every shard, this one included, and continues here with the replies in the order of the
     /// shards.
-    public func askAll<Value: Sendable>(
-        _ question: @escaping @Sendable (Part) -> Value, then: @escaping ([Value]) -> Void
+    public func callAll<Value: Sendable>(
+        _ work: @escaping @Sendable (Part) -> Value, then: @escaping ([Value]) -> Void
     ) {
         let gathered = ResultCollector<Value>(count: count(), then: then)
         for shard in 0..<count() {
-            ask(ShardIndex(shard), { part, reply in reply(question(part)) }, then: { gathered.put($0, at: shard) })
+            call(ShardIndex(shard), { part, reply in reply(work(part)) }, then: { gathered.put($0, at: shard) })
         }
     }
 }

@@ -144,11 +144,11 @@ extension SocketAddress {
     /// Asks the kernel with `getsockname` or `getpeername`.
     static func of(
         _ descriptor: Int32,
-        _ question: (Int32, UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<socklen_t>) -> Int32
+        _ getName: (Int32, UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<socklen_t>) -> Int32
     ) -> SocketAddress? {
         var storage = sockaddr_storage()
         var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
-        let result = withUnsafeMutableBytes(of: &storage) { question(descriptor, $0.assumedSystemAddress, &length) }
+        let result = withUnsafeMutableBytes(of: &storage) { getName(descriptor, $0.assumedSystemAddress, &length) }
         return result == 0 ? SocketAddress(storage) : nil
     }
 }

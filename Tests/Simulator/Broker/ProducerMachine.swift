@@ -78,7 +78,7 @@ extension ClientRequest<[Int]> {
             }
             produce.end(into: &writer)
         }
-        request.isAnswered = acks != 0
+        request.expectsResponse = acks != 0
         return request
     }
 

@@ -29,7 +29,7 @@ struct RecreatedTopicMachine: ClientMachine {
         /// Where the broker said that it is.
         var offset: Int64?
         /// The broker has answered, so the batch will not arrive later.
-        var isAnswered = false
+        var expectsResponse = false
     }
 
     private static let name = "recreated"
@@ -127,7 +127,7 @@ struct RecreatedTopicMachine: ClientMachine {
             else {
                 throw ModelFailure("recreated topic: no response to a produce")
             }
-            written[number].isAnswered = true
+            written[number].expectsResponse = true
             if answer.errorCode == .none { written[number].offset = answer.baseOffset }
             model.note("recreated topic: batch \(number) \(answer.errorCode) at \(answer.baseOffset)")
         case .fetch(let partition):
@@ -176,7 +176,7 @@ struct RecreatedTopicMachine: ClientMachine {
             guard batch.header.baseOffset == end, written.indices.contains(number), offsets[number] == nil,
                 written[number].batch.place.partition == partition, written[number].batch.isStored(as: batch.bytes)
             else { throw ModelFailure("recreated topic: partition \(partition) has something else at \(end)") }
-            guard written[number].generation == generation || !written[number].isAnswered else {
+            guard written[number].generation == generation || !written[number].expectsResponse else {
                 throw ModelFailure("recreated topic: batch \(number) has come back from a deleted topic")
             }
             offsets[number] = end

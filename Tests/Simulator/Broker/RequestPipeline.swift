@@ -8,7 +8,7 @@ struct ClientRequest<Purpose: Sendable>: Sendable {
     let body: [UInt8]
     let purpose: Purpose
     /// False only for a produce without acknowledgement.
-    var isAnswered = true
+    var expectsResponse = true
 
     init(_ key: ApiKey, version: Int16, _ purpose: Purpose, _ body: (inout ByteWriter) throws -> Void) rethrows {
         self.key = key
@@ -41,7 +41,7 @@ struct RequestPipeline<Purpose: Sendable> {
         try header.encode(into: &writer)
         writer.write(request.body)
         writer.overwrite(Int32(writer.count - 4), at: 0)
-        if request.isAnswered { unanswered.append((nextCorrelationID, request)) }
+        if request.expectsResponse { unanswered.append((nextCorrelationID, request)) }
         nextCorrelationID += 1
         return writer.bytes
     }

@@ -14,20 +14,20 @@ struct DurabilityAudit: Sendable {
     private var committed: [Key: Int64] = [:]
     private var synced: [Key: [NodeID: Int64]] = [:]
     /// Whether `check` may find something new.
-    var hasNews = false
+    var hasChanges = false
 
     mutating func observe(_ replica: Partition) {
         let key = Key(topicID: replica.topicID, partition: replica.id.partition)
         let before = synced[key, default: [:]].updateValue(replica.log.syncedOffset, forKey: replica.node)
-        if before ?? 0 > replica.log.syncedOffset { hasNews = true }
+        if before ?? 0 > replica.log.syncedOffset { hasChanges = true }
         // An empty log has its high watermark wherever it was told to begin.
         guard replica.highWatermark > max(replica.log.logStartOffset, committed[key] ?? 0) else { return }
         committed[key] = replica.highWatermark
-        hasNews = true
+        hasChanges = true
     }
 
     mutating func check(_ image: ClusterImage) throws {
-        hasNews = false
+        hasChanges = false
         for topic in image.topics.all {
             for (index, state) in topic.partitions.enumerated() {
                 let key = Key(topicID: topic.id, partition: Int32(index))

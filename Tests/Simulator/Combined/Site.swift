@@ -80,7 +80,7 @@ final class Site {
     func checkDurability() throws {
         guard let metadata else { return }
         let hasChanged = metadata.update()
-        try audit.change { if hasChanged || $0.hasNews { try $0.check(metadata.image) } }
+        try audit.change { if hasChanged || $0.hasChanges { try $0.check(metadata.image) } }
     }
 
     /// Ends all faults.

@@ -33,7 +33,7 @@ final class EtcdLogTruth {
     }
 
     private func take(_ delivery: MetadataDelivery) {
-        follower.take(delivery)
+        follower.receive(delivery)
         if let problem = follower.failure { fail("the log itself is broken: \(problem)") }
         images[follower.image.position.offset + 1] = follower.image
         guard case .entries(let entries) = delivery else { return }

@@ -161,7 +161,7 @@ private final class RecoveringBroker {
     }
 
     private func take(_ delivery: MetadataDelivery) {
-        follower.take(delivery)
+        follower.receive(delivery)
         if let failure = follower.failure { ledger.failure = ModelFailure("a broker cannot follow: \(failure)") }
         let count = image.configuration(of: .allBrokers)["changes"].flatMap { Int($0) } ?? 0
         if count < changes { ledger.failure = ModelFailure("a broker goes back from change \(changes) to \(count)") }

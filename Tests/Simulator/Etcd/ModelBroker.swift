@@ -32,7 +32,7 @@ final class ModelBroker {
     func kill() { client.isDead = true }
 
     private func take(_ delivery: MetadataDelivery) {
-        follower.take(delivery)
+        follower.receive(delivery)
         truth.check(follower, name)
     }
 

@@ -197,7 +197,7 @@ final class CurrentMetadata {
         client = ImmediateEtcdClient(etcd)
         log = EtcdMetadataLog(
             client, timers: client, random: SeededGenerator(seed: 1), settings: .init(prefix: "/martlet/\(cluster)/"))
-        log.follow(follower.take) {}
+        log.follow(follower.receive) {}
     }
 
     deinit { client.scheduled = [] }

@@ -145,7 +145,7 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
     // MARK: Answers
 
     private mutating func answer() throws {
-        for (token, outcome) in coordinator.takeAnswers() {
+        for (token, outcome) in coordinator.takeResponses() {
             guard let request = waiting.removeValue(forKey: token) else {
                 throw TranscriptError("\(outcome) is a response that nobody waits for")
             }

@@ -38,17 +38,17 @@ package final class ClusterExamination {
                     node.replicaCount = cluster.replicaCount(of: node.id)
                     return node
                 }
-                self.askFenced(cluster)
+                self.queryFenced(cluster)
             }
         }
     }
 
-    private func askFenced(_ cluster: ClusterMetadata) {
+    private func queryFenced(_ cluster: ClusterMetadata) {
         client.admin.cluster.describeBrokers { result in
             if case .success(let brokers) = result { self.facts.fenced = brokers.filter(\.isFenced) }
             self.client.admin.acls.describe { result in
                 self.facts.acls = (try? result.get()) ?? []
-                self.askMinimums(cluster)
+                self.queryMinimums(cluster)
             }
         }
     }
@@ -58,17 +58,17 @@ package final class ClusterExamination {
         completion()
     }
 
-    private func askMinimums(_ cluster: ClusterMetadata) {
+    private func queryMinimums(_ cluster: ClusterMetadata) {
         client.admin.topics.minimumInSyncReplicas(of: cluster.topics.keys.sorted()) { minimums in
             self.facts.partitions = ClusterFacts.Partitions(cluster, minimums: minimums)
             self.client.admin.topics.awaitedBrokers(of: cluster.offlineTopics) { awaited in
                 self.facts.partitions.awaited = awaited
-                self.askTime()
+                self.queryTime()
             }
         }
     }
 
-    private func askTime() {
+    private func queryTime() {
         let (sentAt, sentTime) = (MonotonicTime.current(), loop.wallClockMs)
         client.admin.cluster.controllerTime { result in
             if case .success(let response?) = result {
@@ -76,11 +76,11 @@ package final class ClusterExamination {
                 self.facts.skew = ClusterFacts.Skew(
                     controller: response.controller, ahead: response.time - (sentTime + half), uncertainty: half + 2)
             }
-            self.askNode(0)
+            self.queryNode(0)
         }
     }
 
-    private func askNode(_ index: Int) {
+    private func queryNode(_ index: Int) {
         guard index < facts.nodes.count else { return end() }
         var configuration = configuration
         configuration.bootstrapServers = [facts.nodes[index].endpoint]
@@ -91,25 +91,25 @@ package final class ClusterExamination {
             switch result {
             case .failure(let error):
                 self.facts.nodes[index].failure = error
-                self.askNode(index + 1)
+                self.queryNode(index + 1)
             case .success(let features):
                 self.facts.nodes[index].features = features
-                self.askIdentity(index, client)
+                self.queryIdentity(index, client)
             }
         }
     }
 
-    private func askIdentity(_ index: Int, _ client: Client) {
+    private func queryIdentity(_ index: Int, _ client: Client) {
         client.describeCluster(topics: []) { result in
             if case .success(let cluster) = result { self.facts.nodes[index].clusterId = cluster.clusterId }
-            guard self.facts.nodes[index].clusterId == self.facts.id else { return self.askNode(index + 1) }
-            self.askSettings(index, client)
+            guard self.facts.nodes[index].clusterId == self.facts.id else { return self.queryNode(index + 1) }
+            self.querySettings(index, client)
         }
     }
 
     /// Asks for the settings of the expected broker. Any other broker refuses to describe them, so this shows whether
     /// the address leads to the right one.
-    private func askSettings(_ index: Int, _ client: Client) {
+    private func querySettings(_ index: Int, _ client: Client) {
         let id = facts.nodes[index].id
         client.admin.settings.describe(of: [.broker(id)], names: ["node.id", BrokerKeys.authorizerMode]) { results in
             switch results.first {
@@ -125,15 +125,15 @@ package final class ClusterExamination {
                 case .success(let directories): self.facts.nodes[index].directories = directories
                 case .failure(let error): self.facts.nodes[index].directoryFailure = error
                 }
-                self.askEtcd(index, client)
+                self.queryEtcd(index, client)
             }
         }
     }
 
-    private func askEtcd(_ index: Int, _ client: Client) {
+    private func queryEtcd(_ index: Int, _ client: Client) {
         client.admin.cluster.etcdProblems(of: facts.nodes[index].id) { result in
             if case .success(let problems) = result { self.facts.nodes[index].etcdProblems = problems }
-            self.askNode(index + 1)
+            self.queryNode(index + 1)
         }
     }
 }

@@ -39,7 +39,7 @@ package struct CheckList {
     // MARK: Topics
 
     private mutating func checkTopics() {
-        let (topics, taken) = (facts.copiedTopics, facts.blockedTopics.map(facts.copyName))
+        let (topics, taken) = (facts.mirroredTopics, facts.blockedTopics.map(facts.targetName))
         let partitions = topics.map { Int($0.partitionCount) }.reduce(0, +)
         diagnosis.observe("topics", "\(counted(topics.count, "topic")), \(counted(partitions, "partition"))")
         let excluded = facts.source.metadata.topics.keys.filter(facts.mirror.settings.topics.excluded.matches)
@@ -68,19 +68,19 @@ package struct CheckList {
                     "Martlet keeps all records on its disks. The size and the time above leave out those in remote storage.",
                 fix: "provide disks for them too, or leave such a topic out with --exclude")
         }
-        let dropped = topics.filter { !$0.keysNotCopied.isEmpty }
+        let dropped = topics.filter { !$0.keysNotMirrored.isEmpty }
         if !dropped.isEmpty {
             diagnosis.find(
                 .note, "topic.settings", "settings of \(counted(dropped.count, "topic")) are not copied",
                 why: "They belong to the source's machines, or mean nothing here.",
                 fix: "after the switch, set what is still wanted by 'martlet config set --topic NAME':"
-                    + lines(dropped.map { "\($0.name): \($0.keysNotCopied.joined(separator: ", "))" }))
+                    + lines(dropped.map { "\($0.name): \($0.keysNotMirrored.joined(separator: ", "))" }))
         }
     }
 
     /// A mirror is created even if it cannot read a single record.
     private mutating func checkRecords() {
-        let names = facts.copiedTopics.map(\.name)
+        let names = facts.mirroredTopics.map(\.name)
         let unreadable = names.filter(facts.unreadableTopics.contains)
         if !unreadable.isEmpty {
             diagnosis.find(
@@ -126,11 +126,11 @@ package struct CheckList {
         )
         // Sums of what brokers have told cannot overflow in floating point.
         var (all, rest, needed) = (0.0, 0.0, 0.0)
-        for topic in facts.copiedTopics {
+        for topic in facts.mirroredTopics {
             for index in 0..<topic.partitionCount {
                 let size = sizes[TopicPartition(topic: topic.name, partition: index)] ?? 0
                 let missing = max(
-                    size - (copied[TopicPartition(topic: facts.copyName(of: topic), partition: index)] ?? 0), 0)
+                    size - (copied[TopicPartition(topic: facts.targetName(of: topic), partition: index)] ?? 0), 0)
                 (all, rest) = (all + Double(size), rest + Double(missing))
                 needed += Double(missing) * Double(min(Int(max(topic.replicationFactor, standard)), brokers))
             }

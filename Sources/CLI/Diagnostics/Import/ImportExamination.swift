@@ -38,12 +38,15 @@ package final class ImportExamination {
     package func run(then: @escaping (ImportFacts) -> Void) {
         let ofBoth = [\ImportFacts.source, \ImportFacts.target].flatMap { (side: Side) -> [Step] in
             [
-                { self.askDirectories(side, $0) }, { self.askSettings(side, $0) }, { self.askGroupSettings(side, $0) },
-                { self.askAcls(side, $0) }, { self.askUsers(side, $0) },
+                { self.queryDirectories(side, $0) }, { self.querySettings(side, $0) },
+                { self.queryGroupSettings(side, $0) },
+                { self.queryAcls(side, $0) }, { self.queryUsers(side, $0) },
             ]
         }
-        let first: [Step] = [reachSource, askTarget, askTopics, askRights, askGroups, askQuotas, askTransactions]
-        perform((first + ofBoth + [askTokens, askForDryRun, measure])[...]) { [self] in
+        let first: [Step] = [
+            reachSource, queryTarget, queryTopics, queryRights, queryGroups, queryQuotas, queryTransactions,
+        ]
+        perform((first + ofBoth + [queryTokens, queryDryRun, measure])[...]) { [self] in
             source.close()
             then(facts)
         }
@@ -91,7 +94,7 @@ package final class ImportExamination {
         }
     }
 
-    private func askTarget(_ next: @escaping () -> Void) {
+    private func queryTarget(_ next: @escaping () -> Void) {
         session.client.describeCluster(
             completion: session.orFail { [self] cluster in
                 facts.target.metadata = cluster
@@ -102,13 +105,13 @@ package final class ImportExamination {
             })
     }
 
-    private func askTopics(_ next: @escaping () -> Void) {
+    private func queryTopics(_ next: @escaping () -> Void) {
         source.admin.survey.topics(
             facts.mirror.settings.topics, completion: note(.topics, next) { self.facts.topics = $0.topics })
     }
 
     /// Brokers before Kafka 2.3 do not tell.
-    private func askRights(_ next: @escaping () -> Void) {
+    private func queryRights(_ next: @escaping () -> Void) {
         var request = MetadataRequest()
         (request.topics, request.allowAutoTopicCreation) = (nil, false)
         let keep = note(.rights, next) { (response: MetadataResponse) in
@@ -119,31 +122,31 @@ package final class ImportExamination {
         source.send(request, adapt: { $0.includeTopicAuthorizedOperations = $1 >= 8 }, completion: keep)
     }
 
-    private func askForDryRun(_ next: @escaping () -> Void) {
+    private func queryDryRun(_ next: @escaping () -> Void) {
         guard facts.status == nil else { return next() }
         session.client.admin.mirrors.dryRun(
             mirror: facts.mirror.name, facts.mirror.settings,
             completion: note(.dryRun, of: \.target, next) { self.facts.dryRun = $0 })
     }
 
-    private func askGroups(_ next: @escaping () -> Void) {
+    private func queryGroups(_ next: @escaping () -> Void) {
         source.admin.groups.list(
             completion: note(.groups, next) { [self] all in
                 facts.groups = all.filter { facts.mirror.settings.groups.matches($0.name) }
             })
     }
 
-    private func askQuotas(_ next: @escaping () -> Void) {
+    private func queryQuotas(_ next: @escaping () -> Void) {
         source.admin.survey.quotas(
             completion: note(.quotas, next) { self.facts.quotaCount = $0.quotas.values.map(\.count).reduce(0, +) })
     }
 
-    private func askTransactions(_ next: @escaping () -> Void) {
+    private func queryTransactions(_ next: @escaping () -> Void) {
         source.admin.transactions.describeAll(
             .open, completion: note(.transactions, next) { self.facts.transactions = $0 })
     }
 
-    private func askTokens(_ next: @escaping () -> Void) {
+    private func queryTokens(_ next: @escaping () -> Void) {
         var request = DescribeDelegationTokenRequest()
         request.owners = nil
         let keep = note(.tokens, next) { (response: DescribeDelegationTokenResponse) in
@@ -163,7 +166,7 @@ package final class ImportExamination {
 
     // MARK: Both clusters
 
-    private func askDirectories(_ side: Side, _ next: @escaping () -> Void) {
+    private func queryDirectories(_ side: Side, _ next: @escaping () -> Void) {
         let steps = facts[keyPath: side].metadata.brokers.keys.sorted().map { broker -> Step in
             { [self] next in
                 client(side).admin.cluster.describeLogDirectories(
@@ -174,7 +177,7 @@ package final class ImportExamination {
         perform(steps[...], then: next)
     }
 
-    private func askSettings(_ side: Side, _ next: @escaping () -> Void) {
+    private func querySettings(_ side: Side, _ next: @escaping () -> Void) {
         guard let broker = facts[keyPath: side].metadata.brokers.keys.min() else { return next() }
         let keep = note(.settings, of: side, next) { (settings: [DescribedSetting]) in
             self.facts[keyPath: side].settings = Dictionary(settings.map { ($0.name, $0) }) { first, _ in first }
@@ -183,7 +186,7 @@ package final class ImportExamination {
     }
 
     /// Only groups of the new consumer protocol have settings that do something here.
-    private func askGroupSettings(_ side: Side, _ next: @escaping () -> Void) {
+    private func queryGroupSettings(_ side: Side, _ next: @escaping () -> Void) {
         let names = facts.groups.filter { $0.type?.lowercased() == "consumer" }.map(\.name)
         guard !names.isEmpty else { return next() }
         let keys = GroupKey.all.filter(\.definition.hasEffect).map(\.name)
@@ -200,7 +203,7 @@ package final class ImportExamination {
         }
     }
 
-    private func askAcls(_ side: Side, _ next: @escaping () -> Void) {
+    private func queryAcls(_ side: Side, _ next: @escaping () -> Void) {
         client(side).admin.acls.describe { [self] result in
             if case .failure(let error) = result, error.code == .broker(.securityDisabled) {
                 facts[keyPath: side].hasAuthorizer = false
@@ -214,7 +217,7 @@ package final class ImportExamination {
         }
     }
 
-    private func askUsers(_ side: Side, _ next: @escaping () -> Void) {
+    private func queryUsers(_ side: Side, _ next: @escaping () -> Void) {
         client(side).admin.users.describe(
             completion: note(.users, of: side, next) { self.facts[keyPath: side].users = Set($0.keys) })
     }
@@ -223,7 +226,7 @@ package final class ImportExamination {
 
     /// Reads the beginning of the largest partition.
     private func measure(_ next: @escaping () -> Void) {
-        let names = Set(facts.copiedTopics.map(\.name))
+        let names = Set(facts.mirroredTopics.map(\.name))
         let largest = facts.source.sizes.filter { names.contains($0.key.topic) }.max { $0.value < $1.value }
         guard facts.status == nil, let (partition, size) = largest, size > 0 else { return next() }
         source.listOffsets([partition: .earliest]) { [self] results in

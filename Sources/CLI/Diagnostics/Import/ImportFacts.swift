@@ -82,7 +82,7 @@ package struct ImportFacts {
     var measuredRate: Int64?
     var unanswered: [(question: Question, ofSource: Bool, error: ClientError)] = []
 
-    func copyName(of topic: SourceTopic) -> String { mirror.settings.topics.targetName(of: topic.name) }
+    func targetName(of topic: SourceTopic) -> String { mirror.settings.topics.targetName(of: topic.name) }
 
     /// The names of the target's topics that this import has not made.
     var takenNames: Set<String> { Set(target.metadata.topics.keys).subtracting(status?.topics.map(\.name) ?? []) }
@@ -94,16 +94,16 @@ package struct ImportFacts {
     var blockedTopics: [SourceTopic] {
         let (taken, targetID) = (takenNames, target.metadata.clusterId ?? "")
         return topics.filter {
-            taken.contains(copyName(of: $0))
+            taken.contains(targetName(of: $0))
                 && !mirror.settings.topics.closesLoop($0.name, settings: $0.settings, targetCluster: targetID)
         }
     }
 
     /// The selected topics that get a copy.
-    var copiedTopics: [SourceTopic] {
+    var mirroredTopics: [SourceTopic] {
         let taken = takenNames
         let predicted = dryRun.flatMap { $0.problem == nil ? Set($0.topics.map(\.sourceName)) : nil }
-        return topics.filter { predicted?.contains($0.name) ?? !taken.contains(copyName(of: $0)) }
+        return topics.filter { predicted?.contains($0.name) ?? !taken.contains(targetName(of: $0)) }
     }
 }
 

@@ -52,7 +52,7 @@ package final class ProduceRun {
     }
 
     package func start() {
-        producer.onRoom = { self.continueReading() }
+        producer.onSpaceAvailable = { self.continueReading() }
         producer.onRetry = { self.retries.failed($0, $1) }
         // Checks the connection first, so that the user learns of an unreachable broker before typing records.
         session.client.describeCluster(topics: [parser.topic]) { result in
@@ -241,9 +241,9 @@ package final class ProduceRun {
 /// Reads from standard input. Blocks until there is some input; the result is empty at the end.
 private func readPiece(_ size: Int) -> Result<[UInt8], SystemError> {
     var code: Int32 = 0
-    let bytes = [UInt8](unsafeUninitializedCapacity: size) { room, count in
+    let bytes = [UInt8](unsafeUninitializedCapacity: size) { destination, count in
         while true {
-            let received = read(0, room.baseAddress, room.count)
+            let received = read(0, destination.baseAddress, destination.count)
             if received >= 0 {
                 count = received
                 return

@@ -111,9 +111,9 @@ private struct ServerFailure {
 }
 
 /// Sends a message to the service manager. An error is only logged; the broker continues.
-private func notify(_ tell: () throws(SystemError) -> Void) {
+private func notify(_ send: () throws(SystemError) -> Void) {
     do throws(SystemError) {
-        try tell()
+        try send()
     } catch {
         log.warning("the broker's state could not be reported to the service manager", metadata: ["error": "\(error)"])
     }

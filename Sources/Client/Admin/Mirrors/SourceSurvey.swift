@@ -72,16 +72,16 @@ public struct SourceSurvey {
             guard case .success(let all) = listed else { return completion(listed.map { _ in [:] }) }
             var rest = Set(all.filter { $0.type?.lowercased() != "share" }.map(\.name).filter(groups.matches))
             var (found, count) = ([String: Result<[TopicPartition: GroupOffset], ClientError>](), rest.count)
-            func askNext() {
+            func queryNext() {
                 guard let group = rest.popFirst() else { return }
                 client?.committedOffsets(of: group) { result in
                     found[group] = result
                     count -= 1
-                    if count == 0 { completion(.success(found)) } else { askNext() }
+                    if count == 0 { completion(.success(found)) } else { queryNext() }
                 }
             }
             if count == 0 { return completion(.success([:])) }
-            for _ in 0..<16 { askNext() }
+            for _ in 0..<16 { queryNext() }
         }
     }
 

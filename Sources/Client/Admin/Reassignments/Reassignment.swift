@@ -37,7 +37,7 @@ package final class Reassignment {
     /// Removes the limit.
     private var unlimiting: [ReassignmentThrottle.Change] = []
     /// Bytes that have to be copied, by broker and partition.
-    private var copies: [Int32: [TopicPartition: Int64]] = [:]
+    private var transfers: [Int32: [TopicPartition: Int64]] = [:]
     private var hasFailed = false
     private var report: (Event) -> Void = { _ in }
     private var completion: AdminCompletion<Outcome> = { _ in }
@@ -66,7 +66,7 @@ package final class Reassignment {
         for (partition, replicas) in followed {
             guard let state = plan.before.partitions[partition] else { continue }
             for replica in replicas where !state.inSync.contains(replica) {
-                copies[replica, default: [:]][partition] = state.size
+                transfers[replica, default: [:]][partition] = state.size
             }
         }
         limit { self.request(moves) }
@@ -74,15 +74,16 @@ package final class Reassignment {
 
     /// Limits how fast the brokers copy, if that is wanted.
     private func limit(then: @escaping () -> Void) {
-        guard let bytesPerSecond, !copies.isEmpty else { return then() }
-        let copied = Set(copies.values.flatMap(\.keys)).compactMap { partition in
+        guard let bytesPerSecond, !transfers.isEmpty else { return then() }
+        let transferred = Set(transfers.values.flatMap(\.keys)).compactMap { partition in
             plan.before.partitions[partition].map { state in
-                let targets = copies.filter { $0.value[partition] != nil }.keys.sorted()
-                return (partition, ReassignmentThrottle.Copy(sources: state.inSync.sorted(), targets: targets))
+                let targets = transfers.filter { $0.value[partition] != nil }.keys.sorted()
+                return (partition, ReassignmentThrottle.Transfer(sources: state.inSync.sorted(), targets: targets))
             }
         }
         let limiting = ReassignmentThrottle.set(
-            bytesPerSecond, for: Dictionary(uniqueKeysWithValues: copied), running: Set(plan.before.active.map(\.id)))
+            bytesPerSecond, for: Dictionary(uniqueKeysWithValues: transferred),
+            running: Set(plan.before.active.map(\.id)))
         unlimiting = ReassignmentThrottle.undo(limiting)
         client.admin.settings.apply(limiting[...]) { errors in
             guard let error = errors.first else { return then() }
@@ -147,17 +148,17 @@ package final class Reassignment {
     }
 
     private func reportProgress(_ moving: [TopicPartition: OngoingReassignment]) {
-        guard measuresProgress, !copies.isEmpty else { return pollAgain() }
-        client.admin.cluster.replicaSizes(of: copies.keys.sorted()[...]) { sizes in
-            var (copied, total): (Int64, Int64) = (0, 0)
-            for (broker, partitions) in self.copies {
+        guard measuresProgress, !transfers.isEmpty else { return pollAgain() }
+        client.admin.cluster.replicaSizes(of: transfers.keys.sorted()[...]) { sizes in
+            var (transferred, total): (Int64, Int64) = (0, 0)
+            for (broker, partitions) in self.transfers {
                 for (partition, size) in partitions {
                     total += size
-                    copied += moving[partition] == nil ? size : min(sizes[broker]?[partition] ?? 0, size)
+                    transferred += moving[partition] == nil ? size : min(sizes[broker]?[partition] ?? 0, size)
                 }
             }
             let done = self.followed.keys.count { moving[$0] == nil }
-            self.report(.progress(moved: done, total: self.followed.count, copiedBytes: copied, totalBytes: total))
+            self.report(.progress(moved: done, total: self.followed.count, copiedBytes: transferred, totalBytes: total))
             self.pollAgain()
         }
     }

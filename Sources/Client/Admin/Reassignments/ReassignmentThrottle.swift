@@ -9,7 +9,7 @@ package enum ReassignmentThrottle {
     }
 
     /// Brokers that have a partition, and brokers that copy it.
-    struct Copy: Equatable {
+    struct Transfer: Equatable {
         var sources: [Int32]
         var targets: [Int32]
     }
@@ -19,11 +19,11 @@ package enum ReassignmentThrottle {
 
     /// - Parameter running: the brokers that can take settings.
     static func set(
-        _ bytesPerSecond: Int64, for copies: [TopicPartition: Copy], running: Set<Int32>
+        _ bytesPerSecond: Int64, for transfers: [TopicPartition: Transfer], running: Set<Int32>
     ) -> [Change] {
         var topics: [String: [[String]]] = [:]
-        for (partition, copy) in copies.sorted(by: { $0.key < $1.key }) {
-            for (side, brokers) in [copy.sources, copy.targets].enumerated() {
+        for (partition, transfer) in transfers.sorted(by: { $0.key < $1.key }) {
+            for (side, brokers) in [transfer.sources, transfer.targets].enumerated() {
                 topics[partition.topic, default: [[], []]][side] += brokers.map { "\(partition.partition):\($0)" }
             }
         }
@@ -34,7 +34,7 @@ package enum ReassignmentThrottle {
                     SettingOverride(name: $0, value: $1.joined(separator: ","))
                 })
         }
-        let brokers = Set(copies.values.flatMap { $0.sources + $0.targets }).intersection(running)
+        let brokers = Set(transfers.values.flatMap { $0.sources + $0.targets }).intersection(running)
         return lists
             + brokers.sorted().map { broker in
                 Change(

@@ -12,7 +12,9 @@ extension TransactionAdmin {
             refusal: { $0.problems.contains(where: \.isRetriable) ? .leaderNotAvailable : .none },
             round: { responded in
                 self.client.describeCluster(topics: Set(partitions.map(\.topic)).sorted()) { result in
-                    result.onSuccess(else: responded) { self.askLeaders(of: partitions, in: $0, completion: responded) }
+                    result.onSuccess(else: responded) {
+                        self.queryLeaders(of: partitions, in: $0, completion: responded)
+                    }
                 }
             }, completion: completion)
     }
@@ -47,7 +49,7 @@ extension TransactionAdmin {
         }
     }
 
-    private func askLeaders(
+    private func queryLeaders(
         of partitions: Set<TopicPartition>, in cluster: ClusterMetadata,
         completion: @escaping AdminCompletion<OpenTransactions>
     ) {

@@ -39,7 +39,7 @@ public struct TransactionAdmin {
     public func describeAll(
         _ filter: TransactionFilter, completion: @escaping (Result<[TransactionDescription], ClientError>) -> Void
     ) {
-        client.retrying(round: { self.askCoordinators(filter, completion: $0) }, completion: completion)
+        client.retrying(round: { self.queryCoordinators(filter, completion: $0) }, completion: completion)
     }
 
     /// Fences the producer of a transactional id, which aborts the transaction that it has open.
@@ -49,7 +49,7 @@ public struct TransactionAdmin {
         client.initProducerId(transaction.id, timeoutMs: transaction.timeoutMs) { completion($0.map { _ in }) }
     }
 
-    private func askCoordinators(
+    private func queryCoordinators(
         _ filter: TransactionFilter, completion: @escaping AdminCompletion<[TransactionDescription]>
     ) {
         client.describeCluster(topics: [Self.stateTopic]) { [self] result in

@@ -26,7 +26,7 @@ extension Client {
             client: self, deadline: loop.now + (timeout ?? configuration.callTimeout),
             attemptTimeout: configuration.requestTimeout, refusal: refusal,
             attempt: { client, left, responded in
-                client.askCoordinator(of: key, request, timeout: left, versions: versions, adapt: adapt) { outcome in
+                client.callCoordinator(of: key, request, timeout: left, versions: versions, adapt: adapt) { outcome in
                     if case .success(let response) = outcome, refusal(response).meansOtherCoordinator {
                         client.forgetCoordinator(of: key)
                     }
@@ -39,7 +39,7 @@ extension Client {
     /// Sends a request to a coordinator once, which is looked for where it is not known.
     ///
     /// - Parameter versions: those that `request` can be said in.
-    func askCoordinator<Request: KafkaRequest>(
+    func callCoordinator<Request: KafkaRequest>(
         of key: CoordinatorKey, _ request: Request, timeout: Interval, versions: ClosedRange<Int16> = Request.versions,
         purpose: Purpose = .general,
         adapt: @escaping (_ request: inout Request, _ version: Int16) -> Void = { (_, _) in },

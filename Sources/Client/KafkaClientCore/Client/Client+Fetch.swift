@@ -79,10 +79,11 @@ extension Client {
                 result.flatMap { fetched in
                     // A broker that throttles answers without partitions.
                     let code = fetched[partition]?.header.errorCode ?? .throttlingQuotaExceeded
-                    guard code == .none, let answer = fetched[partition] else {
+                    guard code == .none, let partitionResponse = fetched[partition] else {
                         return .failure(ClientError(code.rawValue, doing: what))
                     }
-                    return .success((answer.records.map(Array.init) ?? [], answer.header.highWatermark))
+                    return .success(
+                        (partitionResponse.records.map(Array.init) ?? [], partitionResponse.header.highWatermark))
                 })
         }
     }
@@ -99,18 +100,18 @@ extension Client {
         for topic in response.topics {
             guard let name = response.version >= 13 ? names[topic.topicId] : String(decoding: topic.name, as: UTF8.self)
             else { continue }
-            for answer in topic.partitions {
-                fetched[TopicPartition(topic: name, partition: answer.header.index)] = answer
+            for partitionResponse in topic.partitions {
+                fetched[TopicPartition(topic: name, partition: partitionResponse.header.index)] = partitionResponse
             }
         }
         return .success(fetched)
     }
 
     /// Learns where a partition is led, after an error in the response to a fetch.
-    package func findLeader(of partition: TopicPartition, after answer: FetchResponsePartition) {
-        if let leader = answer.currentLeader {
+    package func findLeader(of partition: TopicPartition, after partitionResponse: FetchResponsePartition) {
+        if let leader = partitionResponse.currentLeader {
             learn(partition, leader: leader.leaderId, leaderEpoch: leader.leaderEpoch)
-        } else if answer.errorCode.invalidatesMetadata {
+        } else if partitionResponse.errorCode.invalidatesMetadata {
             refreshMetadata()
         }
     }

@@ -41,7 +41,7 @@ private final class OffsetLookup {
     private var open: [TopicPartition: StartPosition]
     private var found: [TopicPartition: Result<ListedOffset, ClientError>] = [:]
     private var lastErrors: [TopicPartition: ClientError] = [:]
-    private var unanswered = 0
+    private var pendingRequests = 0
     private var backoff: Backoff
 
     init(
@@ -80,8 +80,8 @@ private final class OffsetLookup {
             }
         }
         guard !byLeader.isEmpty else { return finishOrRetry() }
-        unanswered = byLeader.count
-        for (node, partitions) in byLeader { ask(partitions, at: node) }
+        pendingRequests = byLeader.count
+        for (node, partitions) in byLeader { requestOffsets(partitions, at: node) }
     }
 
     private func noteMissingLeader(_ partition: TopicPartition) {
@@ -98,7 +98,7 @@ private final class OffsetLookup {
     /// Whether the metadata, as far as it is known, has the partition.
     private func isThere(_ partition: TopicPartition) -> Bool { client.metadata.partition(partition) != nil }
 
-    private func ask(_ partitions: [TopicPartition], at node: Int32) {
+    private func requestOffsets(_ partitions: [TopicPartition], at node: Int32) {
         var request = ListOffsetsRequest()
         request.replicaId = -1
         request.isolationLevel = isolationLevel.rawValue
@@ -116,37 +116,40 @@ private final class OffsetLookup {
             request.topics.append(entry)
         }
         let left = min(deadline - client.loop.now, client.configuration.requestTimeout)
-        client.attempt(request, to: .node(node), timeout: left) { self.answered(partitions, $0) }
+        client.attempt(request, to: .node(node), timeout: left) { self.handleResponse(partitions, $0) }
     }
 
-    private func answered(_ partitions: [TopicPartition], _ result: Result<ListOffsetsResponse, ClientError>) {
+    private func handleResponse(_ partitions: [TopicPartition], _ result: Result<ListOffsetsResponse, ClientError>) {
         switch result {
         case .failure(let error):
             for partition in partitions { failed(partition, error) }
         case .success(let response):
             for topic in response.topics {
-                for answer in topic.partitions {
-                    let partition = TopicPartition(topic: topic.name, partition: answer.partitionIndex)
+                for partitionResponse in topic.partitions {
+                    let partition = TopicPartition(topic: topic.name, partition: partitionResponse.partitionIndex)
                     guard open[partition] != nil else { continue }
-                    settle(partition, answer)
+                    settle(partition, partitionResponse)
                 }
             }
         }
-        unanswered -= 1
-        if unanswered == 0 { finishOrRetry() }
+        pendingRequests -= 1
+        if pendingRequests == 0 { finishOrRetry() }
     }
 
     private func settle(
-        _ partition: TopicPartition, _ answer: ListOffsetsResponse.ListOffsetsPartitionResponse
+        _ partition: TopicPartition, _ partitionResponse: ListOffsetsResponse.ListOffsetsPartitionResponse
     ) {
-        guard answer.errorCode == 0 else {
-            return failed(partition, ClientError(answer.errorCode, doing: "looking up an offset of \(partition)"))
+        guard partitionResponse.errorCode == 0 else {
+            return failed(
+                partition, ClientError(partitionResponse.errorCode, doing: "looking up an offset of \(partition)"))
         }
-        if answer.offset < 0, case .timestamp? = open[partition] {
+        if partitionResponse.offset < 0, case .timestamp? = open[partition] {
             // No record is that late: reading starts behind the last.
             open[partition] = .latest
         } else {
-            settle(partition, .success(ListedOffset(offset: answer.offset, timestamp: answer.timestamp)))
+            settle(
+                partition,
+                .success(ListedOffset(offset: partitionResponse.offset, timestamp: partitionResponse.timestamp)))
         }
     }
 

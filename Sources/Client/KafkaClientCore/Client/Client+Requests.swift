@@ -49,10 +49,10 @@ extension Client {
 
     /// Another broker may answer sooner than one that hangs, if the request changes nothing.
     private func attemptTimeout(for apiKey: ApiKey, to destination: Destination) -> Interval {
-        let questions: Set<ApiKey> = [
+        let readOnlyKeys: Set<ApiKey> = [
             .apiVersions, .describeCluster, .describeConfigs, .findCoordinator, .listPartitionReassignments, .metadata,
         ]
-        return [.any, .controller].contains(destination) && questions.contains(apiKey)
+        return [.any, .controller].contains(destination) && readOnlyKeys.contains(apiKey)
             ? .seconds(2) : configuration.requestTimeout
     }
 

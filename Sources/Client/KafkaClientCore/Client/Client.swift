@@ -289,8 +289,8 @@ extension Client {
 
     /// Takes in a leader that a response named; asks for metadata when its address is not known.
     func learn(_ partition: TopicPartition, leader: Int32, leaderEpoch: Int32) {
-        let isNews = metadata.update(partition, leader: leader, leaderEpoch: leaderEpoch)
-        if !isNews || metadata.brokers[leader] == nil { refreshMetadata() }
+        let isChanged = metadata.update(partition, leader: leader, leaderEpoch: leaderEpoch)
+        if !isChanged || metadata.brokers[leader] == nil { refreshMetadata() }
     }
 }
 

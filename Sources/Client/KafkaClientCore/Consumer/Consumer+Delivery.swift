@@ -4,26 +4,27 @@ import Records
 
 extension Consumer {
     /// Hands over the records of one partition of a response, from the position on.
-    func deliver(_ partition: TopicPartition, _ answer: FetchResponseView.Partition) {
-        let records = answer.records ?? UnsafeRawBufferPointer(start: nil, count: 0)
+    func deliver(_ partition: TopicPartition, _ partitionResponse: FetchResponseView.Partition) {
+        let records = partitionResponse.records ?? UnsafeRawBufferPointer(start: nil, count: 0)
         do throws(DamagedLegacyMessage) {
             let limit = configuration.maximumDecompressedBytes
             guard let upgraded = try LegacyMessages.upgrade(records, scratch: scratch, limit: limit) else {
-                return deliver(records, of: partition, answer)
+                return deliver(records, of: partition, partitionResponse)
             }
-            upgraded.withUnsafeBytes { deliver($0, of: partition, answer) }
+            upgraded.withUnsafeBytes { deliver($0, of: partition, partitionResponse) }
         } catch {
             fail(partition, ClientError(.malformedResponse, "\(partition) is damaged at offset \(error.offset)"))
         }
     }
 
     private func deliver(
-        _ records: UnsafeRawBufferPointer, of partition: TopicPartition, _ answer: FetchResponseView.Partition
+        _ records: UnsafeRawBufferPointer, of partition: TopicPartition,
+        _ partitionResponse: FetchResponseView.Partition
     ) {
         isInterrupted = false
         let isCommittedOnly = configuration.isolationLevel == .readCommitted
-        let end = isCommittedOnly ? answer.header.lastStableOffset : answer.header.highWatermark
-        var filter = AbortedTransactionFilter(isCommittedOnly ? answer.header.abortedTransactions ?? [] : [])
+        let end = isCommittedOnly ? partitionResponse.header.lastStableOffset : partitionResponse.header.highWatermark
+        var filter = AbortedTransactionFilter(isCommittedOnly ? partitionResponse.header.abortedTransactions ?? [] : [])
         var batches = RecordBatches(records)
         var hasAny = false
         do {

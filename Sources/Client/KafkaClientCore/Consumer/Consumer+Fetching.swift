@@ -4,7 +4,7 @@ import KafkaProtocol
 import Runtime
 
 extension Consumer {
-    private struct Asked {
+    private struct RequestedPartition {
         let wanted: WantedRecords
         let generation: Int
 
@@ -14,7 +14,7 @@ extension Consumer {
     /// Asks each leader that is not busy for all its partitions that are ready.
     func fetch() {
         let now = client.loop.now
-        var byLeader: [Int32: [Asked]] = [:]
+        var byLeader: [Int32: [RequestedPartition]] = [:]
         for partition in order {
             guard let position = positions[partition], !position.isPaused, isReady(partition, now) else { continue }
             guard let leader = client.metadata.leader(of: partition) else {
@@ -25,11 +25,12 @@ extension Consumer {
             let wanted = WantedRecords(
                 partition, topicId: client.metadata.topics[partition.topic]?.id ?? .zero, offset: position.offset,
                 leaderEpoch: client.metadata.partition(partition)?.leaderEpoch ?? -1)
-            byLeader[leader.nodeId, default: []].append(Asked(wanted: wanted, generation: position.generation))
+            byLeader[leader.nodeId, default: []].append(
+                RequestedPartition(wanted: wanted, generation: position.generation))
         }
-        for (node, asked) in byLeader {
-            for entry in asked { positions[entry.partition]?.phase = .fetching }
-            transmit(asked, to: node)
+        for (node, requested) in byLeader {
+            for entry in requested { positions[entry.partition]?.phase = .fetching }
+            transmit(requested, to: node)
         }
     }
 
@@ -41,16 +42,16 @@ extension Consumer {
         }
     }
 
-    private func transmit(_ asked: [Asked], to node: Int32) {
+    private func transmit(_ requested: [RequestedPartition], to node: Int32) {
         busyBrokers.insert(node)
         client.fetch(
-            asked.map(\.wanted), from: node, parameters, partitionMaximumBytes: configuration.partitionMaximumBytes
+            requested.map(\.wanted), from: node, parameters, partitionMaximumBytes: configuration.partitionMaximumBytes
         ) { [weak self] result in
             guard let self else { return }
             busyBrokers.remove(node)
             switch result {
-            case .success(let fetched): settle(asked, fetched)
-            case .failure(let error): retry(asked, error)
+            case .success(let fetched): settle(requested, fetched)
+            case .failure(let error): retry(requested, error)
             }
             scheduleStep()
         }
@@ -65,28 +66,34 @@ extension Consumer {
         return parameters
     }
 
-    private func retry(_ asked: [Asked], _ error: ClientError) {
+    private func retry(_ requested: [RequestedPartition], _ error: ClientError) {
         if error.isRetriable { client.refreshMetadata() }
-        for entry in asked where isCurrent(entry) {
+        for entry in requested where isCurrent(entry) {
             error.isRetriable ? wait(entry.partition) : fail(entry.partition, error)
         }
     }
 
-    private func isCurrent(_ entry: Asked) -> Bool { positions[entry.partition]?.generation == entry.generation }
+    private func isCurrent(_ entry: RequestedPartition) -> Bool {
+        positions[entry.partition]?.generation == entry.generation
+    }
 
-    private func settle(_ asked: [Asked], _ fetched: Client.Fetched) {
-        for entry in asked where isCurrent(entry) {
-            if let answer = fetched[entry.partition] { settle(entry.partition, answer) } else { wait(entry.partition) }
+    private func settle(_ requested: [RequestedPartition], _ fetched: Client.Fetched) {
+        for entry in requested where isCurrent(entry) {
+            if let partitionResponse = fetched[entry.partition] {
+                settle(entry.partition, partitionResponse)
+            } else {
+                wait(entry.partition)
+            }
         }
     }
 
-    private func settle(_ partition: TopicPartition, _ answer: FetchResponseView.Partition) {
-        let error = answer.header.errorCode
+    private func settle(_ partition: TopicPartition, _ partitionResponse: FetchResponseView.Partition) {
+        let error = partitionResponse.header.errorCode
         switch error {
         case .none:
             positions[partition]?.phase = .ready
             positions[partition]?.backoff.reset()
-            deliver(partition, answer)
+            deliver(partition, partitionResponse)
         case .offsetOutOfRange:
             let offset = positions[partition]?.offset ?? -1
             if let reset = configuration.offsetReset {
@@ -99,7 +106,7 @@ extension Consumer {
             let offset = positions[partition]?.offset ?? -1
             fail(partition, ClientError(error.rawValue, doing: "reading \(partition) from offset \(offset)"))
         case _ where error.isRetriable:
-            client.findLeader(of: partition, after: answer.header)
+            client.findLeader(of: partition, after: partitionResponse.header)
             wait(partition)
         default:
             fail(partition, ClientError(error.rawValue, doing: "reading \(partition)"))

@@ -32,14 +32,14 @@ extension Client {
             adapt: { (request, version) in
                 if version < 7 { request.requireStable = false }
                 if version >= 8 {
-                    var asked = OffsetFetchRequest.OffsetFetchRequestGroup()
-                    asked.groupId = group
-                    asked.topics = byTopic?.map { topic, partitions in
+                    var requested = OffsetFetchRequest.OffsetFetchRequestGroup()
+                    requested.groupId = group
+                    requested.topics = byTopic?.map { topic, partitions in
                         var row = OffsetFetchRequest.OffsetFetchRequestTopics()
                         (row.name, row.partitionIndexes) = (topic, partitions)
                         return row
                     }
-                    request.groups = [asked]
+                    request.groups = [requested]
                 } else {
                     request.groupId = group
                     request.topics = byTopic?.map { topic, partitions in

@@ -35,7 +35,7 @@ public final class GroupConsumer {
     private var isClosed = false
     private var heartbeat: ClientTimer?
     private var isHeartbeatUnderWay = false
-    private var lastAnswer: MonotonicTime
+    private var lastResponse: MonotonicTime
     private var commits: GroupCommits
     /// Partitions of which nothing is stored, or what is gone: where reading begins in them is to be stored, so that the next
     /// one who reads them begins there too.
@@ -48,7 +48,7 @@ public final class GroupConsumer {
         var fetching = configuration.fetching
         fetching.offsetReset = configuration.start
         consumer = Consumer(client: client, configuration: fetching)
-        lastAnswer = client.loop.now
+        lastResponse = client.loop.now
         commits = GroupCommits()
         joinBackoff = Backoff(
             initial: client.configuration.retryBackoff, maximum: client.configuration.retryBackoffMaximum)
@@ -87,7 +87,7 @@ public final class GroupConsumer {
         identity.reason = "the consumer is closed"
         let group = configuration.group
         // It may be waiting for a rebalance, which would hold up what comes behind.
-        ask(
+        sendToCoordinator(
             LeaveGroupRequest(), timeout: .seconds(5), purpose: .general,
             adapt: { (request, version) in
                 request.groupId = group
@@ -140,12 +140,12 @@ extension GroupConsumer {
     }
 
     /// Sends a request to the coordinator once; by default on a connection where nothing else waits behind a rebalance.
-    private func ask<Request: KafkaRequest>(
+    private func sendToCoordinator<Request: KafkaRequest>(
         _ request: Request, timeout: Interval, versions: ClosedRange<Int16> = Request.versions,
         purpose: Client.Purpose = .group, adapt: @escaping (inout Request, Int16) -> Void = { (_, _) in },
         completion: @escaping (Result<Request.Response, ClientError>) -> Void
     ) {
-        client.askCoordinator(
+        client.callCoordinator(
             of: .group(configuration.group), request, timeout: timeout, versions: versions, purpose: purpose,
             adapt: adapt,
             completion: completion)
@@ -169,12 +169,12 @@ extension GroupConsumer {
         request.protocolType = ConsumerProtocolBytes.protocolType
         request.protocols = [offered]
         // The coordinator answers when all members have joined, or their time is up.
-        ask(request, timeout: configuration.rebalanceTimeout + .seconds(5)) { [weak self] result in
+        sendToCoordinator(request, timeout: configuration.rebalanceTimeout + .seconds(5)) { [weak self] result in
             guard let self, !isClosed else { return }
             switch result {
             case .success(let response):
                 if response.errorCode == 0 { joinBackoff.reset() }
-                perform(membership.joinAnswered(response))
+                perform(membership.handleJoinResponse(response))
             case .failure(let error): unreachable(error)
             }
         }
@@ -207,10 +207,10 @@ extension GroupConsumer {
             (row.memberId, row.assignment) = (member.text, bytes)
             return row
         }
-        ask(request, timeout: configuration.rebalanceTimeout + .seconds(5)) { [weak self] result in
+        sendToCoordinator(request, timeout: configuration.rebalanceTimeout + .seconds(5)) { [weak self] result in
             guard let self, !isClosed else { return }
             switch result {
-            case .success(let response): perform(membership.syncAnswered(response))
+            case .success(let response): perform(membership.handleSyncResponse(response))
             case .failure(let error): unreachable(error)
             }
         }
@@ -219,7 +219,7 @@ extension GroupConsumer {
     // MARK: Partitions
 
     private func adopt(_ partitions: [TopicPartition]) {
-        lastAnswer = client.loop.now
+        lastResponse = client.loop.now
         scheduleHeartbeat()
         delegate?.groupConsumer(self, assigned: partitions)
         guard !partitions.isEmpty, !isClosed else { return }
@@ -263,7 +263,7 @@ extension GroupConsumer {
     }
 
     private func beat() {
-        guard client.loop.now - lastAnswer < configuration.sessionTimeout else {
+        guard client.loop.now - lastResponse < configuration.sessionTimeout else {
             return perform(membership.sessionEnded())
         }
         guard !isHeartbeatUnderWay else { return }
@@ -273,12 +273,12 @@ extension GroupConsumer {
         request.generationId = membership.generation
         request.memberId = membership.memberId
         let generation = membership.generation
-        ask(request, timeout: configuration.sessionTimeout) { [weak self] result in
+        sendToCoordinator(request, timeout: configuration.sessionTimeout) { [weak self] result in
             guard let self else { return }
             isHeartbeatUnderWay = false
             guard !isClosed, membership.generation == generation, case .success(let response) = result else { return }
-            if response.errorCode == 0 { lastAnswer = client.loop.now }
-            perform(membership.answered(ErrorCode(rawValue: response.errorCode)))
+            if response.errorCode == 0 { lastResponse = client.loop.now }
+            perform(membership.handleResponse(ErrorCode(rawValue: response.errorCode)))
         }
     }
 
@@ -305,13 +305,13 @@ extension GroupConsumer {
         request.generationIdOrMemberEpoch = membership.generation
         request.memberId = membership.memberId
         let generation = membership.generation
-        ask(request, timeout: .seconds(10), versions: OffsetCommitRequest.byName) { [weak self] result in
+        sendToCoordinator(request, timeout: .seconds(10), versions: OffsetCommitRequest.byName) { [weak self] result in
             guard let self else { return }
             let response = try? result.get()
             let errors = response?.topics.flatMap(\.partitions).map { ErrorCode(rawValue: $0.errorCode) }
             let error = errors?.first { $0 != .none }
             let (goOn, isWantedAgain) = commits.end(offsets, isStored: response != nil && error == nil)
-            if !isClosed, membership.generation == generation, let error { perform(membership.answered(error)) }
+            if !isClosed, membership.generation == generation, let error { perform(membership.handleResponse(error)) }
             if isWantedAgain, !isClosed { commit {} }
             for then in goOn { then() }
         }

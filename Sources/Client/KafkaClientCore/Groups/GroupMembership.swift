@@ -58,7 +58,7 @@ struct GroupMembership {
 
     // MARK: Joining
 
-    mutating func joinAnswered(_ response: JoinGroupResponse) -> [Step] {
+    mutating func handleJoinResponse(_ response: JoinGroupResponse) -> [Step] {
         guard state == .joining else { return [] }
         switch ErrorCode(rawValue: response.errorCode) {
         case .none: return entered(response)
@@ -101,7 +101,7 @@ struct GroupMembership {
         return [.sync(assignments: divided.compactMapValues { try? ConsumerProtocolBytes.bytes(assigning: $0) })]
     }
 
-    mutating func syncAnswered(_ response: SyncGroupResponse) -> [Step] {
+    mutating func handleSyncResponse(_ response: SyncGroupResponse) -> [Step] {
         guard state == .syncing else { return [] }
         switch ErrorCode(rawValue: response.errorCode) {
         case .none:
@@ -127,7 +127,7 @@ struct GroupMembership {
     // MARK: Being a member
 
     /// A heartbeat or a commit was answered.
-    mutating func answered(_ error: ErrorCode) -> [Step] {
+    mutating func handleResponse(_ error: ErrorCode) -> [Step] {
         guard state == .stable else { return [] }
         switch error {
         case .rebalanceInProgress: return giveUp()

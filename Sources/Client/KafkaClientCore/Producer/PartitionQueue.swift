@@ -64,7 +64,7 @@ struct PartitionQueue {
     var nextSize: Int? { waiting.isEmpty ? nil : waiting[0].bytes.count }
 
     /// The next batch, stamped and in flight from now on.
-    mutating func take(_ now: MonotonicTime) -> ProducerBatch? {
+    mutating func nextToSend(_ now: MonotonicTime) -> ProducerBatch? {
         guard canTake(now), var batch = waiting.popFirst() else { return nil }
         retryAt = nil
         if let identity, batch.sequence == nil {
@@ -80,7 +80,7 @@ struct PartitionQueue {
     mutating func delivered(_ id: Int) -> ProducerBatch? {
         guard let batch = remove(id) else { return nil }
         isKnownToBroker = true
-        resumeIfAnswered(retryAt: nil)
+        resumeIfResponded(retryAt: nil)
         return batch
     }
 
@@ -92,7 +92,7 @@ struct PartitionQueue {
         batch.lastFailure = error
         if isInDoubt { batch.isInDoubt = true }
         retry(batch)
-        resumeIfAnswered(retryAt: retryAt)
+        resumeIfResponded(retryAt: retryAt)
     }
 
     /// The broker refused the batch for its size or for one of its records: its halves go instead, one after the other.
@@ -103,7 +103,7 @@ struct PartitionQueue {
         second.lastFailure = error
         retry(first)
         retry(second)
-        resumeIfAnswered(retryAt: nil)
+        resumeIfResponded(retryAt: nil)
     }
 
     private mutating func retry(_ batch: ProducerBatch) {
@@ -116,7 +116,7 @@ struct PartitionQueue {
     /// The batch failed for good.
     mutating func rejected(_ id: Int) -> ProducerBatch? {
         guard let batch = remove(id) else { return nil }
-        resumeIfAnswered(retryAt: nil)
+        resumeIfResponded(retryAt: nil)
         return batch
     }
 
@@ -169,7 +169,7 @@ struct PartitionQueue {
     }
 
     /// Puts failed batches in front again once every response is there.
-    private mutating func resumeIfAnswered(retryAt: MonotonicTime?) {
+    private mutating func resumeIfResponded(retryAt: MonotonicTime?) {
         if let retryAt { self.retryAt = retryAt }
         guard inFlight.isEmpty, let first = retrying.first else { return }
         for batch in retrying.reversed() { waiting.prepend(batch) }

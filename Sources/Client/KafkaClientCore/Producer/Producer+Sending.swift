@@ -90,7 +90,7 @@ extension Producer {
         for partition in candidates {
             guard let next = partitions[partition]?.queue.nextSize else { continue }
             if !batches.isEmpty, size + next > configuration.maximumRequestSize { continue }
-            guard let batch = partitions[partition]?.queue.take(now) else { continue }
+            guard let batch = partitions[partition]?.queue.nextToSend(now) else { continue }
             size += next
             batches.append(
                 Sent(
@@ -141,11 +141,11 @@ extension Producer {
 
     private func finished(_ batches: [Sent], at node: Int32, _ result: Result<ReceivedResponse, ClientError>) {
         inFlightRequests[node, default: 1] -= 1
-        answered(batches, result)
+        handleResponse(batches, result)
         scheduleDrain()
     }
 
-    private func answered(_ batches: [Sent], _ result: Result<ReceivedResponse, ClientError>) {
+    private func handleResponse(_ batches: [Sent], _ result: Result<ReceivedResponse, ClientError>) {
         switch result {
         case .failure(let error):
             if error.isRetriable { client.refreshMetadata() }
@@ -172,10 +172,10 @@ extension Producer {
                 ? batches.first { $0.topicId == topic.topicId }?.partition.topic
                 : String(decoding: topic.name, as: UTF8.self)
             guard let name else { continue }
-            for answer in topic.partitions {
-                let partition = TopicPartition(topic: name, partition: answer.index)
+            for partitionResponse in topic.partitions {
+                let partition = TopicPartition(topic: name, partition: partitionResponse.index)
                 guard let batch = byPartition.removeValue(forKey: partition) else { continue }
-                settle(batch, answer)
+                settle(batch, partitionResponse)
             }
         }
         for batch in batches where byPartition[batch.partition] != nil {
@@ -183,22 +183,25 @@ extension Producer {
         }
     }
 
-    private func settle(_ batch: Sent, _ answer: ProduceResponsePartition) {
-        switch answer.errorCode {
+    private func settle(_ batch: Sent, _ partitionResponse: ProduceResponsePartition) {
+        switch partitionResponse.errorCode {
         case .none:
-            delivered(batch, baseOffset: answer.baseOffset, logAppendTimeMs: answer.logAppendTimeMs)
+            delivered(
+                batch, baseOffset: partitionResponse.baseOffset, logAppendTimeMs: partitionResponse.logAppendTimeMs)
         case .duplicateSequenceNumber:
             delivered(batch, baseOffset: -1, logAppendTimeMs: -1)
         default:
-            if answer.errorCode.invalidatesMetadata {
-                if let leader = answer.currentLeader {
+            if partitionResponse.errorCode.invalidatesMetadata {
+                if let leader = partitionResponse.currentLeader {
                     client.learn(batch.partition, leader: leader.leaderId, leaderEpoch: leader.leaderEpoch)
                 } else {
                     client.refreshMetadata()
                 }
             }
-            let details = answer.recordErrors.compactMap(\.message).first ?? answer.errorMessage
-            failed(batch, ClientError(answer.errorCode.rawValue, details, doing: "writing to \(batch.partition)"))
+            let details = partitionResponse.recordErrors.compactMap(\.message).first ?? partitionResponse.errorMessage
+            failed(
+                batch,
+                ClientError(partitionResponse.errorCode.rawValue, details, doing: "writing to \(batch.partition)"))
         }
     }
 

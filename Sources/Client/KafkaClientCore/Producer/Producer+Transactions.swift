@@ -74,7 +74,7 @@ extension Producer {
         case .wait: break
         case .addPartitions(let wanted):
             client.addPartitions(wanted, to: current, timeout: configuration.deliveryTimeout) { [self] error in
-                transaction?.addAnswered(isAdded: error == nil)
+                transaction?.handleAddResponse(isAdded: error == nil)
                 if let error { rejectBatches(of: wanted, error) }
                 scheduleDrain()
             }
@@ -82,10 +82,10 @@ extension Producer {
             client.end(
                 current, outcome, timeout: outcome == .commit ? configuration.deliveryTimeout : nil,
                 willRetry: { self.transaction?.endDelayed(by: $0) },
-                completion: { self.perform(self.transaction?.endAnswered($0)) })
+                completion: { self.perform(self.transaction?.handleEndResponse($0)) })
         case .bumpEpoch:
             client.initProducerId(current.id, timeoutMs: transactionTimeoutMs, current: current.identity) {
-                self.perform(self.transaction?.bumpAnswered($0))
+                self.perform(self.transaction?.handleBumpResponse($0))
             }
         case .succeed:
             // The queues are empty, and sequences start at 0 in each epoch.

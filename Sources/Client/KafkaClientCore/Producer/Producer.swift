@@ -11,7 +11,7 @@ import Runtime
 public final class Producer {
     public let configuration: ProducerConfiguration
     /// Called when the producer was full and has room again.
-    public var onRoom: (() -> Void)?
+    public var onSpaceAvailable: (() -> Void)?
     /// Called with the reason whenever a partition's records could not be written, and are tried again. For people to read.
     public var onRetry: ((TopicPartition, ClientError) -> Void)?
     /// Records that were accepted and not yet reported.
@@ -74,7 +74,7 @@ public final class Producer {
         client.observeMetadata { [weak self] in self?.metadataArrived() }
     }
 
-    /// Whether so much waits for delivery that no more should be sent until `onRoom`.
+    /// Whether so much waits for delivery that no more should be sent until `onSpaceAvailable`.
     public var isFull: Bool { bufferedBytes >= configuration.bufferMemory }
 
     /// Takes a record. Every record is reported, sooner or later; a full producer takes them too.
@@ -197,7 +197,7 @@ extension Producer {
     private func madeProgress() {
         if wasFull, bufferedBytes <= configuration.bufferMemory / 2 {
             wasFull = false
-            onRoom?()
+            onSpaceAvailable?()
         }
         finishFlushes()
     }

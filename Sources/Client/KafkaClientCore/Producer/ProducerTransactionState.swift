@@ -108,7 +108,7 @@ struct ProducerTransactionState {
         return hasBegun ? .endTransaction(outcome) : .succeed
     }
 
-    mutating func addAnswered(isAdded: Bool) {
+    mutating func handleAddResponse(isAdded: Bool) {
         if isAdded { added.formUnion(adding) }
         adding = []
     }
@@ -119,7 +119,7 @@ struct ProducerTransactionState {
     }
 
     /// - Parameter result: has the identity in the response, which only version two fills in.
-    mutating func endAnswered(_ result: Result<ProducerIdentity, ClientError>) -> Step {
+    mutating func handleEndResponse(_ result: Result<ProducerIdentity, ClientError>) -> Step {
         guard case .ending(let outcome, let wasInDoubt) = state else { preconditionFailure("no EndTxn is under way") }
         switch result {
         case .success(let next):
@@ -142,7 +142,7 @@ struct ProducerTransactionState {
     }
 
     /// The transaction is aborted in any case; without a new epoch no other can follow.
-    mutating func bumpAnswered(_ result: Result<ProducerIdentity, ClientError>) -> Step {
+    mutating func handleBumpResponse(_ result: Result<ProducerIdentity, ClientError>) -> Step {
         switch result {
         case .success(let next): (identity, state) = (next, .active)
         case .failure(let error): state = .fatal(error)

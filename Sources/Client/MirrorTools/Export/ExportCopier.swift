@@ -69,7 +69,7 @@ final class ExportCopier: ConsumerDelegate {
     /// - Parameter targetEnd: the end of the copy's log, with markers and aborted records.
     func begin(_ partition: TopicPartition, _ table: OffsetTable, sourceEnd: Int64, targetEnd: Int64) {
         copies[partition] = Copy(
-            name: export.copyName(of: partition), table: table, nextTarget: targetEnd, goal: sourceEnd,
+            name: export.targetName(of: partition), table: table, nextTarget: targetEnd, goal: sourceEnd,
             read: (table.position, sourceEnd))
         moved.insert(partition)
         schedule()

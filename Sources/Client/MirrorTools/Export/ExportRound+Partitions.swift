@@ -14,7 +14,7 @@ extension ExportRound {
             } else {
                 let table = try table(for: pair)
                 new.append((pair, table))
-                tails[export.copyName(of: pair.partition)] = pair.target.clamped(to: table.targetEnd..<Int64.max)
+                tails[export.targetName(of: pair.partition)] = pair.target.clamped(to: table.targetEnd..<Int64.max)
             }
         }
         var foreign: ExportTrouble?
@@ -38,7 +38,7 @@ extension ExportRound {
     }
 
     private func table(for pair: Pair) throws(ExportTrouble) -> OffsetTable {
-        let name = export.copyName(of: pair.partition)
+        let name = export.targetName(of: pair.partition)
         let former = stored?[name]
         // Where topics have no ids, an empty log shows that the copy was deleted.
         guard let table = former, table.targetId.mayBe(pair.copy.id), !pair.copy.id.isZero || pair.target.upperBound > 0
@@ -63,7 +63,7 @@ extension ExportRound {
     }
 
     private func begin(_ pair: Pair, _ table: OffsetTable) {
-        stored?[export.copyName(of: pair.partition)] = nil
+        stored?[export.targetName(of: pair.partition)] = nil
         copier.begin(pair.partition, table, sourceEnd: pair.source.upperBound, targetEnd: pair.target.upperBound)
         read(pair, from: table.position)
     }

@@ -56,9 +56,9 @@ final class ExportRound {
                 for remark in export.settings.topics.remarks(on: cluster.topics.keys) { export.note(remark) }
                 let selected = topics.filter(isNoLoop)
                 if stored == nil {
-                    takeOver { [self] in surveyCopies(of: selected) }
+                    takeOver { [self] in surveyTargets(of: selected) }
                 } else {
-                    surveyCopies(of: selected)
+                    surveyTargets(of: selected)
                 }
             })
     }
@@ -131,7 +131,7 @@ final class ExportRound {
     }
 
     /// A new copy gets its settings in the next round, when the target has told its keys and defaults, and before any record.
-    private func surveyCopies(of sources: [SourceTopic]) {
+    private func surveyTargets(of sources: [SourceTopic]) {
         let selection = export.settings.topics
         let names = Set(sources.map { selection.targetName(of: $0.name) })
         if sources.isEmpty { export.note("no topic of the source matches \(selection.included)") }
@@ -170,11 +170,11 @@ final class ExportRound {
             of: partitions,
             completion: step(ExportTrouble.source) { [self] sources in
                 export.target.bounds(
-                    of: partitions.map(export.copyName),
+                    of: partitions.map(export.targetName),
                     completion: step(ExportTrouble.target) { [self] targets in
                         for (index, partition) in partitions.enumerated() {
                             pairs[index].source = sources[partition] ?? 0..<0
-                            pairs[index].target = targets[export.copyName(of: partition)] ?? 0..<0
+                            pairs[index].target = targets[export.targetName(of: partition)] ?? 0..<0
                         }
                         try checkPartitions()
                     })

@@ -16,16 +16,16 @@ final class JournalReading {
             guard case .success(let bounds) = result else { return completion(result.map { _ in [:] }) }
             self?.reader = RangeReader(bounds, client: client) { [weak self] record, _ in
                 let key = record.key.map { String(decoding: $0, as: UTF8.self) }
-                self?.journal.take((key ?? "", record.value.map(Array.init)))
+                self?.journal.apply((key ?? "", record.value.map(Array.init)))
                 return true
             } completion: { [weak self] result in
                 guard let self else { return }
-                completion(result.flatMap { self.takeTables(of: topic) })
+                completion(result.flatMap { self.loadTables(of: topic) })
             }
         }
     }
 
-    private func takeTables(of topic: String) -> Result<[TopicPartition: OffsetTable], ClientError> {
+    private func loadTables(of topic: String) -> Result<[TopicPartition: OffsetTable], ClientError> {
         defer { journal = ExportJournal() }
         do { return .success(try journal.tables()) } catch {
             return .failure(ClientError(.malformedResponse, "reading \(topic): \(error.description.printable)"))

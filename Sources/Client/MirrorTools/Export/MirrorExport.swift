@@ -53,7 +53,7 @@ package final class MirrorExport {
     package var target: Client { session.client }
     var eventLoop: EventLoop { session.eventLoop }
 
-    func copyName(of partition: TopicPartition) -> TopicPartition {
+    func targetName(of partition: TopicPartition) -> TopicPartition {
         TopicPartition(topic: settings.topics.targetName(of: partition.topic), partition: partition.partition)
     }
 

@@ -13,7 +13,7 @@ final class PartitionCheck {
         var openFrom: Int64?
     }
 
-    let copy: VerificationPlan.Copy
+    let mirrored: VerificationPlan.Partition
     /// The source's offsets that are compared.
     let offsets: Range<Int64>
     /// Whether they end early, at a transaction whose outcome is not known yet.
@@ -27,33 +27,34 @@ final class PartitionCheck {
     private let laterStart: Int64
     private var readsLaterRecords = false
 
-    init(_ copy: VerificationPlan.Copy, source: Log, target: Log) {
-        self.copy = copy
-        let copiedEnd = copy.end ?? target.bounds.upperBound
+    init(_ mirrored: VerificationPlan.Partition, source: Log, target: Log) {
+        self.mirrored = mirrored
+        let mirroredEnd = mirrored.end ?? target.bounds.upperBound
         // An export has only committed records.
-        let end = copy.table == nil ? min(copiedEnd, source.openFrom ?? .max, target.openFrom ?? .max) : copiedEnd
-        endsAtOpenTransaction = end < copiedEnd
+        let end =
+            mirrored.table == nil ? min(mirroredEnd, source.openFrom ?? .max, target.openFrom ?? .max) : mirroredEnd
+        endsAtOpenTransaction = end < mirroredEnd
         laterStart = max(min(end, source.bounds.upperBound), source.bounds.lowerBound)
-        offsets = min(copy.table?.knownFrom ?? 0, end)..<end
-        let targetEnd = copy.table?.targetEnd ?? end
-        let copied = min(copy.table?.translate(offsets.lowerBound) ?? 0, targetEnd)..<targetEnd
-        func atSource(_ offset: Int64) -> Int64 { copy.table?.sourceOffset(from: offset) ?? offset }
+        offsets = min(mirrored.table?.knownFrom ?? 0, end)..<end
+        let targetEnd = mirrored.table?.targetEnd ?? end
+        let mirroredOffsets = min(mirrored.table?.translate(offsets.lowerBound) ?? 0, targetEnd)..<targetEnd
+        func atSource(_ offset: Int64) -> Int64 { mirrored.table?.sourceOffset(from: offset) ?? offset }
         comparison = RecordComparison(
             source: .init(
                 start: source.bounds.lowerBound, end: source.bounds.upperBound, isCompacted: source.isCompacted),
-            copy: .init(
-                start: target.bounds.lowerBound > copied.lowerBound ? atSource(target.bounds.lowerBound) : 0,
-                end: atSource(target.bounds.upperBound), isCompacted: target.isCompacted, gaps: copy.gaps))
-        rest = [.source: source.bounds.clamped(to: offsets), .copy: target.bounds.clamped(to: copied)]
+            target: .init(
+                start: target.bounds.lowerBound > mirroredOffsets.lowerBound ? atSource(target.bounds.lowerBound) : 0,
+                end: atSource(target.bounds.upperBound), isCompacted: target.isCompacted, gaps: mirrored.gaps))
+        rest = [.source: source.bounds.clamped(to: offsets), .target: target.bounds.clamped(to: mirroredOffsets)]
         for side in Side.allCases { advance(side, to: 0) }
     }
 
-    func partition(_ side: Side) -> TopicPartition { side == .source ? copy.source : copy.name }
+    func partition(_ side: Side) -> TopicPartition { side == .source ? mirrored.source : mirrored.name }
 
     func receive(_ record: ConsumedRecord, from side: Side) {
         guard rest[side]?.contains(record.offset) == true else { return }
         var offset = record.offset
-        if side == .copy, let table = copy.table {
+        if side == .target, let table = mirrored.table {
             if offset >= range?.targetEnd ?? 0 { range = table.range(fromTarget: offset) }
             guard let range, range.target <= offset else {
                 return comparison.noteDifference(
@@ -65,7 +66,7 @@ final class PartitionCheck {
         let digest = RecordDigest(
             timestamp: record.timestamp, key: record.key, value: record.value, headers: record.headers,
             isAborted: record.isAborted)
-        if readsLaterRecords { comparison.takeLater(digest) } else { comparison.take(digest, at: offset, from: side) }
+        if readsLaterRecords { comparison.addLater(digest) } else { comparison.add(digest, at: offset, from: side) }
     }
 
     /// Ends the comparison if both sides are read, unless later records of the source may explain what it lacks.
@@ -96,7 +97,7 @@ final class PartitionCheck {
     }
 
     private func sourceOffset(_ offset: Int64, of side: Side) -> Int64 {
-        side == .copy ? copy.table?.sourceOffset(from: offset) ?? offset : offset
+        side == .target ? mirrored.table?.sourceOffset(from: offset) ?? offset : offset
     }
 }
 

@@ -34,9 +34,9 @@ final class Verification: ConsumerDelegate {
         session.report(.readingBegan)
         var configuration = ConsumerConfiguration()
         configuration.isolationLevel = .readCommitted
-        configuration.deliversAborted = checks.allSatisfy { $0.copy.table == nil }
+        configuration.deliversAborted = checks.allSatisfy { $0.mirrored.table == nil }
         configuration.maximumBytes = Int32(min(8 << 20, (rate ?? .max) / 4 + 1))
-        clients = [.source: source, .copy: session.client]
+        clients = [.source: source, .target: session.client]
         consumers = clients.mapValues { Consumer(client: $0, configuration: configuration) }
     }
 
@@ -54,7 +54,7 @@ final class Verification: ConsumerDelegate {
             return
         }
         session.report(.progressEnded)
-        let names = Set(running.values.flatMap(\.values).map(\.copy.name)).sorted().map(\.description)
+        let names = Set(running.values.flatMap(\.values).map(\.mirrored.name)).sorted().map(\.description)
         session.refuse(
             "nothing more could be read of \(named(names)) for \(Verification.idleLimit) s",
             advice: "The partitions need a leader both at the source and here.")
@@ -74,7 +74,7 @@ final class Verification: ConsumerDelegate {
         completion.take()?()
     }
 
-    private func side(of consumer: Consumer) -> Side { consumer === consumers[.source] ? .source : .copy }
+    private func side(of consumer: Consumer) -> Side { consumer === consumers[.source] ? .source : .target }
 
     func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition) {
         let side = side(of: consumer)

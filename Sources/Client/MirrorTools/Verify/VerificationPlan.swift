@@ -10,7 +10,7 @@ import PlainText
 /// Finds out which partitions `mirror verify` compares and how far, and has them compared.
 package final class VerificationPlan {
     /// A copy as its mirror knows it.
-    struct Copy {
+    struct Partition {
         let name: TopicPartition
         let source: TopicPartition
         /// The source's offset up to which it is compared; nil for all that the copy has.
@@ -55,19 +55,19 @@ package final class VerificationPlan {
 
     package func start() {
         session.client.admin.mirrors.areSupported(
-            completion: session.orFail { [self] in if $0 { askMirror() } else { readJournal() } })
+            completion: session.orFail { [self] in if $0 { describeMirror() } else { readJournal() } })
     }
 
-    private func askMirror() {
+    private func describeMirror() {
         session.send(MirrorCommand(.describe, request.name)) { [self] mirrors in
-            let copies = mirrors.flatMap(\.rows).map { _, topic, partition in
-                Copy(
+            let partitions = mirrors.flatMap(\.rows).map { _, topic, partition in
+                Partition(
                     name: TopicPartition(topic: topic.name, partition: partition.index),
                     source: TopicPartition(topic: topic.sourceName, partition: partition.index),
                     end: partition.verifiedOffset < 0 ? nil : partition.verifiedOffset,
                     gaps: partition.gaps.map { min($0.start, $0.end)..<$0.end })
             }
-            survey(copies, at: request.sourceAddresses ?? mirrors.first?[.source].flatMap(BrokerAddress.list))
+            survey(partitions, at: request.sourceAddresses ?? mirrors.first?[.source].flatMap(BrokerAddress.list))
         }
     }
 
@@ -84,16 +84,16 @@ package final class VerificationPlan {
                 reading = JournalReading(
                     journal, client: session.client,
                     completion: session.orFail { [self] tables in
-                        let copies = tables.sorted { $0.key < $1.key }.map { name, table in
+                        let partitions = tables.sorted { $0.key < $1.key }.map { name, table in
                             let source = TopicPartition(topic: table.sourceName, partition: name.partition)
-                            return Copy(name: name, source: source, end: table.position, table: table)
+                            return Partition(name: name, source: source, end: table.position, table: table)
                         }
-                        survey(copies, at: request.sourceAddresses)
+                        survey(partitions, at: request.sourceAddresses)
                     })
             })
     }
 
-    private func survey(_ all: [Copy], at addresses: [BrokerAddress]?) {
+    private func survey(_ all: [Partition], at addresses: [BrokerAddress]?) {
         guard let addresses else {
             return session.refuse("the source is not known", advice: "Name its brokers by --from HOST:PORT.")
         }
@@ -103,16 +103,16 @@ package final class VerificationPlan {
                 "mirror \(request.name) has no copy named \(unknown)",
                 advice: known.isEmpty ? "It has copied nothing yet." : "It has \(named(known.sorted())).")
         }
-        let copies = all.filter { request.topics.isEmpty || request.topics.contains($0.name.topic) }
+        let partitions = all.filter { request.topics.isEmpty || request.topics.contains($0.name.topic) }
         let source = session.connect(to: addresses, security: request.sourceSecurity, of: request.name)
         source.admin.survey.topics(
-            where: Set(copies.map(\.source.topic)).contains,
+            where: Set(partitions.map(\.source.topic)).contains,
             completion: orFailAtSource { [self] cluster, originals in
                 session.client.admin.survey.topics(
                     where: known.contains,
                     completion: session.orFail { [self] own, topics in
                         guard cluster.clusterId == own.clusterId else {
-                            return measure(copies, source, originals, topics)
+                            return measure(partitions, source, originals, topics)
                         }
                         session.refuse("the source is this cluster itself", advice: "--from names the other one.")
                     })
@@ -129,12 +129,16 @@ package final class VerificationPlan {
     }
 
     /// The copies' ends are taken first, so that a source that is shorter has lost records.
-    private func measure(_ copies: [Copy], _ source: Client, _ originals: [SourceTopic], _ topics: [SourceTopic]) {
+    private func measure(
+        _ partitions: [Partition], _ source: Client, _ originals: [SourceTopic], _ topics: [SourceTopic]
+    ) {
         let originals = Dictionary(originals.map { ($0.name, $0) }) { first, _ in first }
         let topics = Dictionary(topics.map { ($0.name, $0) }) { first, _ in first }
         var problems: [TopicPartition: String] = [:]
-        for copy in copies { problems[copy.name] = copy.problem(originals[copy.source.topic], topics[copy.name.topic]) }
-        let whole = copies.filter { problems[$0.name] == nil }
+        for mirrored in partitions {
+            problems[mirrored.name] = mirrored.problem(originals[mirrored.source.topic], topics[mirrored.name.topic])
+        }
+        let whole = partitions.filter { problems[$0.name] == nil }
         measure(whole.map(\.name), topics, by: session.client, failed: { [session] in session.fail(.target($0)) }) {
             [self] targets in
             let failed = { [session] (error: ClientError) in if error.code != .closed { session.fail(.source(error)) }
@@ -155,7 +159,7 @@ package final class VerificationPlan {
         _ partitions: [TopicPartition], _ topics: [String: SourceTopic], by client: Client,
         failed: @escaping (ClientError) -> Void, then: @escaping ([TopicPartition: PartitionCheck.Log]) -> Void
     ) {
-        func ask(_ level: IsolationLevel, next: @escaping ([TopicPartition: Range<Int64>]) -> Void) {
+        func listOffsets(_ level: IsolationLevel, next: @escaping ([TopicPartition: Range<Int64>]) -> Void) {
             client.bounds(of: partitions, isolationLevel: level) { result in
                 switch result {
                 case .success(let bounds): next(bounds)
@@ -163,8 +167,8 @@ package final class VerificationPlan {
                 }
             }
         }
-        ask(.readUncommitted) { all in
-            ask(.readCommitted) { stable in
+        listOffsets(.readUncommitted) { all in
+            listOffsets(.readCommitted) { stable in
                 var logs: [TopicPartition: PartitionCheck.Log] = [:]
                 for (partition, bounds) in all {
                     let stableEnd = stable[partition]?.upperBound ?? .max
@@ -178,7 +182,7 @@ package final class VerificationPlan {
     }
 }
 
-extension VerificationPlan.Copy {
+extension VerificationPlan.Partition {
     /// Why it cannot be compared; nil if it can.
     fileprivate func problem(_ original: SourceTopic?, _ topic: SourceTopic?) -> String? {
         guard let original, source.partition < original.partitionCount else { return "the source has no \(source)" }

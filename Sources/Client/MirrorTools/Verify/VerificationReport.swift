@@ -22,7 +22,7 @@ package struct VerificationReport {
         var table = TextTable(["partition", "up to", "equal", "retention", "compaction", "different"])
         var lines: [String] = []
         for check in checks {
-            let (name, outcome) = (check.copy.name, check.comparison.outcome)
+            let (name, outcome) = (check.mirrored.name, check.comparison.outcome)
             let counts = [outcome.equal, outcome.retention, outcome.compaction, outcome.different]
             table.append(["\(name)", "\(check.offsets.upperBound)"] + counts.map { "\($0)" })
             lines += outcome.examples.map { "\(name): offset \($0.offset) \($0.finding)" }
@@ -57,7 +57,7 @@ package struct VerificationReport {
                 JSON(members: ["offset": .integer($0.offset), "finding": .string($0.finding)])
             }
             return JSON(members: [
-                "topic": .string(check.copy.name.topic), "partition": .integer(check.copy.name.partition),
+                "topic": .string(check.mirrored.name.topic), "partition": .integer(check.mirrored.name.partition),
                 "problem": .null, "startOffset": .integer(check.offsets.lowerBound),
                 "endOffset": .integer(check.offsets.upperBound), "equal": .integer(outcome.equal),
                 "retention": .integer(outcome.retention), "compaction": .integer(outcome.compaction),

@@ -23,16 +23,17 @@ enum IncrementalAlterConfigsHandler {
             return controller.incrementalAlterConfigs(stored, loggers: { _ in }).records
         }
         guard let refused else { return }
-        let proposals = context.shard.proposals
+        let controllerChannel = context.shard.controllerChannel
         if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.store", body, context) {
             let store = change.configOperation == 0 ? change.value : nil
-            return proposals.moveMetadata(
+            return controllerChannel.moveMetadata(
                 to: store, isTrial: body.validateOnly, then: respondLater(change.name, body, context))
         }
         if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.recover", body, context),
             change.value == "true"
         {
-            return proposals.recoverMetadata(isTrial: body.validateOnly, then: respondLater(change.name, body, context))
+            return controllerChannel.recoverMetadata(
+                isTrial: body.validateOnly, then: respondLater(change.name, body, context))
         }
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
         context.decide { [body] controller, _ in

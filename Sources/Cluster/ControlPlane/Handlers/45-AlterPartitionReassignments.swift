@@ -15,8 +15,8 @@ enum AlterPartitionReassignmentsHandler {
             response.responses = body.topics.map { topic in
                 var row = AlterPartitionReassignmentsResponse.ReassignableTopicResponse()
                 row.name = topic.name
-                row.partitions = topic.partitions.map { asked in
-                    .init(denial) { $0.partitionIndex = asked.partitionIndex }
+                row.partitions = topic.partitions.map { requested in
+                    .init(denial) { $0.partitionIndex = requested.partitionIndex }
                 }
                 return row
             }

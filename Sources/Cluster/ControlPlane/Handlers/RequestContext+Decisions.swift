@@ -33,7 +33,7 @@ extension RequestContext {
         let (session, reply) = (session, reply)
         session.beginBusy()
         let audit = access.changeAuditor(request.key, request: request.number)
-        shard.proposals.decide(within: limit, decision) { response, change in
+        shard.controllerChannel.decide(within: limit, decision) { response, change in
             audit({ change.auditTexts }, change.isConfirmed)
             var response = response
             amend(&response)

@@ -26,17 +26,19 @@ extension RequestContext {
     /// request is postponed.
     ///
     /// - Parameter records: what the controller would store for these rows.
-    func screen<Row: SettingsRow, Answer: SettingsRow & Outcome>(
+    func screen<Row: SettingsRow, RowResponse: SettingsRow & Outcome>(
         _ rows: inout [Row], records: @escaping @Sendable (Controller, [Row]) -> [MetadataRecord]
-    ) -> [Answer]? {
+    ) -> [RowResponse]? {
         let denied = rows.removeRefused { row in
-            denial(.alterConfigs, Resource(configured: row.resourceType, row.resourceName)).map { Answer($0, for: row) }
+            denial(.alterConfigs, Resource(configured: row.resourceType, row.resourceName)).map {
+                RowResponse($0, for: row)
+            }
         }
         let trial = TLSTrial.outcome(for: self, types: rows.map(\.resourceType)) { [rows] in records($0, rows) }
         guard let trial else { return nil }
         return denied
             + rows.removeRefused { row in
-                trial.refusal(of: row.resourceType, row.resourceName).map { Answer($0, for: row) }
+                trial.refusal(of: row.resourceType, row.resourceName).map { RowResponse($0, for: row) }
             }
     }
 }

@@ -27,7 +27,7 @@ final class ClusterMaintenance {
     private var announced: [NodeID: BrokerEpoch] = [:]
     private var lastBalance: Int64
     private var isEnded = false
-    private(set) var etcdAnsweredAt: Int64?
+    private(set) var etcdRespondedAt: Int64?
     /// Whether this broker has a connection to every active one.
     var reachesAll: () -> Bool = { true }
 
@@ -55,7 +55,7 @@ final class ClusterMaintenance {
 
     func end() {
         isEnded = true
-        etcdAnsweredAt = nil
+        etcdRespondedAt = nil
     }
 
     // MARK: Dead brokers
@@ -65,7 +65,7 @@ final class ClusterMaintenance {
         readAlive { [weak self] alive in
             guard let self, !isEnded else { return }
             if let alive {
-                etcdAnsweredAt = loop.nowMs
+                etcdRespondedAt = loop.nowMs
                 expireLeases(alive)
             }
             loop.schedule(after: ClusterMaintenance.lookInterval) { [weak self] in self?.look() }
@@ -99,16 +99,16 @@ final class ClusterMaintenance {
 
     /// Fences brokers that are dead.
     func fence(_ brokers: [NodeID: BrokerEpoch], because reason: String) {
-        let news = brokers.filter { dead[$0.key] != $0.value && isUnfenced($0.key, $0.value) }
-        guard !isEnded, !news.isEmpty else { return }
-        for id in news.keys.sorted() where announced[id] != news[id] {
-            announced[id] = news[id]
+        let newlyDead = brokers.filter { dead[$0.key] != $0.value && isUnfenced($0.key, $0.value) }
+        guard !isEnded, !newlyDead.isEmpty else { return }
+        for id in newlyDead.keys.sorted() where announced[id] != newlyDead[id] {
+            announced[id] = newlyDead[id]
             log.warning(
                 "a broker is dead: others take over its partitions",
                 metadata: ["broker": .init(id.rawValue), "reason": "\(reason)"])
         }
         let isUnderWay = !dead.isEmpty
-        dead.merge(news) { $1 }
+        dead.merge(newlyDead) { $1 }
         if !isUnderWay { proposeFence() }
     }
 

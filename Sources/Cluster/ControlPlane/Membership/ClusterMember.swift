@@ -20,7 +20,7 @@ final class ClusterMember {
     private let neighbours: FailureDetector
     private let care: ClusterMaintenance
     /// When etcd has answered last, in milliseconds of the monotonic clock; nil before and after the broker's membership.
-    var etcdAnsweredAt: Int64? { care.etcdAnsweredAt }
+    var etcdRespondedAt: Int64? { care.etcdRespondedAt }
     /// Whether the others go on without this broker, by metadata that it has not read.
     var isLeftBehind: Bool { neighbours.haveMovedOn(from: store.follower.image) }
 

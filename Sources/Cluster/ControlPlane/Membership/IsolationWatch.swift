@@ -15,7 +15,7 @@ final class IsolationWatch {
     private let loop: EventLoop
     private let shards: [ShardContacts]
     /// When etcd has answered last; nil for a broker that is not a member of a cluster now.
-    private let answeredAt: () -> Int64?
+    private let respondedAt: () -> Int64?
     /// Whether the others go on without this broker, by metadata that it has not read.
     private let isLeftBehind: () -> Bool
     private let log = Logger(label: "cluster")
@@ -23,20 +23,24 @@ final class IsolationWatch {
     private var isClosed = false
 
     init(
-        _ loop: EventLoop, _ shards: [ShardContacts], answeredAt: @escaping () -> Int64?,
+        _ loop: EventLoop, _ shards: [ShardContacts], respondedAt: @escaping () -> Int64?,
         isLeftBehind: @escaping () -> Bool
     ) {
         self.loop = loop
         self.shards = shards
-        self.answeredAt = answeredAt
+        self.respondedAt = respondedAt
         self.isLeftBehind = isLeftBehind
         loop.repeat(every: IsolationWatch.interval) { [weak self] in self?.look() }
     }
 
     private func look() {
         let wasSilent = isSilent
-        isSilent = answeredAt().map { loop.nowMs - $0 >= IsolationWatch.lease } ?? false
-        if isSilent { ask(shards[...], heard: []) } else if wasSilent { for shard in shards { shard.tell(nil) } }
+        isSilent = respondedAt().map { loop.nowMs - $0 >= IsolationWatch.lease } ?? false
+        if isSilent {
+            collectContacts(shards[...], heard: [])
+        } else if wasSilent {
+            for shard in shards { shard.setReachable(nil) }
+        }
         guard isSilent, !isClosed, isLeftBehind() else { return openIfCaughtUp() }
         log.warning(
             "this broker has lost etcd, and the others go on without it: it closes its connections until it has caught up"
@@ -54,16 +58,16 @@ final class IsolationWatch {
     }
 
     /// Asks one shard after the other, then tells all of them.
-    private func ask(_ rest: ArraySlice<ShardContacts>, heard: Set<NodeID>) {
+    private func collectContacts(_ rest: ArraySlice<ShardContacts>, heard: Set<NodeID>) {
         guard let shard = rest.first else {
-            if isSilent { for shard in shards { shard.tell(heard) } }
+            if isSilent { for shard in shards { shard.setReachable(heard) } }
             return
         }
         shard.followers(
             loop.expect { [weak self] followers in
                 guard let self else { return }
                 let recent = followers.filter { self.loop.nowMs - $0.value < IsolationWatch.lease }
-                ask(rest.dropFirst(), heard: heard.union(recent.keys))
+                collectContacts(rest.dropFirst(), heard: heard.union(recent.keys))
             })
     }
 }

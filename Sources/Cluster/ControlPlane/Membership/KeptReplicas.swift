@@ -45,7 +45,7 @@ struct KeptReplicas: Sendable {
             // If this start ends before it is registered, the next one still has to find the registered run.
             let next = (isKept ? registered.map { [$0] } ?? [] : []) + [incarnationID]
             let text = (next.map { "\($0)\n" } + kept.lost.map { "\($0.topic) \($0.partition)\n" }).joined()
-            if try fileSystem.replaceIfRoom(path, with: CheckedText.encode(text), sync: true) {
+            if try fileSystem.replaceUnlessDiskFull(path, with: CheckedText.encode(text), sync: true) {
                 try fileSystem.syncDirectory(directory.path)
             } else {
                 try overwrite(path, with: text, fileSystem)

@@ -17,7 +17,7 @@ struct LeaseExpiryMonitor {
     /// How long a lease lasts, in milliseconds.
     private let lease: Int64
     /// When etcd has answered last.
-    private var lastAnswer: Int64?
+    private var lastResponse: Int64?
     /// Before this time a missing key proves nothing: etcd, or this broker, was away, and others may not have been able to
     /// keep their leases.
     private var trustedFrom: Int64 = 0
@@ -35,8 +35,8 @@ struct LeaseExpiryMonitor {
     ///   - now: when etcd has answered, in milliseconds.
     /// - Returns: the brokers that this one has to fence now.
     mutating func update(alive: Set<NodeID>, unfenced: [NodeID: BrokerEpoch], now: Int64) -> [NodeID: BrokerEpoch] {
-        if lastAnswer.map({ now - $0 > lease / 3 }) ?? true { trustedFrom = now + lease }
-        lastAnswer = now
+        if lastResponse.map({ now - $0 > lease / 3 }) ?? true { trustedFrom = now + lease }
+        lastResponse = now
         absences = unfenced.reduce(into: [:]) { found, broker in
             let (id, epoch) = broker
             guard !alive.contains(id) else { return }

@@ -108,13 +108,13 @@ final class PeerLink {
         }
     }
 
-    private func keepAsking(_ connection: SecuredLink) {
+    private func keepPolling(_ connection: SecuredLink) {
         guard self.connection === connection else { return }
         var writer = ByteWriter()
-        PeerView.ask(clientID: clientID, into: &writer)
+        PeerView.writeRequest(clientID: clientID, into: &writer)
         connection.send(writer)
         loop.schedule(after: PeerLink.requestInterval) { [weak self, weak connection] in
-            if let connection { self?.keepAsking(connection) }
+            if let connection { self?.keepPolling(connection) }
         }
     }
 
@@ -132,7 +132,7 @@ final class PeerLink {
 }
 
 extension PeerLink: ClientLinkHandler {
-    func linkOpened() { if let connection { keepAsking(connection) } }
+    func linkOpened() { if let connection { keepPolling(connection) } }
 
     func linkReceived(_ frame: UnsafeMutableRawBufferPointer) {
         if let response = PeerView(response: UnsafeRawBufferPointer(frame)) {

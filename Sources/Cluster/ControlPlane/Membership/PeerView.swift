@@ -13,7 +13,7 @@ struct PeerView {
     let unfenced: [NodeID]
 
     /// Writes the request, with its length.
-    static func ask(clientID: String, into writer: inout ByteWriter) {
+    static func writeRequest(clientID: String, into writer: inout ByteWriter) {
         var topic = DescribeQuorumRequest.TopicData()
         topic.topicName = TopicName.clusterMetadata
         topic.partitions = [DescribeQuorumRequest.PartitionData()]

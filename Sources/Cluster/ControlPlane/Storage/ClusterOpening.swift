@@ -40,7 +40,7 @@ struct ClusterOpening {
         var random = ProcessRandomNumberGenerator()
         let known = context.formattedClusterID
         let candidate = known ?? UUID.random(using: &random).description
-        store.metadataLog.takeClusterID(candidate, mayStore: !hasFollowedBefore) { id in
+        store.metadataLog.resolveClusterID(candidate, mayStore: !hasFollowedBefore) { id in
             if let known, known != id { return then(.failure(otherCluster(known, id))) }
             context.identity.id = id
             store.isFounded = known == nil && id == candidate
@@ -71,7 +71,7 @@ struct ClusterOpening {
             }
             ClusterNames.read(under: EtcdAddress.root, store.etcd) { then(.failure(noLog(problem, among: $0))) }
         }
-        store.metadataLog.follow(store.follower.take) {
+        store.metadataLog.follow(store.follower.receive) {
             store.onStop = nil
             if let failure = store.follower.failure {
                 return then(.failure(StartupError(.environment, "the metadata in etcd cannot be used: \(failure)")))

@@ -84,7 +84,7 @@ final class ClusterNotices {
             log.error(
                 "etcd is nearly full: only the changes are stored that keep the cluster running",
                 metadata: ["MiB": .init(usage.size >> 20), "quota-MiB": .init(usage.quota >> 20)])
-        case .hasRoomAgain:
+        case .hasSpaceAgain:
             status.set(.metadataNearlyFull, false)
             log.info("etcd has room again")
         case .full:

@@ -74,7 +74,7 @@ struct EmbeddedOpening {
                 "the metadata was read with a problem", metadata: ["problem": "\(notice)"])
         }
         let follower = MetadataFollower()
-        metadataLog.follow(follower.take) {
+        metadataLog.follow(follower.receive) {
             if let failure = follower.failure { return then(.failure(unusable(failure))) }
             then(.success((metadataLog, follower)))
         }

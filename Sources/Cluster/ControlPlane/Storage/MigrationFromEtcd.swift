@@ -143,7 +143,7 @@ final class MigrationFromEtcd {
             switch opened {
             case .failure(let error): again(error) { $0.open() }
             case .success(let journal):
-                journal.follow(proposals.follower.take) { [self] in
+                journal.follow(proposals.follower.receive) { [self] in
                     state = .alone
                     home.log.goOn(with: journal)
                     log.info("this broker is alone now: its metadata is in its own log directory")

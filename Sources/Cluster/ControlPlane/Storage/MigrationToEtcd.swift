@@ -163,7 +163,7 @@ final class MigrationToEtcd {
             switch result {
             case .success(let entry):
                 let store = ClusterStore(context, etcd, settings, follower, remembered: entry, loop, home.jobs)
-                store.metadataLog.follow(follower.take) { [self] in arrive(store) }
+                store.metadataLog.follow(follower.receive) { [self] in arrive(store) }
             case .failure(let problem):
                 let error = ControllerError(.invalidRequest, "the metadata cannot change any more: \(problem)")
                 log.error("the metadata cannot change any more", metadata: ["reason": "\(problem)"])

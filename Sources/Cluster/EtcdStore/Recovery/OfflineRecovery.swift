@@ -67,7 +67,7 @@ public final class OfflineRecovery {
             reader.close()
             then(result)
         }
-        reader.deliver = follower.take
+        reader.deliver = follower.receive
         reader.onStop = { _ in end(.failure(.unreadable)) }
         client.timers.schedule(afterMilliseconds: OfflineRecovery.readTimeoutMs) { [client, reader] in
             if reader.state == .closed { return }

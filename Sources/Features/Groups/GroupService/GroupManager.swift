@@ -81,7 +81,7 @@ package final class GroupManager: ShardService {
     /// Logs which coordinators were loaded, once no partition is being opened any more.
     private func logLoaded() {
         guard let load = groups.takeFinishedLoad() else { return }
-        peers.tell(0) { $0.loads.add(load) }
+        peers.send(0) { $0.loads.add(load) }
     }
 
     // MARK: Metadata
@@ -89,10 +89,10 @@ package final class GroupManager: ShardService {
     package func metadataChanged(_ delta: ClusterDelta) {
         if delta.changedConfigurations.contains(where: { $0.kind != .topic }) {
             groupRules = view.groupRules
-            groups.tell(.rulesChanged(groupRules))
+            groups.send(.rulesChanged(groupRules))
         }
         guard !delta.changedTopics.isEmpty || !delta.removedTopics.isEmpty else { return }
-        groups.tell(.metadataChanged(delta.image, removedTopics: Set(delta.removedTopics.values.map { Name($0) })))
+        groups.send(.metadataChanged(delta.image, removedTopics: Set(delta.removedTopics.values.map { Name($0) })))
     }
 
     // MARK: Metrics
@@ -119,7 +119,7 @@ package final class GroupManager: ShardService {
 
     /// Has a group's coordinator handle a command, whatever shard it is on. `then` runs once, on this shard. An invalid
     /// request is refused without asking the coordinator.
-    package func ask(
+    package func call(
         _ group: String, _ command: GroupOperation, then: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
     ) {
         guard let refusal = command.refusal(by: groupRules) else { return route(group, command, then: then) }
@@ -130,7 +130,7 @@ package final class GroupManager: ShardService {
     private func route(
         _ group: String, _ command: GroupOperation, then: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
     ) {
-        peers.ask(groups.shard(of: group), { $0.groups.ask(group, command, then: $1) }, then: then)
+        peers.call(groups.shard(of: group), { $0.groups.call(group, command, then: $1) }, then: then)
     }
 
     /// Lists groups with the coordinators of all shards. The list of a shard is nil if one of its coordinators is still
@@ -138,7 +138,7 @@ package final class GroupManager: ShardService {
     func list(
         _ request: ListGroupsRequest, then: @escaping ([[ListGroupsResponse.ListedGroup]?]) -> Void
     ) {
-        peers.askAll({ $0.groups.machines?.flatMap { $0.list(request) } }, then: then)
+        peers.callAll({ $0.groups.machines?.flatMap { $0.list(request) } }, then: then)
     }
 }
 

@@ -15,11 +15,13 @@ final class MirrorCheckpoints {
     private static let gapCount = 16
 
     private let loop: EventLoop
-    private let proposals: ControllerChannel
+    private let controllerChannel: ControllerChannel
     private var log = LimitedLogger(Logger(label: "mirror"), limit: 20)
     private var pending: [(partition: MirroredPartition, finding: MirroredPartitionUpdate)] = []
 
-    init(_ loop: EventLoop, _ proposals: ControllerChannel) { (self.loop, self.proposals) = (loop, proposals) }
+    init(_ loop: EventLoop, _ controllerChannel: ControllerChannel) {
+        (self.loop, self.controllerChannel) = (loop, controllerChannel)
+    }
 
     /// Something that may pass is in the way. That is logged once it has outlasted an election.
     func failed(_ partition: MirroredPartition, _ reason: String) {
@@ -79,7 +81,7 @@ final class MirrorCheckpoints {
     private func propose() {
         let (partitions, findings) = (pending.map(\.partition), pending.map(\.finding))
         pending = []
-        proposals.decide { controller, _ in
+        controllerChannel.decide { controller, _ in
             controller.note(findings)
         } then: { _, _ in
             for partition in partitions { partition.isChanging = false }

@@ -26,7 +26,7 @@ final class MirrorDryRuns {
     func begin(_ command: MirrorCommand, then: @escaping (ManageMirrorsResponse) -> Void) {
         var creation = command
         creation.action = MirrorAction.create.rawValue
-        supervisor.manager.proposals.decide { [creation] controller, _ in
+        supervisor.manager.controllerChannel.decide { [creation] controller, _ in
             ControllerResult(reply: controller.changeMirror(creation).reply)
         } then: { [weak self] refusal, _ in
             guard let self, !supervisor.manager.hasEnded else { return }

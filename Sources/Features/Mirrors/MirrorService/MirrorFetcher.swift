@@ -60,7 +60,7 @@ final class MirrorFetcher {
 
     private func position(of partition: MirroredPartition) -> PartitionMirror.Position {
         let log = partition.hosted.log
-        if PlantedBug.slowMirrorDoesNotProbe.isOn, partition.copy.isFollowing {
+        if PlantedBug.slowMirrorDoesNotProbe.isOn, partition.mirroring.isFollowing {
             return .init(start: log.logStartOffset, end: log.logEndOffset)
         }
         return partition.position(now: loop.wallClockMs, hasSourceRetention: hasSourceRetention)
@@ -71,8 +71,8 @@ final class MirrorFetcher {
         client.close()
         if let alarm { loop.cancel(alarm) }
         for partition in partitions {
-            partition.copy.distrust()
-            partition.isAsking = false
+            partition.mirroring.distrust()
+            partition.hasRequestInFlight = false
         }
     }
 
@@ -91,7 +91,8 @@ final class MirrorFetcher {
         var (unchecked, wake) = ([MirroredPartition](), pausedUntil > loop.now ? pausedUntil : .distantFuture)
         var ready: [Int32: [(MirroredPartition, from: Int64)]] = [:]
         var hurried: Set<Int32> = []
-        for partition in partitions where partition.isCopying && !partition.isAsking && !partition.isChanging {
+        for partition in partitions
+        where partition.isMirroring && !partition.hasRequestInFlight && !partition.isChanging {
             switch partition.retryAt > loop.now ? nil : need(of: partition) {
             case nil: wake = min(wake, max(partition.retryAt, loop.now + .milliseconds(1)))
             case .bounds: unchecked.append(partition)
@@ -105,7 +106,7 @@ final class MirrorFetcher {
                 }
             }
         }
-        if !unchecked.isEmpty { askBounds(of: unchecked) }
+        if !unchecked.isEmpty { requestBounds(of: unchecked) }
         if pausedUntil <= loop.now, unstoredBytes < MirrorFetcher.unstoredLimit {
             for (leader, wanted) in ready { fetch(wanted, from: leader, isHurried: hurried.contains(leader)) }
         }
@@ -120,30 +121,30 @@ final class MirrorFetcher {
             checkpoints.halt(partition, "the source's topic was deleted and made anew")
             return nil
         }
-        if let obstacle = partition.hosted.copier.obstacle {
+        if let obstacle = partition.hosted.mirrorAppender.obstacle {
             checkpoints.failed(partition, "this cluster takes no records: \(obstacle)")
             return nil
         }
         if client.metadata.leader(of: source) == nil
             || client.metadata.partition(source)?.leaderEpoch != partition.sourceEpoch
         {
-            partition.copy.distrust()
+            partition.mirroring.distrust()
         }
-        return partition.copy.need(at: position(of: partition))
+        return partition.mirroring.need(at: position(of: partition))
     }
 
-    private func askBounds(of unchecked: [MirroredPartition]) {
+    private func requestBounds(of unchecked: [MirroredPartition]) {
         func list(_ place: StartPosition, then: @escaping ([TopicPartition: Result<ListedOffset, ClientError>]) -> Void)
         {
             let wanted = Dictionary(unchecked.map { ($0.source, place) }) { first, _ in first }
             client.listOffsets(wanted, waitsForPartitions: false) { [self] in if !isShut { then($0) } }
         }
-        for partition in unchecked { partition.isAsking = true }
+        for partition in unchecked { partition.hasRequestInFlight = true }
         list(.earliest) { [self] starts in
             list(.latest) { [self] ends in
                 for partition in unchecked {
-                    partition.isAsking = false
-                    guard partition.isCopying, let start = starts[partition.source], let end = ends[partition.source]
+                    partition.hasRequestInFlight = false
+                    guard partition.isMirroring, let start = starts[partition.source], let end = ends[partition.source]
                     else { continue }
                     handle(start.flatMap { start in end.map { (start.offset, $0.offset) } }, of: partition)
                 }
@@ -160,10 +161,10 @@ final class MirrorFetcher {
             checkpoints.failed(partition, "\(error)")
         case .success(let (start, end)):
             partition.sourceEpoch = client.metadata.partition(partition.source)?.leaderEpoch ?? -1
-            partition.progress.sourceAnswered(end: end, now: loop.nowMs)
+            partition.progress.sourceResponded(end: end, now: loop.nowMs)
             guard need(of: partition) != nil else { return }
             carryOut(
-                partition.copy.take(
+                partition.mirroring.receive(
                     sourceStart: start, end: end, at: position(of: partition), now: loop.nowMs), partition)
         }
     }
@@ -172,7 +173,7 @@ final class MirrorFetcher {
         let (hosted, end) = (partition.hosted, partition.hosted.log.logEndOffset)
         let finish = { [self] (bytes: [UInt8]?) in
             guard !isShut else { return }
-            partition.isAsking = false
+            partition.hasRequestInFlight = false
             scheduleStep()
             let batch = bytes?.withUnsafeBytes { bytes in
                 (try? RecordBatchView(bytes)).flatMap { batch in
@@ -183,9 +184,9 @@ final class MirrorFetcher {
             guard let batch, hosted.log.logEndOffset == end else {
                 return checkpoints.failed(partition, "the last batch of the copy cannot be read")
             }
-            partition.copy.take(lastBatch: batch)
+            partition.mirroring.receive(lastBatch: batch)
         }
-        partition.isAsking = true
+        partition.hasRequestInFlight = true
         hosted.consult(hosted.log.read(from: end - 1, maximumBytes: 1, upTo: end)) { [self] found in
             guard case .success(.bytes(let read)) = found else { return finish(nil) }
             loop.run(
@@ -196,14 +197,14 @@ final class MirrorFetcher {
     }
 
     /// - Parameter isHurried: whether another partition of this broker is about to be fetched, and must not wait for long.
-    private func fetch(_ asked: [(MirroredPartition, from: Int64)], from broker: Int32, isHurried: Bool) {
+    private func fetch(_ requested: [(MirroredPartition, from: Int64)], from broker: Int32, isHurried: Bool) {
         var parameters = FetchParameters()
-        parameters.maxWaitMs = isHurried || !asked.allSatisfy(\.0.copy.isFollowing) ? 5 : 500
+        parameters.maxWaitMs = isHurried || !requested.allSatisfy(\.0.mirroring.isFollowing) ? 5 : 500
         parameters.minBytes = 1
         parameters.maxBytes = Int32(max(min((bytesPerSecond ?? .max) / 10, MirrorFetcher.responseBytes), 1))
-        let ends = asked.map(\.0.hosted.log.logEndOffset)
-        let wanted = asked.map { partition, offset in
-            partition.isAsking = true
+        let ends = requested.map(\.0.hosted.log.logEndOffset)
+        let wanted = requested.map { partition, offset in
+            partition.hasRequestInFlight = true
             let id = client.metadata.topics[partition.source.topic]?.id ?? .zero
             return WantedRecords(partition.source, topicId: id, offset: offset, leaderEpoch: partition.sourceEpoch)
         }
@@ -213,10 +214,10 @@ final class MirrorFetcher {
             guard !isShut else { return }
             busyBrokers.remove(broker)
             var served: Set<TopicPartition> = []
-            for ((partition, _), end) in zip(asked, ends) {
-                partition.isAsking = false
+            for ((partition, _), end) in zip(requested, ends) {
+                partition.hasRequestInFlight = false
                 // After a failed write the log ends earlier than when it was asked for.
-                guard partition.isCopying, partition.hosted.log.logEndOffset == end else { continue }
+                guard partition.isMirroring, partition.hosted.log.logEndOffset == end else { continue }
                 switch result.map({ $0[partition.source] }) {
                 case .success(let row?): handle(row, partition)
                 case .success(nil): checkpoints.failed(partition, "the source's response leaves the partition out")
@@ -256,15 +257,15 @@ final class MirrorFetcher {
             let upgraded = try LegacyMessages.upgrade(
                 UnsafeRawBufferPointer(records), scratch: environment.scratch,
                 limit: BatchFingerprint.maximumUnpackedBytes)
-            if let upgraded { records = partition.hosted.copier.keep(upgraded) }
+            if let upgraded { records = partition.hosted.mirrorAppender.keep(upgraded) }
         } catch {
             return checkpoints.failed(partition, "the source sends a damaged message at offset \(error.offset)")
         }
-        partition.progress.sourceAnswered(end: header.highWatermark, now: loop.nowMs)
-        let verdict = partition.copy.judge(
+        partition.progress.sourceResponded(end: header.highWatermark, now: loop.nowMs)
+        let verdict = partition.mirroring.judge(
             header, UnsafeRawBufferPointer(records), at: position(of: partition), scratch: environment.scratch)
         let isEmpty = partition.hosted.log.logStartOffset == partition.hosted.log.logEndOffset
-        if isEmpty || settings.followsDeletions && partition.copy.isFollowing {
+        if isEmpty || settings.followsDeletions && partition.mirroring.isFollowing {
             partition.wantedStart = header.logStartOffset
         }
         if verdict == .goOn { partition.succeed() }
@@ -275,21 +276,21 @@ final class MirrorFetcher {
         _ verdict: PartitionMirror.Verdict, _ partition: MirroredPartition,
         _ records: UnsafeMutableRawBufferPointer = .init(start: nil, count: 0)
     ) {
-        let copier = partition.hosted.copier
+        let mirrorAppender = partition.hosted.mirrorAppender
         do throws(FollowRefusal) {
             switch verdict {
             case .goOn: break
             case .append:
-                try copier.append(records) { tokens(for: $0, newestTimestamp: $1, of: partition) }
+                try mirrorAppender.append(records) { tokens(for: $0, newestTimestamp: $1, of: partition) }
                 partition.succeed()
             case .begin(let offset):
                 partition.isChanging = true
-                copier.begin(at: offset) { [self] _ in
+                mirrorAppender.begin(at: offset) { [self] _ in
                     partition.isChanging = false
                     scheduleStep()
                 }
             case .skip(let gap) where partition.notes.gaps.last?.upperBound == gap.upperBound:
-                try copier.skip(to: gap.upperBound)
+                try mirrorAppender.skip(to: gap.upperBound)
             case .skip(let gap): checkpoints.note(gap: gap, of: partition)
             case .retry(let reason): checkpoints.failed(partition, reason)
             case .halt(let reason): checkpoints.halt(partition, reason)
@@ -298,7 +299,8 @@ final class MirrorFetcher {
             checkpoints.failed(
                 partition, "the source sends a damaged batch at offset \(partition.hosted.log.logEndOffset)")
         } catch {
-            checkpoints.failed(partition, "this cluster takes no records: \(copier.obstacle ?? .kafkaStorageError)")
+            checkpoints.failed(
+                partition, "this cluster takes no records: \(mirrorAppender.obstacle ?? .kafkaStorageError)")
         }
     }
 
@@ -312,7 +314,7 @@ final class MirrorFetcher {
         let stored = environment.writer.token { [self] outcome in
             if unstoredBytes >= MirrorFetcher.unstoredLimit { scheduleStep() }
             unstoredBytes -= bytes
-            if case .failed(let failure) = outcome, partition.isCopying {
+            if case .failed(let failure) = outcome, partition.isMirroring {
                 checkpoints.failed(partition, "this cluster takes no records: \(failure.errorCode)")
             }
         }

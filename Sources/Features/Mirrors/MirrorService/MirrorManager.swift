@@ -21,7 +21,7 @@ package final class MirrorManager: ShardService {
     let host: PartitionHost
     let writer: PartitionWriter
     let groups: GroupManager
-    let proposals: ControllerChannel
+    let controllerChannel: ControllerChannel
     let schemas: SchemaManager
     let audit: AuditLogger
     let peers: Peers<MirrorManager>
@@ -36,7 +36,7 @@ package final class MirrorManager: ShardService {
     private(set) lazy var environment = makeEnvironment()
 
     package init(_ shard: ShardContext, _: Void, _ peers: Peers<MirrorManager>) {
-        (view, host, writer, proposals) = (shard.view, shard.partitions, shard.writer, shard.proposals)
+        (view, host, writer, controllerChannel) = (shard.view, shard.partitions, shard.writer, shard.controllerChannel)
         (groups, schemas) = (shard.service(GroupManager.self), shard.service(SchemaManager.self))
         (audit, self.peers) = (shard.environment.access.audit, peers)
     }
@@ -46,7 +46,7 @@ package final class MirrorManager: ShardService {
     var loop: EventLoop { writer.loop }
 
     private func makeEnvironment() -> MirrorFetcher.Environment {
-        let checkpoints = MirrorCheckpoints(loop, proposals)
+        let checkpoints = MirrorCheckpoints(loop, controllerChannel)
         let verifier = MirrorVerifier(loop, view.context.pool, checkpoints)
         verifier.advanced = { [unowned self, unowned verifier] partition in
             if partition.unverifiedBytes >= MirrorVerifier.readBytes / 2 { verifier.verify(partition) }
@@ -86,7 +86,7 @@ package final class MirrorManager: ShardService {
     }
 
     package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
-        peers.askAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
+        peers.callAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
     }
 
     private func report() -> MirrorsReport {
@@ -120,7 +120,7 @@ package final class MirrorManager: ShardService {
     /// Gives each running mirror a fetcher with its present settings and partitions.
     private func regroup() {
         let image = view.image
-        let byMirror = Dictionary(grouping: partitions.values.filter(\.isCopying), by: \.topic.mirror)
+        let byMirror = Dictionary(grouping: partitions.values.filter(\.isMirroring), by: \.topic.mirror)
         for (name, fetcher) in fetchers
         where byMirror[name] == nil || fetcher.settings.texts != image.mirrors.settings[name] {
             fetcher.shut()
@@ -137,8 +137,10 @@ package final class MirrorManager: ShardService {
                 fetchers[name] = fetcher
                 fetcher.partitions = own
                 fetcher.bytesPerSecond = settings.bytesPerSecond.map { limit in
-                    let all = image.copies(of: name).filter { !$0.copy.isPromoted }.map(\.topic.partitions.count)
-                        .reduce(0, +)
+                    let all = image.mirroredTopics(of: name).filter { !$0.mirrored.isPromoted }.map(
+                        \.topic.partitions.count
+                    )
+                    .reduce(0, +)
                     return max(limit / Int64(max(all, own.count)) * Int64(own.count), 1)
                 }
             } catch {
@@ -168,9 +170,10 @@ package final class MirrorManager: ShardService {
     private func look() {
         for partition in partitions.values {
             promote(partition)
-            guard partition.isCopying else { continue }
+            guard partition.isMirroring else { continue }
             environment.verifier.verify(partition)
-            partition.hosted.copier.deleteRecords(before: min(partition.wantedStart, partition.progress.verified ?? 0))
+            partition.hosted.mirrorAppender.deleteRecords(
+                before: min(partition.wantedStart, partition.progress.verified ?? 0))
         }
         for fetcher in fetchers.values { fetcher.scheduleStep() }
     }
@@ -185,7 +188,7 @@ package final class MirrorManager: ShardService {
             return
         }
         // A write that fails takes the markers back, so this is repeated until they are committed.
-        try? hosted.copier.finish()
+        try? hosted.mirrorAppender.finish()
         if hosted.replica.highWatermark >= end.firstOwnOffset { resigned(hosted) }
     }
 }

@@ -109,7 +109,7 @@ final class MirrorReconciler {
         if settings.isAttended, dryRun == nil, loop.now - attendedAt > MirrorReconciler.attendanceTimeout {
             log.warning("a mirror is paused, because the command that ran it is gone", metadata: ["mirror": "\(name)"])
             let pause = MirrorCommand(name, becomes: .paused)
-            manager.proposals.decide { controller, _ in
+            manager.controllerChannel.decide { controller, _ in
                 controller.changeMirror(pause)
             } then: { _, _ in
             }
@@ -134,7 +134,7 @@ final class MirrorReconciler {
     }
 
     /// The same for something that a mirror can do without: `next` gets nil if the source does not have it, or does not tell.
-    private func ifTold<Value>(_ round: Round, _ what: String, _ next: @escaping (Value?) -> Void) -> (
+    private func ifReceived<Value>(_ round: Round, _ what: String, _ next: @escaping (Value?) -> Void) -> (
         Result<Value, ClientError>
     ) -> Void {
         { [self] result in
@@ -152,9 +152,12 @@ final class MirrorReconciler {
     }
 
     private func surveyTopics(_ round: Round, _ client: Client) {
-        let copied = manager.view.image.copies(of: name).filter { !$0.copy.isPromoted }.map(\.copy.sourceName)
+        let mirroredNames = manager.view.image.mirroredTopics(of: name).filter { !$0.mirrored.isPromoted }.map(
+            \.mirrored.sourceName)
         client.admin.survey.topics(
-            where: { [settings, copied = Set(copied)] in settings.topics.selects($0) || copied.contains($0) },
+            where: { [settings, mirroredNames = Set(mirroredNames)] in
+                settings.topics.selects($0) || mirroredNames.contains($0)
+            },
             completion: orFinish(round) { [self] cluster, topics in
                 (round.survey.sourceCluster, round.survey.topics) = (cluster.clusterId ?? "", topics)
                 guard round.survey.sourceCluster != round.survey.targetCluster else {
@@ -187,44 +190,44 @@ final class MirrorReconciler {
     }
 
     private func surveyRules(_ round: Round, _ client: Client) {
-        guard settings.rules != .none else { return copySchemas(round) }
+        guard settings.rules != .none else { return mirrorSchemas(round) }
         client.admin.survey.acls(
-            completion: ifTold(round, "ACLs") { [self] found in
+            completion: ifReceived(round, "ACLs") { [self] found in
                 (round.survey.acls, round.survey.origins) = (found?.acls, found?.origins ?? [:])
-                guard settings.rules == .all else { return copySchemas(round) }
+                guard settings.rules == .all else { return mirrorSchemas(round) }
                 client.admin.survey.quotas(
-                    completion: ifTold(round, "quotas") { [self] found in
+                    completion: ifReceived(round, "quotas") { [self] found in
                         round.survey.quotas = found?.quotas
                         round.survey.origins.merge(found?.origins ?? [:]) { $1 }
-                        copySchemas(round)
+                        mirrorSchemas(round)
                     })
             })
     }
 
     /// Comes after the survey of topics, so that a new topic finds the schemas that were registered before it.
-    private func copySchemas(_ round: Round) {
+    private func mirrorSchemas(_ round: Round) {
         guard let schemas else { return align(round) }
         let (image, selection) = (manager.view.image, settings.topics)
-        let copies = Set(image.copies(of: name).map(\.topic.name))
+        let mirroredTopics = Set(image.mirroredTopics(of: name).map(\.topic.name))
         let topics = round.survey.topics.map { selection.targetName(of: $0.name) }
-            .filter { copies.contains($0) || image.topics[$0] == nil }
-        schemas.copy(for: topics, isThorough: round.isAwaited) { [self] outcome in
+            .filter { mirroredTopics.contains($0) || image.topics[$0] == nil }
+        schemas.mirror(for: topics, isThorough: round.isAwaited) { [self] outcome in
             guard !hasEnded else { return }
             round.status.schemas = Int32(clamping: outcome.count)
             if let remark = outcome.remark { round.status.remarks.append(remark) }
             round.status.remarks += outcome.limitations
             guard let problem = outcome.problem else { return align(round) }
-            guard !copies.isEmpty else { return finish(round, problem: problem) }
+            guard !mirroredTopics.isEmpty else { return finish(round, problem: problem) }
             // The copies that exist keep their rules and offsets current, but no further one is made.
             round.status.problem = problem
-            round.survey.topics.removeAll { !copies.contains(selection.targetName(of: $0.name)) }
+            round.survey.topics.removeAll { !mirroredTopics.contains(selection.targetName(of: $0.name)) }
             align(round)
         }
     }
 
     private func align(_ round: Round) {
         guard dryRun == nil else { return predict(round) }
-        manager.proposals.decide { [name, survey = round.survey] controller, random in
+        manager.controllerChannel.decide { [name, survey = round.survey] controller, random in
             controller.align(mirror: name, with: survey, using: &random)
         } then: { [self] remarks, change in
             guard !hasEnded else { return }
@@ -232,12 +235,14 @@ final class MirrorReconciler {
             guard let remarks else { return finish(round, problem: "the metadata of this cluster cannot be changed") }
             round.status.remarks += remarks
             guard !round.offsets.isEmpty else { return finish(round) }
-            supervisor.describe(name) { [self] in if !hasEnded { storeOffsets(round, copies: $0.first?.topics ?? []) } }
+            supervisor.describe(name) { [self] in
+                if !hasEnded { storeOffsets(round, mirroredTopics: $0.first?.topics ?? []) }
+            }
         }
     }
 
     private func predict(_ round: Round) {
-        manager.proposals.decide { [name, settings, survey = round.survey] controller, random in
+        manager.controllerChannel.decide { [name, settings, survey = round.survey] controller, random in
             ControllerResult(reply: controller.dryRun(mirror: name, settings, with: survey, using: &random))
         } then: { [self] predicted, _ in
             guard !hasEnded else { return }
@@ -256,30 +261,30 @@ final class MirrorReconciler {
                 principal: Principal(type: "Mirror", name: Name(name)), host: settings.source, listener: ""))
     }
 
-    private func storeOffsets(_ round: Round, copies: [MirroredTopicStatus]) {
-        let copies = Dictionary(copies.map { ($0.sourceName, $0) }) { first, _ in first }
+    private func storeOffsets(_ round: Round, mirroredTopics: [MirroredTopicStatus]) {
+        let mirroredTopics = Dictionary(mirroredTopics.map { ($0.sourceName, $0) }) { first, _ in first }
         var commands: [NodeID: MirrorCommand] = [:]
         for (group, offsets) in round.offsets {
             guard let coordinator = CoordinatorTopic.groups.locate(group, in: manager.host.topics)?.route.leader else {
-                manager.proposals.create(CoordinatorTopic.groups.name)
+                manager.controllerChannel.create(CoordinatorTopic.groups.name)
                 return finish(round, problem: "the topic for the offsets of groups is being created", retriesSoon: true)
             }
             let rows = offsets.compactMap { partition, offset in
-                copies[partition.topic]?.offset(
+                mirroredTopics[partition.topic]?.offset(
                     offset.offset, of: group, in: partition.partition, metadata: offset.metadata)
             }
             if !rows.isEmpty { commands[coordinator, default: MirrorCommand(.storeOffsets, name)].offsets += rows }
         }
         round.status.groups = Int32(clamping: round.offsets.count)
-        let gathered = ResultCollector<ManageMirrorsResponse>(count: commands.count) { [self] answers in
+        let gathered = ResultCollector<ManageMirrorsResponse>(count: commands.count) { [self] responses in
             guard !hasEnded else { return }
-            round.status.remarks += answers.flatMap(\.mirrors).flatMap(\.remarks)
-            let failure = answers.first { $0.errorCode != 0 }?.errorMessage
+            round.status.remarks += responses.flatMap(\.mirrors).flatMap(\.remarks)
+            let failure = responses.first { $0.errorCode != 0 }?.errorMessage
             finish(
                 round, problem: failure.map { "offsets cannot be committed here: \($0)" }, retriesSoon: failure != nil)
         }
         for (place, (broker, command)) in commands.enumerated() {
-            supervisor.ask(broker, command, within: .seconds(10)) { gathered.put($0, at: place) }
+            supervisor.call(broker, command, within: .seconds(10)) { gathered.put($0, at: place) }
         }
     }
 

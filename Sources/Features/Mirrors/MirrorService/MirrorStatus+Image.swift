@@ -26,13 +26,14 @@ extension MirrorStatus {
                 }
             }
         }
-        topics = image.copies(of: name).map { topic, copy in
+        topics = image.mirroredTopics(of: name).map { topic, mirrored in
             var status = MirroredTopicStatus()
-            (status.name, status.sourceName) = (topic.name, copy.sourceName)
-            status.partitions = (0..<min(Int32(topic.partitions.count), copy.promotedPartitions ?? .max)).map { index in
+            (status.name, status.sourceName) = (topic.name, mirrored.sourceName)
+            status.partitions = (0..<min(Int32(topic.partitions.count), mirrored.promotedPartitions ?? .max)).map {
+                index in
                 MirroredPartitionStatus(
                     PartitionKey(topicID: topic.id, partition: index),
-                    reported: reported[TopicPartition(topic: topic.name, partition: index)], copy, in: image)
+                    reported: reported[TopicPartition(topic: topic.name, partition: index)], mirrored, in: image)
             }
             return status
         }
@@ -41,7 +42,7 @@ extension MirrorStatus {
 
 extension MirroredPartitionStatus {
     /// What the leader has reported, with what the metadata says.
-    init(_ key: PartitionKey, reported: MirroredPartitionStatus?, _ copy: MirroredTopic, in image: ClusterImage) {
+    init(_ key: PartitionKey, reported: MirroredPartitionStatus?, _ mirrored: MirroredTopic, in image: ClusterImage) {
         let notes = image.mirrors.notes(of: key.topicID, key.partition)
         self = reported ?? MirroredPartitionStatus()
         index = key.partition
@@ -56,11 +57,11 @@ extension MirroredPartitionStatus {
             (mirroringState, problem) = (reported == nil ? .promoted : .promoting, notes.halt)
             (committedOffset, verifiedOffset, sourceEndOffset) = (end.offset, end.offset, end.sourceEndOffset)
             transactions = end.openTransactions.map { .init($0) }
-        } else if copy.isPromoted {
+        } else if mirrored.isPromoted {
             mirroringState = .promoting
         } else if let halt = notes.halt {
             (mirroringState, problem) = (.halted, halt)
-        } else if image.mirrors.settings[copy.mirror]?[MirrorSettings.Key.state.rawValue]
+        } else if image.mirrors.settings[mirrored.mirror]?[MirrorSettings.Key.state.rawValue]
             == MirrorSettings.State.paused.rawValue
         {
             (mirroringState, problem) = (.paused, nil)

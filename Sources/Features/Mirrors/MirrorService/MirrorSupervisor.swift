@@ -12,7 +12,7 @@ import Runtime
 extension MirrorManager {
     /// Has shard 0 answer a command that changes no metadata.
     func serve(_ command: MirrorCommand, then: @escaping (ManageMirrorsResponse) -> Void) {
-        peers.ask(0, { $0.ownSupervisor.serve(command, then: $1) }, then: then)
+        peers.call(0, { $0.ownSupervisor.serve(command, then: $1) }, then: then)
     }
 
     var ownSupervisor: MirrorSupervisor {
@@ -91,8 +91,8 @@ final class MirrorSupervisor {
     /// - Parameter name: empty for all mirrors.
     func describe(_ name: String, then: @escaping ([MirrorStatus]) -> Void) {
         let brokers = Set(view.image.brokers.values.filter { !$0.isFenced }.map(\.id) + [view.nodeID]).sorted()
-        let gathered = ResultCollector<[MirrorStatus]>(count: brokers.count) { [view] answers in
-            let reports = zip(brokers, answers).flatMap { broker, mirrors in
+        let gathered = ResultCollector<[MirrorStatus]>(count: brokers.count) { [view] responses in
+            let reports = zip(brokers, responses).flatMap { broker, mirrors in
                 mirrors.map { (broker: broker, status: $0) }
             }
             then(
@@ -101,13 +101,13 @@ final class MirrorSupervisor {
                 })
         }
         for (place, broker) in brokers.enumerated() {
-            ask(broker, MirrorCommand(.report, name), within: .seconds(2)) { gathered.put($0.mirrors, at: place) }
+            call(broker, MirrorCommand(.report, name), within: .seconds(2)) { gathered.put($0.mirrors, at: place) }
         }
     }
 
     /// What this broker knows beyond the metadata.
     private func report(_ name: String, then: @escaping (ManageMirrorsResponse) -> Void) {
-        manager.peers.askAll { manager in
+        manager.peers.callAll { manager in
             manager.partitions.values.filter { name.isEmpty || $0.topic.mirror == name }.map {
                 (mirror: $0.topic.mirror, topic: $0.hosted.id.topic, status: $0.status(on: manager.loop))
             }
@@ -118,9 +118,9 @@ final class MirrorSupervisor {
                 var status = reconcilers[mirror]?.status ?? MirrorStatus()
                 status.name = mirror
                 status.topics = Dictionary(grouping: byMirror[mirror] ?? [], by: \.topic).map { topic, rows in
-                    var copy = MirroredTopicStatus()
-                    (copy.name, copy.partitions) = (topic, rows.map(\.status))
-                    return copy
+                    var mirrored = MirroredTopicStatus()
+                    (mirrored.name, mirrored.partitions) = (topic, rows.map(\.status))
+                    return mirrored
                 }
                 return status
             }
@@ -129,7 +129,7 @@ final class MirrorSupervisor {
     }
 
     /// Has a broker, which may be this one, answer a command. Without a response the error is NETWORK_EXCEPTION.
-    func ask(
+    func call(
         _ broker: NodeID, _ command: MirrorCommand, within time: Interval,
         then: @escaping (ManageMirrorsResponse) -> Void
     ) {
@@ -145,6 +145,6 @@ final class MirrorSupervisor {
                 endpoint: address, loop: manager.environment.links,
                 configuration: .init(clientId: "broker-\(view.nodeID)-mirrors"), seed: 0)
         connections[address] = connection
-        connection.ask(command, deadline: manager.loop.now + time) { then((try? $0.get()) ?? silence) }
+        connection.send(command, deadline: manager.loop.now + time) { then((try? $0.get()) ?? silence) }
     }
 }

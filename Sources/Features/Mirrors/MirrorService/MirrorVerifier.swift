@@ -31,7 +31,7 @@ final class MirrorVerifier {
     func verify(_ partition: MirroredPartition) {
         let (verified, hosted) = (partition.progress.verified ?? -1, partition.hosted)
         if verified >= hosted.log.logEndOffset { partition.unverifiedBytes = 0 }
-        guard !partition.isVerifying, partition.isCopying, verified < hosted.replica.highWatermark else { return }
+        guard !partition.isVerifying, partition.isMirroring, verified < hosted.replica.highWatermark else { return }
         partition.isVerifying = true
         queue.append(partition)
         loop.perform { [self] in goOn() }
@@ -51,7 +51,7 @@ final class MirrorVerifier {
 
     private func read(_ partition: MirroredPartition, then: @escaping (_ hasAdvanced: Bool) -> Void) {
         let (hosted, log) = (partition.hosted, partition.hosted.log)
-        guard partition.isCopying else { return then(false) }
+        guard partition.isMirroring else { return then(false) }
         guard let verified = partition.progress.verified else {
             return hosted.consult(log.offset(bytesBeforeEnd: MirrorVerifier.window)) { found in
                 guard case .success(let offset) = found else { return then(false) }
@@ -83,7 +83,7 @@ final class MirrorVerifier {
             Result { try read.readBack() }
         } then: { [self] result in
             // The log of a broker that does not lead any more may have been cut meanwhile.
-            guard partition.isCopying else { return then(false) }
+            guard partition.isMirroring else { return then(false) }
             switch result {
             case .success(nil):
                 partition.progress.verified(upTo: read.nextOffset)

@@ -16,16 +16,16 @@ final class MirroredPartition {
     /// As the newest metadata has them.
     var topic: MirroredTopic
     var notes: MirroredPartitionState
-    var copy = PartitionMirror()
+    var mirroring = PartitionMirror()
     var progress = MirrorProgress()
-    /// The leader epoch at the source in which `copy` has checked the source's log.
+    /// The leader epoch at the source in which `mirroring` has checked the source's log.
     var sourceEpoch: Int32 = -1
     /// Records before this offset are deleted as soon as they are committed.
     var wantedStart: Int64 = 0
     /// About how many bytes of the log were not read back yet.
     var unverifiedBytes: Int64
-    /// Whether the source, or the log, has been asked something for `copy`.
-    var isAsking = false
+    /// Whether the source, or the log, has been asked something for `mirroring`.
+    var hasRequestInFlight = false
     /// Whether notes are being stored, or the log is being begun anew.
     var isChanging = false
     var isVerifying = false
@@ -43,7 +43,7 @@ final class MirroredPartition {
     var source: TopicPartition { TopicPartition(topic: topic.sourceName, partition: hosted.id.partition) }
 
     /// Whether records are still to be fetched.
-    var isCopying: Bool { !hasEnded && !topic.isPromoted && notes.halt == nil }
+    var isMirroring: Bool { !hasEnded && !topic.isPromoted && notes.halt == nil }
 
     /// - Parameters:
     ///   - now: milliseconds since 1970.
@@ -66,7 +66,7 @@ final class MirroredPartition {
 
     /// The source is checked anew, after a wait that doubles up to a second.
     func fail(_ reason: String, at now: MonotonicTime) {
-        copy.distrust()
+        mirroring.distrust()
         retryAt = now + .milliseconds(min(20 << Int64(min(failures, 6)), 1_000))
         (problem, failures) = (reason, failures + 1)
     }

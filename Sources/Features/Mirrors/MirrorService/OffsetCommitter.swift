@@ -56,9 +56,9 @@ final class OffsetCommitter {
 
     private func commit(_ offsets: [Offset], for group: String, of mirror: String, then: @escaping (ErrorCode) -> Void)
     {
-        var question = OffsetFetchRequest.OffsetFetchRequestGroup()
-        (question.groupId, question.topics) = (group, nil)
-        coordinators.ask(group, .fetchOffsets(question, requiresStable: false)) { [self] outcome in
+        var fetch = OffsetFetchRequest.OffsetFetchRequestGroup()
+        (fetch.groupId, fetch.topics) = (group, nil)
+        coordinators.call(group, .fetchOffsets(fetch, requiresStable: false)) { [self] outcome in
             guard case .success(.fetchOffsets(let row)) = outcome else { return then(.coordinatorNotAvailable) }
             guard row.errorCode == 0 else { return then(ErrorCode(rawValue: row.errorCode)) }
             var present: [TopicPartition: Int64] = [:]
@@ -100,7 +100,7 @@ final class OffsetCommitter {
             return topic
         }
         let client = GroupClient(version: 9, clientID: "martlet-mirror-\(mirror)", host: "")
-        coordinators.ask(group, .commitOffsets(request, client)) { [self] outcome in
+        coordinators.call(group, .commitOffsets(request, client)) { [self] outcome in
             guard case .success(.commitOffsets(let response)) = outcome else { return then(.coordinatorNotAvailable) }
             if let error = response.topics.flatMap(\.partitions).first(where: { $0.errorCode != 0 }) {
                 return then(ErrorCode(rawValue: error.errorCode))

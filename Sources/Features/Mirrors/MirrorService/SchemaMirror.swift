@@ -61,7 +61,7 @@ final class SchemaMirror {
     }
 
     /// - Parameter topics: the copies that exist or are about to be made, by their names here.
-    func copy(for topics: [String], isThorough: Bool, then: @escaping (Outcome) -> Void) {
+    func mirror(for topics: [String], isThorough: Bool, then: @escaping (Outcome) -> Void) {
         source.read(isThorough: isThorough) { [self] found in
             guard !hasEnded else { return }
             switch found {
@@ -81,7 +81,7 @@ final class SchemaMirror {
                             problem: problem.map { "schemas cannot be copied: \($0)" }))
                 }
                 checkOrigins(failed: finish) { [self] in
-                    compare(image, revision, topics, isCopyOfThis: $0, then: finish)
+                    compare(image, revision, topics, mirrorsThisCluster: $0, then: finish)
                 }
             }
         }
@@ -97,9 +97,9 @@ final class SchemaMirror {
             guard !hasEnded else { return }
             let origins: Origins
             do { origins = try result.get() } catch { return failed("\(error)") }
-            let isCopyOfThis = origins.contains(manager.view.clusterID)
-            guard settings.schemaContext != nil else { return then(isCopyOfThis) }
-            guard !isCopyOfThis else {
+            let mirrorsThisCluster = origins.contains(manager.view.clusterID)
+            guard settings.schemaContext != nil else { return then(mirrorsThisCluster) }
+            guard !mirrorsThisCluster else {
                 return failed(
                     "the source copies this cluster's schemas as they are, and each mirror would undo the other cluster's changes; "
                         + "--schema-context NAME keeps the source's schemas apart")
@@ -107,7 +107,7 @@ final class SchemaMirror {
             guard dryRun == nil, manager.view.image.mirrors.schemaOrigins[name] != origins.text else {
                 return then(false)
             }
-            manager.proposals.decide { [name] controller, _ in
+            manager.controllerChannel.decide { [name] controller, _ in
                 controller.note(schemaOrigins: origins, of: name)
             } then: { [self] stored, _ in
                 guard !hasEnded else { return }
@@ -117,7 +117,7 @@ final class SchemaMirror {
     }
 
     private func compare(
-        _ image: RegistryImage, _ revision: Int64, _ topics: [String], isCopyOfThis: Bool,
+        _ image: RegistryImage, _ revision: Int64, _ topics: [String], mirrorsThisCluster: Bool,
         then: @escaping (String?) -> Void
     ) {
         let reader = manager.schemas.registry.reader
@@ -127,9 +127,9 @@ final class SchemaMirror {
                 return then("this cluster's _schemas cannot be read: \(reader.obstacle ?? "it is being loaded")")
             }
             guard let context = settings.schemaContext else {
-                return chooseContext(image, target.image, isCopyOfThis: isCopyOfThis, then: then)
+                return chooseContext(image, target.image, mirrorsThisCluster: mirrorsThisCluster, then: then)
             }
-            let promoted = manager.view.image.copies(of: name).filter(\.copy.isPromoted).map(\.topic.name)
+            let promoted = manager.view.image.mirroredTopics(of: name).filter(\.mirrored.isPromoted).map(\.topic.name)
             let compared = Compared(
                 sourceRevision: revision, targetOffset: target.nextOffset, topics: topics, promoted: promoted)
             if let last, last.compared == compared { return then(last.conflict) }
@@ -153,16 +153,16 @@ final class SchemaMirror {
 
     /// The choice is stored before the first schema. The changed settings end this reconciler, and the next one goes on.
     private func chooseContext(
-        _ image: RegistryImage, _ target: RegistryImage, isCopyOfThis: Bool, then: @escaping (String?) -> Void
+        _ image: RegistryImage, _ target: RegistryImage, mirrorsThisCluster: Bool, then: @escaping (String?) -> Void
     ) {
         workers.run(on: manager.loop) {
-            !isCopyOfThis && RegistryMirror.fitsAsItIs(image, into: target)
+            !mirrorsThisCluster && RegistryMirror.fitsAsItIs(image, into: target)
         } then: { [self] fits in
             guard !hasEnded else { return }
             let choice = MirrorCommand(
                 .alter, name, settings: [MirrorSettings.Key.schemaContext.rawValue: fits ? "." : "." + name])
             if let dryRun { return dryRun.wouldAlter(choice) }
-            manager.proposals.decide { controller, _ in
+            manager.controllerChannel.decide { controller, _ in
                 controller.changeMirror(choice)
             } then: { refusal, _ in
                 then("their context cannot be noted: \(refusal??.message ?? "the metadata cannot be changed")")
@@ -173,7 +173,7 @@ final class SchemaMirror {
     private func addingLimitations(of image: RegistryImage, to then: @escaping (Outcome) -> Void) -> (Outcome) -> Void {
         { [self] outcome in
             workers.run(on: manager.loop) {
-                image.limitationsOfCopy()
+                image.mirroringLimitations()
             } then: { limitations in
                 var outcome = outcome
                 outcome.limitations = limitations

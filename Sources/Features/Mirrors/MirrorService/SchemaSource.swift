@@ -149,10 +149,10 @@ final class SchemasRESTSource: SchemaSource {
     func read(isThorough: Bool, then: @escaping (SourceSchemas) -> Void) {
         var reading = survey
         reading.begin(isThorough: isThorough || loop.now - listedAt > SchemasRESTSource.listingInterval)
-        guard let login else { return ask(reading, authorization: nil, then) }
+        guard let login else { return requestSchemas(reading, authorization: nil, then) }
         login.get { [self, reading] in
             switch $0 {
-            case .success(let credentials): ask(reading, authorization: credentials.httpAuthorization, then)
+            case .success(let credentials): requestSchemas(reading, authorization: credentials.httpAuthorization, then)
             case .failure(let error): then(failure(error))
             }
         }
@@ -160,7 +160,9 @@ final class SchemasRESTSource: SchemaSource {
 
     private func failure(_ error: any Error) -> SourceSchemas { .failed("the registry \(url): \(error)") }
 
-    private func ask(_ reading: RegistrySurvey, authorization: String?, _ then: @escaping (SourceSchemas) -> Void) {
+    private func requestSchemas(
+        _ reading: RegistrySurvey, authorization: String?, _ then: @escaping (SourceSchemas) -> Void
+    ) {
         let paths = reading.paths
         guard !paths.isEmpty else {
             if reading.revision != survey.revision { listedAt = loop.now }
@@ -168,16 +170,16 @@ final class SchemasRESTSource: SchemaSource {
             return then(.read(reading.image, revision: reading.revision))
         }
         let gathered = ResultCollector<Result<HTTPClientResponse, HTTPClientError>>(count: paths.count) {
-            [self] answers in
+            [self] responses in
             workers.run(on: loop) {
                 Result {
                     var next = reading
-                    try next.take(answers.map { try $0.get() }.map { ($0.status, $0.body) })
+                    try next.receive(responses.map { try $0.get() }.map { ($0.status, $0.body) })
                     return next
                 }
             } then: { [self] result in
                 switch result {
-                case .success(let next): ask(next, authorization: authorization, then)
+                case .success(let next): requestSchemas(next, authorization: authorization, then)
                 case .failure(let error): then(failure(error))
                 }
             }

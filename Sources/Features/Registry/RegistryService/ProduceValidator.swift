@@ -45,7 +45,7 @@ final class ProduceValidator: RecordValidator {
 
     func load(_ needs: any ValidationNeeds) {
         let needs = own(needs)
-        if needs.newerImage { askForImage() }
+        if needs.newerImage { requestImage() }
         for version in needs.unparsed { parse(version, of: needs.image) }
     }
 
@@ -74,15 +74,15 @@ final class ProduceValidator: RecordValidator {
             ])
     }
 
-    private func askForImage() {
+    private func requestImage() {
         guard !isCatchingUp else { return }
         isCatchingUp = true
         // In a later tick, so that the response holds for all requests of this one.
         loop.schedule(after: .nanoseconds(1)) { [self] in
-            let asked = loop.now
+            let requestedAt = loop.now
             catchUp(BatchChecker.registryTimeout) { [self] isCurrent in
                 isCatchingUp = false
-                if isCurrent { currentAsOf = asked }
+                if isCurrent { currentAsOf = requestedAt }
                 wake()
             }
         }

@@ -47,9 +47,9 @@ package final class RegistryServer {
         admit(operation, then: then) { write(operation, nil, mayForward: false, $0) }
     }
 
-    private typealias Answer = (RegistryResponse?) -> Void
+    private typealias Respond = (RegistryResponse?) -> Void
 
-    private func admit(_ operation: RegistryOperation, then: @escaping Answer, _ serve: (@escaping Answer) -> Void) {
+    private func admit(_ operation: RegistryOperation, then: @escaping Respond, _ serve: (@escaping Respond) -> Void) {
         let bytes = operation.request.byteCount
         guard pendingBytes + bytes <= RegistryServer.maximumPendingBytes else {
             return then(RegistryResponse(RegistryError(.timedOut, "The registry has too many requests: try again.")))
@@ -63,7 +63,7 @@ package final class RegistryServer {
 
     /// Without the leader, clients get what this broker knows. A refusal waits for the leader, because it may be wrong.
     private func respondFromOldImage(
-        _ operation: RegistryOperation, _ changed: @escaping Changed, _ respond: @escaping Answer
+        _ operation: RegistryOperation, _ changed: @escaping Changed, _ respond: @escaping Respond
     ) {
         let awaitLeader = { [self] in
             reader.catchUp(within: .seconds(8)) { [self] isCurrent in
@@ -85,7 +85,7 @@ package final class RegistryServer {
 
     /// The broker that got a request decides on it, with the sender's rights. If it leads, this decision is stored. Otherwise the leader
     /// has to decide over its own image.
-    private func decide(_ operation: RegistryOperation, _ changed: @escaping Changed, _ respond: @escaping Answer) {
+    private func decide(_ operation: RegistryOperation, _ changed: @escaping Changed, _ respond: @escaping Respond) {
         guard let replay = reader.replay else { preconditionFailure("a complete round leaves an image") }
         let (leader, offset) = (reader.leader, replay.nextOffset)
         workers.decide(operation, over: replay.image, on: loop) { [self] decision in
@@ -106,7 +106,7 @@ package final class RegistryServer {
     /// The response waits until this broker has read the change, so that the client's next lookup sees it.
     private func write(
         _ operation: RegistryOperation, _ decided: RegistryWriter.Decided?, mayForward: Bool,
-        _ respond: @escaping Answer
+        _ respond: @escaping Respond
     ) {
         writer.write(operation, decided, mayForward: mayForward) { [reader] response in
             guard response?.isSuccess == true else { return respond(response) }

@@ -38,7 +38,7 @@ final class RegistryWriter {
     private let reader: RegistryReader
     private let workers: RegistryWorkers
     private let topics: TopicTable
-    private let proposals: ControllerChannel
+    private let controllerChannel: ControllerChannel
     private let append: Append
     private var queue: Deque<Write> = []
     private var current: Write?
@@ -47,11 +47,11 @@ final class RegistryWriter {
 
     init(
         loop: EventLoop, _ reader: RegistryReader, _ workers: RegistryWorkers, _ topics: TopicTable,
-        _ proposals: ControllerChannel,
+        _ controllerChannel: ControllerChannel,
         append: @escaping Append
     ) {
         (self.loop, self.reader, self.workers) = (loop, reader, workers)
-        (self.topics, self.proposals, self.append) = (topics, proposals, append)
+        (self.topics, self.controllerChannel, self.append) = (topics, controllerChannel, append)
     }
 
     func write(
@@ -89,7 +89,7 @@ final class RegistryWriter {
         guard write.mayForward else { return write.completion.finish(nil) }
         if let leader = reader.leader as? RemoteSchemasLeader { return forward(write, to: leader) }
         guard topics[SchemasTerm.topic] == nil else { return retry(write, because: "it has no leader") }
-        proposals.create(SchemasTerm.topic)
+        controllerChannel.create(SchemasTerm.topic)
         retry(write, after: .milliseconds(100), because: "it cannot be created; the broker's log says why")
     }
 

@@ -24,7 +24,7 @@ package final class SchemaManager: ShardService {
     private let view: ClusterView
     private let host: PartitionHost
     private let decisions: PartitionWriter
-    private let proposals: ControllerChannel
+    private let controllerChannel: ControllerChannel
     private let peers: Peers<SchemaManager>
     /// Set on shard 0, if the registry has listeners.
     private var authenticator: RegistryAuthenticator?
@@ -46,10 +46,12 @@ package final class SchemaManager: ShardService {
     }
 
     package init(_ shard: ShardContext, _ shared: Shared, _ peers: Peers<SchemaManager>) {
-        (view, host, decisions, proposals) = (shard.view, shard.partitions, shard.writer, shard.proposals)
+        (view, host, decisions, controllerChannel) = (
+            shard.view, shard.partitions, shard.writer, shard.controllerChannel
+        )
         (self.shared, access, self.peers) = (shared, shard.environment.access, peers)
         validator = ProduceValidator(loop: shard.loop, workers: shared.workers) { time, then in
-            peers.ask(0, { $0.registry.reader.catchUp(within: time, then: $1) }, then: then)
+            peers.call(0, { $0.registry.reader.catchUp(within: time, then: $1) }, then: then)
         }
         shard.batches.validator = validator
     }
@@ -75,7 +77,7 @@ package final class SchemaManager: ShardService {
 
     /// As `RegistryServer.serve(forwarded:then:)`, from any shard.
     func serve(forwarded operation: RegistryOperation, then: @escaping (RegistryResponse?) -> Void) {
-        peers.ask(0, { $0.registry.serve(forwarded: operation, then: $1) }, then: then)
+        peers.call(0, { $0.registry.serve(forwarded: operation, then: $1) }, then: then)
     }
 
     package func metadataChanged(_: ClusterDelta) { if !hasEnded { server?.reader.metadataChanged() } }
@@ -86,7 +88,7 @@ package final class SchemaManager: ShardService {
     }
 
     package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
-        peers.askAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
+        peers.callAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
     }
 
     private func report() -> RegistryReport {
@@ -104,11 +106,11 @@ package final class SchemaManager: ShardService {
         reader.published = { [unowned self] image in
             http?.publish(image)
             validator.image = image
-            peers.tellOthers { $0.validator.image = image }
+            peers.sendToOthers { $0.validator.image = image }
         }
-        let writer = RegistryWriter(loop: loop, reader, workers, host.topics, proposals) {
+        let writer = RegistryWriter(loop: loop, reader, workers, host.topics, controllerChannel) {
             [peers] batch, offset, leader, then in
-            peers.ask(
+            peers.call(
                 leader.shard,
                 { [term = leader.term] manager, reply in
                     ConditionalAppend(batch, at: offset, in: term, manager.host.topics, manager.decisions, then: reply)

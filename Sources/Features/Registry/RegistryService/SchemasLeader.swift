@@ -56,13 +56,13 @@ final class LocalSchemasLeader: SchemasLeader {
     }
 
     func findStart(then: @escaping (ErrorCode, Int64) -> Void) {
-        ask(failed: { ($0, Int64(-1)) }, then: { then($0.0, $0.1) }) { hosted, reply in
+        call(failed: { ($0, Int64(-1)) }, then: { then($0.0, $0.1) }) { hosted, reply in
             reply((hosted.replica.isHighWatermarkCurrent ? .none : .offsetNotAvailable, hosted.log.logStartOffset))
         }
     }
 
     func fetch(_ wanted: FetchPartition, then: @escaping (FetchedSchemas) -> Void) {
-        ask(failed: FetchedSchemas.failed, then: then) { hosted, reply in
+        call(failed: FetchedSchemas.failed, then: then) { hosted, reply in
             let options = FetchOptions(version: FetchQuery.versions.upperBound, readsCommitted: false)
             var reader = hosted.reader(wanted, options, budget: .max, atLeastOneBatch: true)
             let respond = { (fetched: FetchedPartition) in
@@ -74,11 +74,11 @@ final class LocalSchemasLeader: SchemasLeader {
 
     func shut() {}
 
-    private func ask<Answer: Sendable>(
-        failed: @escaping @Sendable (ErrorCode) -> Answer, then: @escaping (Answer) -> Void,
-        _ question: @escaping @Sendable (HostedPartition, _ reply: @escaping (Answer) -> Void) -> Void
+    private func call<Value: Sendable>(
+        failed: @escaping @Sendable (ErrorCode) -> Value, then: @escaping (Value) -> Void,
+        _ work: @escaping @Sendable (HostedPartition, _ reply: @escaping (Value) -> Void) -> Void
     ) {
-        host.ask(
+        host.call(
             shard, term.topicID, 0,
             { [epoch = term.epoch] served, reply in
                 switch served {
@@ -87,7 +87,7 @@ final class LocalSchemasLeader: SchemasLeader {
                     if let error = hosted.checkLeaderEpoch(epoch) { return reply(failed(error)) }
                     // Another broker may lead by now, and have schemas that this one has not heard of.
                     if hosted.appender.isIsolated { return reply(failed(.notEnoughReplicas)) }
-                    question(hosted, reply)
+                    work(hosted, reply)
                 }
             }, then: then)
     }
@@ -121,7 +121,7 @@ final class RemoteSchemasLeader: SchemasLeader {
 
     private func find(_ place: OffsetSpec, then: @escaping (ErrorCode, Int64) -> Void) {
         let partition = TopicPartition(topic: SchemasTerm.topic, partition: 0)
-        reading.ask(place.request(for: partition, in: term.epoch, asReplica: .none), deadline: deadline) { result in
+        reading.send(place.request(for: partition, in: term.epoch, asReplica: .none), deadline: deadline) { result in
             let row = try? result.get().topics.first?.partitions.first
             then(row.map { ErrorCode(rawValue: $0.errorCode) } ?? .networkException, row?.offset ?? -1)
         }
@@ -140,7 +140,7 @@ final class RemoteSchemasLeader: SchemasLeader {
     ) {
         var forwarded = ForwardSchemaRequest()
         forwarded.requestData = request.encoded
-        writing.ask(forwarded, deadline: deadline) { result in
+        writing.send(forwarded, deadline: deadline) { result in
             then(result.map { $0.responseData.flatMap(RegistryResponse.init(encoded:)) })
         }
     }

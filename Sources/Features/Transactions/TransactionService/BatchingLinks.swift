@@ -10,30 +10,30 @@ import Runtime
 /// A request between brokers that is a list of rows, each of which has a row at the same place of the response.
 protocol BatchedRequest: KafkaRequest {
     associatedtype Row
-    associatedtype Answer
+    associatedtype RowResponse
 
     init(_ rows: [Row])
-    static func answers(in response: Response) -> [Answer]
+    static func rowResponses(in response: Response) -> [RowResponse]
 }
 
 /// Sends rows of one kind of request to other brokers. Rows that come while the connections to a broker are busy share
 /// the next request.
 final class BatchingLinks<Request: BatchedRequest> {
-    private struct Question {
+    private struct QueuedRow {
         let row: Request.Row
         let partitionCount: Int
-        let then: (Request.Answer?) -> Void
+        let then: (Request.RowResponse?) -> Void
     }
 
     private final class Link {
         let address: BrokerAddress
         var connections: [BrokerConnection] = []
-        var queue: Deque<Question> = []
+        var queue: Deque<QueuedRow> = []
 
         init(_ address: BrokerAddress) { self.address = address }
 
         func shut() {
-            for question in exchange(&queue, with: []) { question.then(nil) }
+            for queued in exchange(&queue, with: []) { queued.then(nil) }
             for connection in connections { connection.shut() }
         }
     }
@@ -58,11 +58,13 @@ final class BatchingLinks<Request: BatchedRequest> {
     }
 
     /// `then` runs once; with nil if the broker has not answered, whether or not it has got the row.
-    func send(_ row: Request.Row, partitionCount: Int, to broker: NodeID, then: @escaping (Request.Answer?) -> Void) {
+    func send(
+        _ row: Request.Row, partitionCount: Int, to broker: NodeID, then: @escaping (Request.RowResponse?) -> Void
+    ) {
         guard let link = links[broker] ?? address(of: broker).map(Link.init) else { return then(nil) }
         links[broker] = link
         if link.queue.isEmpty { writer.beforeWrites { [self] in flush(link) } }
-        link.queue.append(Question(row: row, partitionCount: partitionCount, then: then))
+        link.queue.append(QueuedRow(row: row, partitionCount: partitionCount, then: then))
     }
 
     /// Gives up brokers that have moved or were fenced, without waiting for their responses.
@@ -84,27 +86,27 @@ final class BatchingLinks<Request: BatchedRequest> {
 
     private func flush(_ link: Link) {
         while !link.queue.isEmpty, let connection = idleConnection(of: link) {
-            let questions = takeQuestions(of: link)
-            connection.ask(Request(questions.map(\.row)), deadline: loop.now + .seconds(5)) { [self] result in
-                let answers = (try? result.get()).map(Request.answers) ?? []
-                for (place, question) in questions.enumerated() {
-                    question.then(answers.count == questions.count ? answers[place] : nil)
+            let batch = takeRequests(of: link)
+            connection.send(Request(batch.map(\.row)), deadline: loop.now + .seconds(5)) { [self] result in
+                let rowResponses = (try? result.get()).map(Request.rowResponses) ?? []
+                for (place, queued) in batch.enumerated() {
+                    queued.then(rowResponses.count == batch.count ? rowResponses[place] : nil)
                 }
                 if !link.queue.isEmpty { writer.beforeWrites { [self] in flush(link) } }
             }
         }
     }
 
-    private func takeQuestions(of link: Link) -> [Question] {
-        var (questions, room) = ([Question](), Self.partitionsPerRequest)
+    private func takeRequests(of link: Link) -> [QueuedRow] {
+        var (batch, remaining) = ([QueuedRow](), Self.partitionsPerRequest)
         while let next = link.queue.first,
-            questions.isEmpty || next.partitionCount <= room && questions.count < Self.rowsPerRequest
+            batch.isEmpty || next.partitionCount <= remaining && batch.count < Self.rowsPerRequest
         {
             _ = link.queue.popFirst()
-            questions.append(next)
-            room -= next.partitionCount
+            batch.append(next)
+            remaining -= next.partitionCount
         }
-        return questions
+        return batch
     }
 
     private func idleConnection(of link: Link) -> BrokerConnection? {

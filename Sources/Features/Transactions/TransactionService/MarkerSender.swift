@@ -65,9 +65,9 @@ final class MarkerSender {
         var elsewhere: [NodeID: [TopicPartition]] = [:]
         for partition in partitions {
             switch topics[partition.topic]?.route(partition.partition)?.leader {
-            case nil: answered(delivery, partition, .none)
+            case nil: handleResponse(delivery, partition, .none)
             case topics.nodeID:
-                markers.write(delivery.order, to: partition) { [self] in answered(delivery, partition, $0) }
+                markers.write(delivery.order, to: partition) { [self] in handleResponse(delivery, partition, $0) }
             case let leader?: elsewhere[leader, default: []].append(partition)
             }
         }
@@ -75,7 +75,9 @@ final class MarkerSender {
             links.send(row(delivery, PartitionSet(partitions)), partitionCount: partitions.count, to: leader) {
                 [self] result in
                 let errors = result?.errors ?? [:]
-                for partition in partitions { answered(delivery, partition, errors[partition] ?? .leaderNotAvailable) }
+                for partition in partitions {
+                    handleResponse(delivery, partition, errors[partition] ?? .leaderNotAvailable)
+                }
             }
         }
     }
@@ -98,7 +100,7 @@ final class MarkerSender {
         return row
     }
 
-    private func answered(_ delivery: Delivery, _ partition: TopicPartition, _ error: ErrorCode) {
+    private func handleResponse(_ delivery: Delivery, _ partition: TopicPartition, _ error: ErrorCode) {
         guard delivery.coordinator.isRunning else { return }
         if error == .none || error == .invalidProducerEpoch {
             // A partition that knows a later epoch will never take the marker.
@@ -122,7 +124,7 @@ final class MarkerSender {
     }
 
     private func finish(_ delivery: Delivery) {
-        delivery.coordinator.tell(TransactionCommand(delivery.id, .markersWritten))
+        delivery.coordinator.send(TransactionCommand(delivery.id, .markersWritten))
     }
 
     private func warn(_ message: String, _ delivery: Delivery, _ partition: TopicPartition, _ error: ErrorCode) {
@@ -142,7 +144,7 @@ extension WriteTxnMarkersRequest: BatchedRequest {
         markers = rows
     }
 
-    static func answers(in response: Response) -> [Response.WritableTxnMarkerResult] { response.markers }
+    static func rowResponses(in response: Response) -> [Response.WritableTxnMarkerResult] { response.markers }
 }
 
 extension WriteTxnMarkersResponse.WritableTxnMarkerResult {

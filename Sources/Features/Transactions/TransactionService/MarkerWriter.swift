@@ -53,7 +53,7 @@ final class MarkerWriter {
             return then(.unknownTopicOrPartition)
         }
         let key = PartitionKey(topicID: entry.id, partition: partition.partition)
-        peers.ask(
+        peers.call(
             route.shard,
             { markers, reply in markers.writer.beforeWrites { markers.writeHere(order, to: key, then: reply) } },
             then: then)
@@ -103,7 +103,7 @@ final class MarkerWriter {
         _ marker: TransactionMarker, in hosted: HostedPartition, then: @escaping (ErrorCode) -> Void
     ) {
         guard let coordinator = groups.running[hosted.id.partition] else { return then(.notLeaderOrFollower) }
-        coordinator.ask(.endTransaction(marker)) { result in
+        coordinator.call(.endTransaction(marker)) { result in
             if case .success = result { then(.none) } else { then(.notLeaderOrFollower) }
         }
         coordinator.appendDecisions()

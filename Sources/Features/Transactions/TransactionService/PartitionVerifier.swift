@@ -22,7 +22,7 @@ final class PartitionVerifier {
     private let host: TransactionHost
     private let topics: TopicTable
     private let writer: PartitionWriter
-    private var unasked: [TransactionClaim: [Waiter]] = [:]
+    private var unsent: [TransactionClaim: [Waiter]] = [:]
 
     init(_ view: ClusterView, _ host: TransactionHost, _ topics: TopicTable, _ writer: PartitionWriter) {
         (self.host, self.topics, self.writer) = (host, topics, writer)
@@ -32,8 +32,8 @@ final class PartitionVerifier {
     /// `then` runs once, after this call has returned, with the coordinator's error.
     func verify(_ partition: TopicPartition, _ claim: TransactionClaim, then: @escaping (ErrorCode) -> Void) {
         if claim.version == .one, !host.rules.verifiesPartitions { return writer.beforeWrites { then(.none) } }
-        if unasked[claim] == nil { writer.beforeWrites { [self] in ask(claim) } }
-        unasked[claim, default: []].append((partition, then))
+        if unsent[claim] == nil { writer.beforeWrites { [self] in requestVerification(claim) } }
+        unsent[claim, default: []].append((partition, then))
     }
 
     /// The epoch of the coordinator that would be asked now.
@@ -41,15 +41,16 @@ final class PartitionVerifier {
         CoordinatorTopic.transactions.locate(claim.id.text, in: topics)?.route.leaderEpoch
     }
 
-    private func ask(_ claim: TransactionClaim) {
-        let waiters = unasked.removeValue(forKey: claim) ?? []
+    private func requestVerification(_ claim: TransactionClaim) {
+        let waiters = unsent.removeValue(forKey: claim) ?? []
         let partitions = PartitionSet(waiters.map(\.partition))
         let command = TransactionCommand(
             claim.id, claim.version == .two ? .add(partitions, claim.producer) : .verify(partitions, claim.producer))
         guard let leader = CoordinatorTopic.transactions.locate(claim.id.text, in: topics)?.route.leader,
             leader != topics.nodeID, command.refusal(by: host.rules) == nil
         else {
-            return host.ask(command) { reply in for waiter in waiters { waiter.then(reply.error(of: waiter.partition)) }
+            return host.call(command) { reply in
+                for waiter in waiters { waiter.then(reply.error(of: waiter.partition)) }
             }
         }
         links.send(.init(claim, partitions), partitionCount: waiters.count, to: leader) { result in
@@ -65,7 +66,9 @@ extension AddPartitionsToTxnRequest: BatchedRequest {
         transactions = rows
     }
 
-    static func answers(in response: Response) -> [Response.AddPartitionsToTxnResult] { response.resultsByTransaction }
+    static func rowResponses(in response: Response) -> [Response.AddPartitionsToTxnResult] {
+        response.resultsByTransaction
+    }
 }
 
 extension AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction {

@@ -18,7 +18,7 @@ final class TransactionHost {
     private(set) var counts = TransactionCounts()
     private let loop: EventLoop
     private let topics: TopicTable
-    private let proposals: ControllerChannel
+    private let controllerChannel: ControllerChannel
     private let peers: Peers<TransactionHost>
     private let log = Logger(label: "transaction")
     private var refusals = LogLimiter(interval: 10_000)
@@ -29,10 +29,11 @@ final class TransactionHost {
     }
 
     init(
-        _ rules: TransactionRules, _ host: PartitionHost, _ writer: PartitionWriter, _ proposals: ControllerChannel,
+        _ rules: TransactionRules, _ host: PartitionHost, _ writer: PartitionWriter,
+        _ controllerChannel: ControllerChannel,
         _ peers: Peers<TransactionHost>
     ) {
-        (self.rules, self.proposals, self.peers) = (rules, proposals, peers)
+        (self.rules, self.controllerChannel, self.peers) = (rules, controllerChannel, peers)
         (loop, topics) = (writer.loop, host.topics)
         coordinators = CoordinatorRegistry(.transactions, host, writer)
         coordinators.loadEnded = { [unowned self] in logLoaded() }
@@ -56,7 +57,7 @@ final class TransactionHost {
 
     func logLoaded() {
         guard let load = coordinators.takeFinishedLoad() else { return }
-        peers.tell(0) { $0.loads.add(load) }
+        peers.send(0) { $0.loads.add(load) }
     }
 
     private func handle(_ event: TransactionEvent, of partition: Int32) {
@@ -95,32 +96,32 @@ final class TransactionHost {
     // MARK: Asking
 
     /// Has the coordinator of the command's id handle it, whatever shard it is on. `then` runs once, on this shard.
-    func ask(_ command: TransactionCommand, then: @escaping (TransactionReply) -> Void) {
+    func call(_ command: TransactionCommand, then: @escaping (TransactionReply) -> Void) {
         if let error = command.refusal(by: rules) { return then(.refused(error)) }
         let id = command.id.text
-        peers.ask(
-            coordinators.shard(of: id), { $0.coordinators.ask(id, command, then: $1) },
-            then: { [self] (result: LocalCoordinator<TransactionMachine>.Answer) in
+        peers.call(
+            coordinators.shard(of: id), { $0.coordinators.call(id, command, then: $1) },
+            then: { [self] (result: LocalCoordinator<TransactionMachine>.Response) in
                 switch result {
                 case .failure(let failure): then(.refused(failure.errorCode))
-                case .success(.needsProducerID): askWithProducerID(command, then: then)
+                case .success(.needsProducerID): callWithProducerID(command, then: then)
                 case .success(let reply): then(reply)
                 }
             })
     }
 
-    private func askWithProducerID(_ command: TransactionCommand, then: @escaping (TransactionReply) -> Void) {
-        proposals.nextProducerID { [self] unused in
+    private func callWithProducerID(_ command: TransactionCommand, then: @escaping (TransactionReply) -> Void) {
+        controllerChannel.nextProducerID { [self] unused in
             guard let unused else { return then(.refused(.coordinatorNotAvailable)) }
             var command = command
             command.unusedProducerID = unused
-            ask(command, then: then)
+            call(command, then: then)
         }
     }
 
     /// Lists the transactional ids of all shards; nil if a coordinator is still loading.
     func list(_ filter: TransactionFilter, then: @escaping ([ListTransactionsResponse.TransactionState]?) -> Void) {
-        peers.askAll(
+        peers.callAll(
             { host in
                 host.coordinators.machines?.flatMap { filter.rows(of: $0.transactions, at: host.loop.expiryClockMs) }
             },

@@ -30,7 +30,7 @@ package final class TransactionManager: ShardService {
         let (partitions, writer, coordinators) = (shard.partitions, shard.writer, shard.service(GroupManager.self))
         (view, self.peers, loop, topics) = (shard.view, peers, shard.loop, shard.topics)
         host = TransactionHost(
-            TransactionRules(view.liveSettings), partitions, writer, shard.proposals, peers.map { $0.host })
+            TransactionRules(view.liveSettings), partitions, writer, shard.controllerChannel, peers.map { $0.host })
         verifier = PartitionVerifier(view, host, topics, writer)
         let verification = VerificationGuard(verifier, writer)
         appender = TransactionalAppender(verification, partitions, coordinators.groups, peers.map { $0.appender })
@@ -87,7 +87,7 @@ package final class TransactionManager: ShardService {
         let verdict = fence.judge(claim.id, claim.producer, purpose, on: connection)
         switch verdict {
         case .known: break
-        case .newest: peers.tellOthers { _ = $0.fence.judge(claim.id, claim.producer, purpose, on: connection) }
+        case .newest: peers.sendToOthers { _ = $0.fence.judge(claim.id, claim.producer, purpose, on: connection) }
         case .stale: noteStale(claim.producer, session)
         }
         return verdict == .stale
@@ -113,7 +113,7 @@ package final class TransactionManager: ShardService {
     }
 
     package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
-        peers.askAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
+        peers.callAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
     }
 
     private func report() -> TransactionsReport {

@@ -60,7 +60,7 @@ final class TransactionalAppender {
     /// Has another shard append the batch. `ProduceOptions.report` tells what came of it.
     func append(_ records: UnsafeMutableRawBufferPointer, _ batch: Batch, to key: PartitionKey, on shard: ShardIndex) {
         let parcel = BufferParcel(copying: UnsafeRawBufferPointer(records))
-        peers.tell(shard) { appender in
+        peers.send(shard) { appender in
             let host = appender.host
             switch host.topics.served(key.topicID, key.partition) {
             case .failure(let refused):
@@ -98,7 +98,7 @@ final class TransactionalAppender {
     // MARK: Offsets
 
     enum OffsetsOutcome: Sendable {
-        case answered(OffsetCommitResponse)
+        case completed(OffsetCommitResponse)
         /// The error of all partitions.
         case failed(ErrorCode)
     }
@@ -109,7 +109,7 @@ final class TransactionalAppender {
     func commit(
         _ request: OffsetCommitRequest, _ claim: TransactionClaim, bytes: Int, then: @escaping (OffsetsOutcome) -> Void
     ) {
-        peers.ask(
+        peers.call(
             groups.shard(of: request.groupId), { $0.commitHere(request, claim, bytes: bytes, then: $1) }, then: then)
     }
 
@@ -122,9 +122,9 @@ final class TransactionalAppender {
         case .failure(let failure): return then(.failed(failure.errorCode))
         }
         let write = {
-            coordinator.ask(.commitPendingOffsets(request, of: claim.producer)) { result in
+            coordinator.call(.commitPendingOffsets(request, of: claim.producer)) { result in
                 switch result {
-                case .success(.commitOffsets(let response)): then(.answered(response))
+                case .success(.commitOffsets(let response)): then(.completed(response))
                 case .success: preconditionFailure("the coordinator replied to another command")
                 case .failure(let failure): then(.failed(failure.errorCode))
                 }

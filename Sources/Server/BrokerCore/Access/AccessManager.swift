@@ -68,13 +68,13 @@ package final class AccessManager {
     }
 
     private func want(_ rule: AclBinding) {
-        func hasRoom() -> Bool {
+        func hasCapacity() -> Bool {
             wantedCount < AccessManager.maximumWanted
                 && wanted[rule.principal]?.count ?? 0 < AccessManager.wantedPerPrincipal
         }
-        guard hasRoom(), wanted[rule.principal, default: []].insert(rule).inserted else { return }
+        guard hasCapacity(), wanted[rule.principal, default: []].insert(rule).inserted else { return }
         wantedCount += 1
-        guard !hasRoom() else { return }
+        guard !hasCapacity() else { return }
         log.warning(
             "too much was observed: 'martlet acl suggest' will miss rules", metadata: ["principal": "\(rule.principal)"]
         )
@@ -82,6 +82,6 @@ package final class AccessManager {
 
     /// Gives the rules that would allow what all shards have observed.
     package func suggest(then: @escaping ([AclBinding]) -> Void) {
-        peers.askAll({ Array($0.wanted.values.joined()) }, then: { then(Array($0.joined())) })
+        peers.callAll({ Array($0.wanted.values.joined()) }, then: { then(Array($0.joined())) })
     }
 }

@@ -40,13 +40,13 @@ package final class AuditLogger {
         case .refused(_, isEnforced: false): counts.toleratedRefusals += 1
         case .changed, .flood: preconditionFailure("only logins and refusals are counted")
         }
-        if tally.lines.isEmpty { peers.tell(0) { $0.collectSoon() } }
+        if tally.lines.isEmpty { peers.send(0) { $0.collectSoon() } }
         tally.add(AuditLine(event: event, client: client, time: loop.wallClockMs))
     }
 
     package func write(_ changes: [AuditEvent], by client: AuditedClient) {
         let lines = changes.map { AuditLine(event: $0, client: client, time: loop.wallClockMs) }
-        if !lines.isEmpty { peers.tell(0) { $0.write(lines) } }
+        if !lines.isEmpty { peers.send(0) { $0.write(lines) } }
     }
 
     /// Called on the first shard when the last connection has ended. `then` runs when every line is written somewhere.
@@ -65,7 +65,7 @@ package final class AuditLogger {
 
     private func collect(then: @escaping () -> Void) {
         isCollectionDue = false
-        peers.askAll(
+        peers.callAll(
             { exchange(&$0.tally, with: AuditTally()).lines },
             then: { [self] lists in
                 var all = AuditTally()

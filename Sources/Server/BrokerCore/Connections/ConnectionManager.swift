@@ -49,7 +49,7 @@ package final class ConnectionManager {
             window: QuotaWindow(configuration.quotas.clients))
         environment.closed = { [unowned self] in closed($0) }
         environment.warn = { client in
-            peers.tell(0) { $0.unsupportedClients.warn(of: client, at: $0.environment.loop.nowMs) }
+            peers.send(0) { $0.unsupportedClients.warn(of: client, at: $0.environment.loop.nowMs) }
         }
         environment.loop.repeat(every: .milliseconds(200)) { [unowned self] in
             unsupportedClients.settle(at: environment.loop.nowMs)
@@ -65,7 +65,7 @@ package final class ConnectionManager {
     /// Gives every shard the keys and certificates of a listener. Called on the first shard.
     package func renew(_ listener: String, _ tls: ListenerTLS) {
         handshakes.renew(listener, tls, sessions: sessions.all)
-        peers.tellOthers { $0.handshakes.renew(listener, tls, sessions: $0.sessions.all) }
+        peers.sendToOthers { $0.handshakes.renew(listener, tls, sessions: $0.sessions.all) }
     }
 
     // MARK: Accepting
@@ -131,7 +131,7 @@ package final class ConnectionManager {
         if let refusal = refuse(handoff.peer) { return delay(refusal) { withExtendedLifetime(handoff) {} } }
         accepted += 1
         let shard = ShardIndex(Int(accepted % UInt64(view.context.shardCount)))
-        peers.tell(shard) { [accepted] in $0.adopt(handoff, listener, ordinal: accepted) }
+        peers.send(shard) { [accepted] in $0.adopt(handoff, listener, ordinal: accepted) }
     }
 
     private func adopt(_ handoff: ConnectionHandoff, _ listener: ListenerInfo, ordinal: UInt64) {
@@ -151,17 +151,17 @@ package final class ConnectionManager {
     private func accept(_ connection: Connection, _ listener: ListenerInfo, ordinal: UInt64) -> any ConnectionHandler {
         environment.log.debug(
             "connection opened", metadata: ["peer": "\(connection.peer)", "listener": "\(listener.name)"])
-        let gate = logins.settings.listeners[listener.name].map { SaslAuthenticator($0, server, logins) }
+        let authenticator = logins.settings.listeners[listener.name].map { SaslAuthenticator($0, server, logins) }
         let session = sessions.open { number in
             ClientSession(
-                environment, gate ?? server, connection: connection,
+                environment, authenticator ?? server, connection: connection,
                 SessionIdentity(
                     number: number, ordinal: ordinal, listener: listener,
                     access: Access(environment.access, peer: connection.peer, listener: listener.name),
                     isRestricted: environment.access.authorizer != nil))
         }
         handshakes.opened(session)
-        return gate.map { SaslConnection($0, session) } ?? session
+        return authenticator.map { SaslConnection($0, session) } ?? session
     }
 
     private func closed(_ session: ClientSession) {
@@ -178,7 +178,7 @@ package final class ConnectionManager {
         if peers.index == 0 {
             limits.closed(peer)
         } else {
-            peers.tell(0) { $0.limits.closed(peer) }
+            peers.send(0) { $0.limits.closed(peer) }
         }
     }
 
@@ -197,9 +197,9 @@ package final class ConnectionManager {
     // MARK: Produces
 
     /// Called when a batch of one of this shard's connections was appended or refused after its request was served.
-    func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, isAnswered: Bool) {
+    func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, expectsResponse: Bool) {
         guard let session = sessions[token.session] else { return }
-        if isAnswered { return session.changeProduce(token) { $0 = outcome } }
+        if expectsResponse { return session.changeProduce(token) { $0 = outcome } }
         // With acks=0 there is no response that could tell the client of the error, so the connection is closed.
         if outcome.error != .none { session.close("produce with acks=0 failed: \(outcome.error)") }
     }

@@ -9,7 +9,7 @@ import Runtime
 /// A message to the control plane, from a shard or from the code that starts and stops the broker.
 package enum ControlMessage: Sendable {
     /// The shards, which are sent each change of the metadata. This is the first message.
-    case meet([MetadataSubscriber])
+    case attach([MetadataSubscriber])
     /// The shards as sources of the metrics.
     case measure([Mailbox<ShardMessage>])
     /// The shards, which know what followers fetch.
@@ -51,7 +51,7 @@ package struct ShardContacts: Sendable {
     /// Replies with when each follower has fetched last, in milliseconds of the monotonic clock.
     package let followers: @Sendable (_ reply: @escaping @Sendable ([NodeID: Int64]) -> Void) -> Void
     /// Tells the shard which followers this broker has heard from, while etcd does not answer; nil when it answers again.
-    package let tell: @Sendable (Set<NodeID>?) -> Void
+    package let setReachable: @Sendable (Set<NodeID>?) -> Void
     /// Tells the shard which brokers may have died a moment ago.
     package let doubt: @Sendable (Set<NodeID>) -> Void
     /// Tells the shard whether it takes connections. If not, it closes those that it has.
@@ -59,11 +59,11 @@ package struct ShardContacts: Sendable {
 
     package init(
         followers: @escaping @Sendable (_ reply: @escaping @Sendable ([NodeID: Int64]) -> Void) -> Void,
-        tell: @escaping @Sendable (Set<NodeID>?) -> Void, doubt: @escaping @Sendable (Set<NodeID>) -> Void,
+        setReachable: @escaping @Sendable (Set<NodeID>?) -> Void, doubt: @escaping @Sendable (Set<NodeID>) -> Void,
         admit: @escaping @Sendable (Bool) -> Void
     ) {
         self.followers = followers
-        self.tell = tell
+        self.setReachable = setReachable
         self.doubt = doubt
         self.admit = admit
     }

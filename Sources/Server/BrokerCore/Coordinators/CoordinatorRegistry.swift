@@ -53,11 +53,11 @@ package final class CoordinatorRegistry<Machine: CoordinatorMachine> {
     }
 
     /// Has the coordinator of a key handle a command, on `shard(of:)`.
-    package func ask(
-        _ key: String, _ command: Machine.Command, then: @escaping (LocalCoordinator<Machine>.Answer) -> Void
+    package func call(
+        _ key: String, _ command: Machine.Command, then: @escaping (LocalCoordinator<Machine>.Response) -> Void
     ) {
         switch coordinator(of: key) {
-        case .success(let coordinator): coordinator.ask(command, then)
+        case .success(let coordinator): coordinator.call(command, then)
         case .failure(let failure): then(.failure(failure))
         }
     }
@@ -83,7 +83,7 @@ package final class CoordinatorRegistry<Machine: CoordinatorMachine> {
         for coordinator in ended.values { coordinator.end() }
     }
 
-    package func tell(_ command: Machine.Command) { for coordinator in running.values { coordinator.tell(command) } }
+    package func send(_ command: Machine.Command) { for coordinator in running.values { coordinator.send(command) } }
 }
 
 /// Counts the coordinators of one shard that are loaded at the same time.

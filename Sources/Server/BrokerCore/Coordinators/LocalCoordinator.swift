@@ -16,7 +16,7 @@ import Runtime
 /// broker does not lead the partition any more. While it is loading, and after it has ended, commands are answered with a
 /// `CoordinatorFailure`.
 package final class LocalCoordinator<Machine: CoordinatorMachine> {
-    package typealias Answer = Result<Machine.Reply, CoordinatorFailure>
+    package typealias Response = Result<Machine.Reply, CoordinatorFailure>
 
     private enum Phase {
         case loading
@@ -25,11 +25,11 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
     }
 
     /// Those who wait for a response, by the numbers of their tokens.
-    private struct Askers {
-        var waiting: [UInt64: (Answer) -> Void] = [:]
+    private struct PendingCalls {
+        var waiting: [UInt64: (Response) -> Void] = [:]
         private var newest: UInt64 = 0
 
-        mutating func add(_ then: @escaping (Answer) -> Void) -> ReplyToken {
+        mutating func add(_ then: @escaping (Response) -> Void) -> ReplyToken {
             newest += 1
             waiting[newest] = then
             return ReplyToken(newest)
@@ -41,7 +41,7 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
     private let coordinator: Coordinator<Machine>
     private var phase = Phase.loading
     private let beginning: MonotonicTime
-    private var askers = Askers()
+    private var pendingCalls = PendingCalls()
     private var isAppendDue = false
     /// Commands without a response that arrived while the state was loading, such as changes of the metadata.
     private var deferredCommands: [Machine.Command] = []
@@ -85,18 +85,18 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
 
     /// Has the state machine handle a command. `then` runs once, when the decisions that the response depends on are
     /// committed.
-    package func ask(_ command: Machine.Command, _ then: @escaping (Answer) -> Void) {
+    package func call(_ command: Machine.Command, _ then: @escaping (Response) -> Void) {
         switch phase {
         case .loading: then(.failure(.loading))
         case .ended: then(.failure(.notHere))
         case .running:
-            coordinator.handle(command, from: askers.add(then), at: now)
+            coordinator.handle(command, from: pendingCalls.add(then), at: now)
             settle()
         }
     }
 
     /// Has the state machine handle a command that needs no response. While the state is loading, the command waits.
-    package func tell(_ command: Machine.Command) {
+    package func send(_ command: Machine.Command) {
         guard phase == .running else {
             if phase == .loading { deferredCommands.append(command) }
             return
@@ -112,8 +112,8 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
             isAppendDue = true
             writer.beforeWrites(appendDecisions)
         }
-        for reply in coordinator.takeAnswers() {
-            askers.waiting.removeValue(forKey: reply.token.number)?(reply.outcome)
+        for reply in coordinator.takeResponses() {
+            pendingCalls.waiting.removeValue(forKey: reply.token.number)?(reply.outcome)
         }
         guard phase == .running, let deadline = coordinator.nextDeadline else { return }
         if let alarm {
@@ -137,8 +137,8 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
         if phase == .loading { loadEnded(nil) }
         phase = .ended
         if let alarm { writer.loop.cancel(alarm.token) }
-        let waiting = askers.waiting
-        askers.waiting.removeAll()
+        let waiting = pendingCalls.waiting
+        pendingCalls.waiting.removeAll()
         if PlantedBug.waiterForgottenAtStop.isOn { return }
         for then in waiting.values { then(.failure(.notHere)) }
     }
@@ -240,7 +240,7 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
             ])
         loadEnded(coordinator.machine)
         settle()
-        for command in deferredCommands { tell(command) }
+        for command in deferredCommands { send(command) }
         deferredCommands.removeAll()
     }
 }

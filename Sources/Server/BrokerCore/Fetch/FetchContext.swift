@@ -53,7 +53,7 @@ final class FetchContext {
             if let known = partitions[target.key] {
                 // In a new leader epoch a follower has forgotten what it was told.
                 if known.target.wanted.currentLeaderEpoch != target.wanted.currentLeaderEpoch {
-                    known.toldHighWatermark = -1
+                    known.sentHighWatermark = -1
                 }
                 known.target = target
                 markDirty(known)

@@ -9,8 +9,8 @@ final class FetchInterest: PartitionSubscriber {
     var subscriberPlace = 0
     private(set) var isWithdrawn = false
     /// The high watermark in the last response. -1 has the next response include the partition in any case.
-    var toldHighWatermark: Int64 = -1
-    var toldLogStartOffset: Int64 = -1
+    var sentHighWatermark: Int64 = -1
+    var sentLogStartOffset: Int64 = -1
     private weak var publisher: (any PartitionPublisher)?
 
     init(_ target: FetchTarget, context: FetchContext) {

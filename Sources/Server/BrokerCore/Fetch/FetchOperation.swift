@@ -14,7 +14,7 @@ import Runtime
 /// when enough bytes have arrived or the waiting time is over. After the waiting time it answers with whatever it
 /// finds.
 final class FetchOperation: ParkedFetch {
-    enum State { case reading, parked, answered }
+    enum State { case reading, parked, completed }
 
     private let manager: FetchManager
     private let session: ClientSession
@@ -92,7 +92,7 @@ final class FetchOperation: ParkedFetch {
         case .shard(let owner):
             read.source = .shard(owner, PartitionKey(topicID: topicID, partition: wanted.index))
             outstanding += 1
-            manager.host.ask(
+            manager.host.call(
                 owner, topicID, wanted.index, mustLead: false,
                 { served, reply in
                     switch served {
@@ -159,7 +159,7 @@ final class FetchOperation: ParkedFetch {
         for read in reads {
             let isUpToDate = follow(read)
             if !isUpToDate { hasMissedSomething = true }
-            if !isUpToDate || read.hasNews || read.fetched.wasLeftOut { context.markDirty(read.interest) }
+            if !isUpToDate || read.hasChanges || read.fetched.wasLeftOut { context.markDirty(read.interest) }
         }
         reads.removeAll()
         if deadline == nil {
@@ -219,11 +219,13 @@ final class FetchOperation: ParkedFetch {
             let throttleMs = session.pause(throttle, after: .fetch)
             if throttleMs > 0 { return respondThrottled(throttleMs) }
         }
-        let told = request.isFull ? reads : reads.filter(\.hasNews)
-        let endpoints = request.options.version >= 16 ? nameLeaders(told) : []
-        FetchResponseBuilder(reply: request.reply, sessionID: request.sessionID, nodeEndpoints: endpoints, reads: told)
-            .write(to: session)
-        count(told)
+        let included = request.isFull ? reads : reads.filter(\.hasChanges)
+        let endpoints = request.options.version >= 16 ? nameLeaders(included) : []
+        FetchResponseBuilder(
+            reply: request.reply, sessionID: request.sessionID, nodeEndpoints: endpoints, reads: included
+        )
+        .write(to: session)
+        count(included)
         if context.isSession { remember() }
         end()
         session.finishBusy()
@@ -252,8 +254,8 @@ final class FetchOperation: ParkedFetch {
         for read in reads where read.fetched.wasLeftOut { context.markDirty(read.interest) }
         for read in reads {
             let header = read.fetched.header
-            read.interest.toldHighWatermark = header.errorCode == .none ? header.highWatermark : -1
-            read.interest.toldLogStartOffset = header.logStartOffset
+            read.interest.sentHighWatermark = header.errorCode == .none ? header.highWatermark : -1
+            read.interest.sentLogStartOffset = header.logStartOffset
             let isUpToDate = follow(read)
             if !isUpToDate || read.mustSpeakNow || read.fetched.byteCount > 0 {
                 context.markDirty(read.interest)
@@ -282,7 +284,7 @@ final class FetchOperation: ParkedFetch {
             requests.count(error, in: .fetch)
             metrics(of: read)?.fetched(bytes: read.fetched.byteCount, error)
         }
-        requests.answered(.fetch, session.usage.times)
+        requests.completed(.fetch, session.usage.times)
     }
 
     private func metrics(of read: PartitionRead) -> TopicMetrics? {
@@ -291,8 +293,8 @@ final class FetchOperation: ParkedFetch {
     }
 
     private func end() {
-        guard state != .answered else { return }
-        state = .answered
+        guard state != .completed else { return }
+        state = .completed
         if let deadline { manager.loop.cancel(deadline) }
         deadline = nil
         if context.parked === self { context.parked = nil }

@@ -49,8 +49,8 @@ final class PartitionRead {
     }
 
     /// Whether an incremental answer has to include the partition.
-    var hasNews: Bool {
-        mustSpeakNow || fetched.records != nil || fetched.header.highWatermark != interest.toldHighWatermark
-            || fetched.header.logStartOffset != interest.toldLogStartOffset
+    var hasChanges: Bool {
+        mustSpeakNow || fetched.records != nil || fetched.header.highWatermark != interest.sentHighWatermark
+            || fetched.header.logStartOffset != interest.sentLogStartOffset
     }
 }

@@ -133,9 +133,9 @@ struct FetchResponseBuilder {
             return records.count
         }
         try connection.withOutput { output throws in
-            try output.append(atMost: records.count) { room throws in
-                let count = try file.read(into: room, at: records.position)
-                guard count == room.count else { throw FileError("read", file.path, code: 5) }
+            try output.append(atMost: records.count) { destination throws in
+                let count = try file.read(into: destination, at: records.position)
+                guard count == destination.count else { throw FileError("read", file.path, code: 5) }
                 return count
             }
         }

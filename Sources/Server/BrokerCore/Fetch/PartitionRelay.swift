@@ -64,9 +64,9 @@ final class RelayedPartition: PartitionPublisher {
     }
 
     fileprivate func ended() {
-        let told = subscribers.members
+        let notified = subscribers.members
         subscribers.removeAll()
-        for subscriber in told { subscriber.partitionClosed() }
+        for subscriber in notified { subscriber.partitionClosed() }
     }
 }
 
@@ -157,7 +157,7 @@ final class PartitionRelays {
         // The stand-in has seen the same state, so messages about later changes are still to come.
         if known?.marks == seen { return stand }
         let (home, number) = (peers.index, stand.number)
-        peers.tell(shard) { $0.relay(key, to: home, number, seen: seen) }
+        peers.send(shard) { $0.relay(key, to: home, number, seen: seen) }
         return stand
     }
 
@@ -166,7 +166,7 @@ final class PartitionRelays {
         guard stand.isIdle else { return stand.moved(to: marks, bytes: bytes) }
         relayed.end(key)
         let home = peers.index
-        peers.tell(host.environment.owner(of: key.partition.topicID, key.partition.partition)) {
+        peers.send(host.environment.owner(of: key.partition.topicID, key.partition.partition)) {
             $0.endRelay(key, to: home)
         }
     }
@@ -181,7 +181,7 @@ final class PartitionRelays {
 
     private func relay(_ key: RelayKey, to home: ShardIndex, _ number: UInt64, seen: PartitionMarks) {
         guard let hosted = host.topics.hosted(key.partition.topicID, key.partition.partition) else {
-            return peers.tell(home) { $0.ended(key, number) }
+            return peers.send(home) { $0.ended(key, number) }
         }
         let relay = relays[key]?.first { $0.home == home } ?? begin(hosted.replica, key, to: home, number)
         if relay.marks != seen { relay.partitionMoved(bytes: Int.max) }

@@ -70,8 +70,8 @@ enum ProduceHandler {
     @inline(never)
     private static func warnOfMirroredTopics(_ pending: PendingProduce, _ context: RequestContext) {
         for batch in pending.batches {
-            guard let copy = context.image.mirrors.topics[batch.topic.id], !copy.isPromoted else { continue }
-            return context.warn(of: .copiedTopic(batch.topic.name, mirror: copy.mirror))
+            guard let mirrored = context.image.mirrors.topics[batch.topic.id], !mirrored.isPromoted else { continue }
+            return context.warn(of: .mirroredTopic(batch.topic.name, mirror: mirrored.mirror))
         }
     }
 

@@ -66,7 +66,7 @@ enum ListOffsetsHandler {
 
         var isConsumer: Bool { replicaID == -1 }
         /// Tools that compare replicas name the replica -2, which followers answer too.
-        var mustAskLeader: Bool { replicaID != -2 }
+        var mustQueryLeader: Bool { replicaID != -2 }
 
         func end(of local: HostedPartition) -> Int64 {
             guard isConsumer else { return local.log.logEndOffset }
@@ -78,10 +78,10 @@ enum ListOffsetsHandler {
         _ topic: ListOffsetsRequest.ListOffsetsTopic, _ reader: Reader, _ gathering: ResponseCollector<Row>
     ) {
         let repeated = repeatedPartitions(topic)
-        var answered: Set<Int32> = []
+        var seen: Set<Int32> = []
         for partition in topic.partitions {
             guard !repeated.contains(partition.partitionIndex) else {
-                let isFirst = answered.insert(partition.partitionIndex).inserted
+                let isFirst = seen.insert(partition.partitionIndex).inserted
                 if isFirst { gathering.add(failed(partition, .invalidRequest)) }
                 continue
             }
@@ -89,7 +89,7 @@ enum ListOffsetsHandler {
                 gathering.add(failed(partition, .unsupportedVersion))
                 continue
             }
-            gathering.ask(topic.name, partition.partitionIndex, mustLead: false, failed: { failed(partition, $0) }) {
+            gathering.call(topic.name, partition.partitionIndex, mustLead: false, failed: { failed(partition, $0) }) {
                 local, reply in
                 find(partition, local, reader, reply)
             }
@@ -120,7 +120,7 @@ enum ListOffsetsHandler {
         _ reply: @escaping (Row) -> Void
     ) {
         let epoch = LeaderEpoch(wanted.currentLeaderEpoch)
-        if let error = PartitionReader.refusal(by: local, epoch: epoch, mustLead: reader.mustAskLeader) {
+        if let error = PartitionReader.refusal(by: local, epoch: epoch, mustLead: reader.mustQueryLeader) {
             return reply(failed(wanted, error))
         }
         var row = Row()

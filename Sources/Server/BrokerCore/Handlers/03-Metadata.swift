@@ -66,7 +66,7 @@ enum MetadataHandler {
         _ named: [MetadataRequest.MetadataRequestTopic], _ body: MetadataRequest, _ context: RequestContext
     ) {
         let (view, operations) = (ClientsView(context), body.includeTopicAuthorizedOperations)
-        let creates = body.allowAutoTopicCreation && context.shard.proposals.autoCreatesTopics
+        let creates = body.allowAutoTopicCreation && context.shard.controllerChannel.autoCreatesTopics
         var seenNames: Set<Name> = []
         var seenIDs: Set<UUID> = []
         var missing: [String] = []
@@ -90,7 +90,7 @@ enum MetadataHandler {
         } response: { rows -> MetadataResponse in
             if creates, !missing.isEmpty {
                 let audit = context.access.changeAuditor(.metadata, request: context.request.number)
-                context.shard.proposals.create(missing) { name in audit({ ["create topic \(name)"] }, true) }
+                context.shard.controllerChannel.create(missing) { name in audit({ ["create topic \(name)"] }, true) }
             }
             return response(rows.compactMap { $0 }, body, view, context)
         }

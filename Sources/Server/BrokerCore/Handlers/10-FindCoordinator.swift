@@ -49,9 +49,9 @@ enum FindCoordinatorHandler {
         }
         let topic = type == groupType ? CoordinatorTopic.groups : .transactions
         guard let leader = topic.locate(key, in: context.topics)?.route.leader,
-            !context.shard.proposals.isCreating(topic.name)
+            !context.shard.controllerChannel.isCreating(topic.name)
         else {
-            context.shard.proposals.create(topic.name)
+            context.shard.controllerChannel.create(topic.name)
             return row(key, .coordinatorNotAvailable, "The topic \(topic.name) is being created.")
         }
         guard let broker = context.image.brokers(on: context.listener.name).first(where: { $0.id == leader })

@@ -6,7 +6,7 @@ import KafkaProtocol
 enum SaslHandshakeHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(SaslHandshakeRequest.self)
-        if context.gate()?.handshake(body.mechanism, context.reply, context.session) == true { return }
+        if context.authenticator()?.handshake(body.mechanism, context.reply, context.session) == true { return }
         var response = SaslHandshakeResponse()
         response.errorCode = ErrorCode.illegalSaslState.rawValue
         context.respond(response)
@@ -15,9 +15,9 @@ enum SaslHandshakeHandler {
 
 extension RequestContext {
     /// The gate of the connection. On a listener without SASL there is none, which is logged.
-    func gate() -> SaslAuthenticator? {
-        let gate = session.server as? SaslAuthenticator
-        if gate == nil { warn(of: .sasl) }
-        return gate
+    func authenticator() -> SaslAuthenticator? {
+        let authenticator = session.server as? SaslAuthenticator
+        if authenticator == nil { warn(of: .sasl) }
+        return authenticator
     }
 }

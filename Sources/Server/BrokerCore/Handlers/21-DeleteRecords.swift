@@ -42,7 +42,7 @@ enum DeleteRecordsHandler {
                 gathering.add(failed(index, .invalidTopicException))
                 continue
             }
-            gathering.ask(topic.name, index, failed: { failed(index, $0) }) { local, reply in
+            gathering.call(topic.name, index, failed: { failed(index, $0) }) { local, reply in
                 local.retention.deleteRecords(before: partition.offset, timeout: timeout) { result in
                     switch result {
                     case .success(let start): reply(deleted(index, start))

@@ -37,7 +37,7 @@ enum OffsetForLeaderEpochHandler {
     ) {
         for wanted in topic.partitions {
             let index = wanted.partition
-            gathering.ask(topic.topic, index, mustLead: false, failed: { failed(index, $0) }) { local, reply in
+            gathering.call(topic.topic, index, mustLead: false, failed: { failed(index, $0) }) { local, reply in
                 let epoch = LeaderEpoch(wanted.currentLeaderEpoch)
                 if let error = PartitionReader.refusal(by: local, epoch: epoch, mustLead: true) {
                     return reply(failed(index, error))

@@ -57,7 +57,7 @@ enum AlterReplicaLogDirsHandler {
             return gathering.add(row(index, .logDirNotFound))
         }
         PreferredDirectory.set(DirectoryIndex(place), for: move.id, on: host)
-        gathering.ask(
+        gathering.call(
             move.id.topic, index, mustLead: false,
             failed: { row(index, $0 == .notLeaderOrFollower ? .replicaNotAvailable : $0) },
             { hosted, reply in reply(row(index, hosted.move(to: path))) })

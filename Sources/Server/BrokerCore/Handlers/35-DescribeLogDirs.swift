@@ -33,7 +33,7 @@ enum DescribeLogDirsHandler {
         }
         let respond: (DescribeLogDirsResponse) -> Void = context.respondLater()
         let (host, loop) = (context.shard.partitions, context.shard.loop)
-        host.peers.askAll(
+        host.peers.callAll(
             { $0.storedPartitions(wanted) },
             then: { partitions in
                 let (directories, fileSystem) = (host.environment.directories, host.environment.fileSystem)

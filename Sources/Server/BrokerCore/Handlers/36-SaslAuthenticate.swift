@@ -5,7 +5,7 @@ import KafkaProtocol
 enum SaslAuthenticateHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(SaslAuthenticateRequest.self)
-        if context.gate()?.authenticate(body.authBytes, context.reply, context.session) == true { return }
+        if context.authenticator()?.authenticate(body.authBytes, context.reply, context.session) == true { return }
         var response = SaslAuthenticateResponse()
         response.errorCode = ErrorCode.illegalSaslState.rawValue
         response.errorMessage = "SaslAuthenticate request received after successful authentication"

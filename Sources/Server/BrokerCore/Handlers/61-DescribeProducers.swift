@@ -26,7 +26,7 @@ enum DescribeProducersHandler {
                     let partition = TopicPartition(topic: topic.name, partition: index)
                     repeats[partition, default: 0] += 1
                     if repeats[partition, default: 0] > 8 { continue }
-                    gathering.ask(topic.name, index, mustLead: false, failed: { failed(index, $0) }) { local, reply in
+                    gathering.call(topic.name, index, mustLead: false, failed: { failed(index, $0) }) { local, reply in
                         reply(describe(local, index))
                     }
                 }

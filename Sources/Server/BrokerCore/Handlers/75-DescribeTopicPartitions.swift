@@ -48,7 +48,7 @@ enum DescribeTopicPartitionsHandler {
     ) -> DescribeTopicPartitionsResponse {
         let view = ClientsView(context)
         var response = DescribeTopicPartitionsResponse()
-        var room = limit
+        var remaining = limit
         var start = Int(first)
         for name in names.map(\.text) {
             guard let entry = context.topics[name] else {
@@ -56,11 +56,11 @@ enum DescribeTopicPartitionsHandler {
                 continue
             }
             let states = context.image.topics[entry.id]?.partitions ?? []
-            if room == 0, !states.isEmpty {
+            if remaining == 0, !states.isEmpty {
                 response.nextCursor = cursor(name, 0)
                 return response
             }
-            let end = min(states.count, start + room)
+            let end = min(states.count, start + remaining)
             var topic = Topic()
             topic.name = name
             topic.topicId = entry.id
@@ -68,7 +68,7 @@ enum DescribeTopicPartitionsHandler {
             topic.topicAuthorizedOperations = context.access.operations(on: .topic(name))
             topic.partitions = (start < end ? start..<end : 0..<0).map { row($0, states[$0], view) }
             response.topics.append(topic)
-            room -= topic.partitions.count
+            remaining -= topic.partitions.count
             if end < states.count {
                 response.nextCursor = cursor(name, Int32(end))
                 return response

@@ -81,7 +81,7 @@ package final class LoginManager {
     private func run(
         _ job: Job, withKeysOf source: SaslSettings.KeySource, readAnew: Bool, then: @escaping (Progress) -> Void
     ) {
-        peers.ask(0) { manager, reply in
+        peers.call(0) { manager, reply in
             manager.providers[source]?.get(readAnew: readAnew, then: reply)
         } then: { [self] (keys: JSONWebKeySet?) in
             if let keys { run(job, with: keys, then: then) } else { then(nil) }

@@ -106,7 +106,7 @@ final class RequestMetrics {
     /// By `ApiKey.position`. Always changed in place, because a copy would also copy the histograms.
     private var apis = [ApiCounts](repeating: ApiCounts(), count: ApiVersionTable.all.count)
     private var beganRuns: [Run] = []
-    private var answeredRuns: [Run] = []
+    private var completedRuns: [Run] = []
     private var errorRuns: [ErrorRun] = []
 
     /// Counts a request whose handler is about to run.
@@ -122,7 +122,7 @@ final class RequestMetrics {
     }
 
     /// Counts a request whose response was written.
-    func answered(_ key: ApiKey, _ times: RequestTimes) { RequestMetrics.add(key, 0, times, to: &answeredRuns) }
+    func completed(_ key: ApiKey, _ times: RequestTimes) { RequestMetrics.add(key, 0, times, to: &completedRuns) }
 
     private static func add(_ key: ApiKey, _ version: Int16, _ times: RequestTimes, to runs: inout [Run]) {
         let last = runs.count - 1
@@ -150,7 +150,7 @@ final class RequestMetrics {
 
     /// Called when the work of the tick that began at `beginning` is done.
     func endOfTick(beginning: MonotonicTime) {
-        guard !beganRuns.isEmpty || !answeredRuns.isEmpty || !errorRuns.isEmpty else { return }
+        guard !beganRuns.isEmpty || !completedRuns.isEmpty || !errorRuns.isEmpty else { return }
         let now = MonotonicTime.current()
         for run in beganRuns {
             let index = run.key.position
@@ -158,11 +158,11 @@ final class RequestMetrics {
             apis[index].durations.began(run.times, count: run.count, local: now - beginning)
         }
         beganRuns.clear()
-        for run in answeredRuns {
+        for run in completedRuns {
             apis[run.key.position].durations
                 .ended(run.times, count: run.count, workedFrom: beginning, to: now)
         }
-        answeredRuns.clear()
+        completedRuns.clear()
         for run in errorRuns {
             ApiCounts.add(run.count, at: max(Int(run.error.rawValue) + 1, 0), to: &apis[run.key.position].errors)
         }

@@ -79,7 +79,7 @@ package final class ShardQuotas {
     private func report() {
         isReportDue = false
         let reports = usage.takeReports()
-        if !reports.isEmpty { peers.tellOthers { $0.add(reports) } }
+        if !reports.isEmpty { peers.sendToOthers { $0.add(reports) } }
     }
 
     /// Counts what clients of another shard used.

@@ -74,7 +74,7 @@ struct FetchPlan {
     private var request = 0
     private var isInFlight = false
     private var isHurried = false
-    private var answeredAt = MonotonicTime(nanoseconds: 0)
+    private var respondedAt = MonotonicTime(nanoseconds: 0)
 
     private var fetching = 0
     /// How many partitions store records of the newest answer.
@@ -178,7 +178,7 @@ extension FetchPlan {
             return .hurry
         }
         guard fetching > 0 else { return .wait(until: nextRetry) }
-        let due = storing > 0 ? max(pausedUntil, answeredAt + FetchPlan.maximumStoreWait) : pausedUntil
+        let due = storing > 0 ? max(pausedUntil, respondedAt + FetchPlan.maximumStoreWait) : pausedUntil
         return now < due ? .wait(until: min(due, nextRetry)) : .fetch(makeQuery(position))
     }
 
@@ -223,11 +223,11 @@ extension FetchPlan {
     }
 
     /// Takes up a response without an error as a whole. `judge` follows for each partition in it.
-    mutating func answered(sessionID: Int32, at now: MonotonicTime) {
+    mutating func handleResponse(sessionID: Int32, at now: MonotonicTime) {
         isInFlight = false
-        answeredAt = now
+        respondedAt = now
         failures = 0
-        session.answered(id: sessionID)
+        session.handleResponse(id: sessionID)
     }
 }
 

@@ -13,7 +13,7 @@ struct FetchSession {
     var isNew: Bool { epoch == 0 }
 
     /// Takes up a response without an error. A leader that has no room for sessions gives none, and has to be told everything again.
-    mutating func answered(id: Int32) {
+    mutating func handleResponse(id: Int32) {
         guard id != 0 else {
             self = FetchSession()
             return

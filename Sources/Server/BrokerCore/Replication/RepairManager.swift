@@ -67,7 +67,7 @@ final class RepairManager {
     private func beginRound() {
         guard let partition = due.first else { return }
         let brokers = others(of: partition).compactMap { image.brokers[$0] }.filter { !$0.isFenced }
-        ask(brokers.compactMap(listeners.address)[...], for: partition) { [self] isRepaired in
+        requestRepair(brokers.compactMap(listeners.address)[...], for: partition) { [self] isRepaired in
             endRound(of: partition, isRepaired: isRepaired)
             _ = due.popFirst()
             beginRound()
@@ -97,7 +97,7 @@ final class RepairManager {
     // MARK: Copying
 
     /// Asks one broker after the other for the first damaged range, until the log has it.
-    private func ask(
+    private func requestRepair(
         _ brokers: ArraySlice<BrokerAddress>, for partition: HostedPartition, then: @escaping (Bool) -> Void
     ) {
         guard !partition.replica.isClosed, !hasEnded, let broker = brokers.first,
@@ -105,21 +105,21 @@ final class RepairManager {
         else { return then(false) }
         connection = BrokerConnection(
             endpoint: broker, loop: loop, configuration: .init(clientId: "broker-\(node)-repair"), seed: 0)
-        copy(repair, of: partition) { [self] isRepaired in
+        fetchRecords(repair, of: partition) { [self] isRepaired in
             connection.take()?.shut()
-            if isRepaired { then(true) } else { ask(brokers.dropFirst(), for: partition, then: then) }
+            if isRepaired { then(true) } else { requestRepair(brokers.dropFirst(), for: partition, then: then) }
         }
     }
 
-    private func copy(_ repair: SegmentRepair, of partition: HostedPartition, then: @escaping (Bool) -> Void) {
+    private func fetchRecords(_ repair: SegmentRepair, of partition: HostedPartition, then: @escaping (Bool) -> Void) {
         let wanted = FetchPartition(
             index: partition.id.partition, fetchOffset: repair.nextOffset, partitionMaxBytes: RepairManager.fetchBytes)
         connection?.fetch(partition.follower.key, wanted, deadline: loop.now + RepairManager.timeout) {
             [self] _, records in
             guard !hasEnded else { return }
-            partition.repair.take(records, into: repair) { [self] next in
+            partition.repair.append(records, into: repair) { [self] next in
                 guard let next, !next.isComplete else { return then(next != nil) }
-                copy(next, of: partition, then: then)
+                fetchRecords(next, of: partition, then: then)
             }
         }
     }

@@ -22,7 +22,7 @@ extension ReplicaFetcher {
     private func find(
         _ place: OffsetSpec, _ replica: FollowedReplica, _ epoch: LeaderEpoch, then: @escaping (Int64) -> Void
     ) {
-        ask(place.request(for: replica.partition.id, in: epoch, asReplica: environment.node)) { [weak self] response in
+        send(place.request(for: replica.partition.id, in: epoch, asReplica: environment.node)) { [weak self] response in
             guard let self, replica.fetcher === self, replica.partition.followPosition.leaderEpoch == epoch else {
                 return
             }

@@ -152,7 +152,7 @@ final class ReplicaFetcher {
         var query = query
         query.parameters.replicaId = environment.node.rawValue
         query.parameters.replicaEpoch = destination?.ownEpoch.rawValue ?? BrokerEpoch.unknown.rawValue
-        connection.send(query.request(deadline: fetchDeadline) { [weak self] in self?.answered($0) })
+        connection.send(query.request(deadline: fetchDeadline) { [weak self] in self?.handleResponse($0) })
     }
 
     private var fetchDeadline: MonotonicTime { now + environment.plan.maximumWait + environment.requestTimeout }
@@ -164,14 +164,14 @@ final class ReplicaFetcher {
     }
 
     /// Asks the leader something else than for records; nil if there is no response.
-    func ask<Request: KafkaRequest>(_ request: Request, then: @escaping (Request.Response?) -> Void) {
+    func send<Request: KafkaRequest>(_ request: Request, then: @escaping (Request.Response?) -> Void) {
         guard let connection else { return then(nil) }
-        connection.ask(request, deadline: now + environment.requestTimeout) { then(try? $0.get()) }
+        connection.send(request, deadline: now + environment.requestTimeout) { then(try? $0.get()) }
     }
 
     // MARK: Answers
 
-    private func answered(_ result: Result<ReceivedResponse, RequestError>) {
+    private func handleResponse(_ result: Result<ReceivedResponse, RequestError>) {
         defer { scheduleStep() }
         guard case .success(let received) = result else { return plan.requestFailed(at: now) }
         guard let response = try? FetchResponseView(received.body, version: received.version) else {
@@ -183,7 +183,7 @@ final class ReplicaFetcher {
             if !response.errorCode.isOfFetchSession { log.refused("\(response.errorCode)", at: now) }
             return plan.requestFailed(at: now)
         }
-        plan.answered(sessionID: response.sessionId, at: now)
+        plan.handleResponse(sessionID: response.sessionId, at: now)
         for topic in response.topics {
             for partition in topic.partitions {
                 let key = PartitionKey(topicID: topic.topicId, partition: partition.header.index)

@@ -25,22 +25,23 @@ extension RequestContext {
     }
 
     /// As `Array.removeRefused`, in slices. The request is busy from now on, and `then` has to lead to its response.
-    package func removeRefusedInSlices<Row, Answer>(
-        _ rows: [Row], refusal: @escaping (Row) -> Answer?, then: @escaping (_ kept: [Row], _ refused: [Answer]) -> Void
+    package func removeRefusedInSlices<Row, RowResponse>(
+        _ rows: [Row], refusal: @escaping (Row) -> RowResponse?,
+        then: @escaping (_ kept: [Row], _ refused: [RowResponse]) -> Void
     ) {
         session.beginBusy()
-        let gathered = ResultCollector<Answer?>(count: rows.count) { refusals in
+        let gathered = ResultCollector<RowResponse?>(count: rows.count) { refusals in
             then(zip(rows, refusals).compactMap { $1 == nil ? $0 : nil }, refusals.compactMap { $0 })
         }
         forEachInSlices(rows) { gathered.put(refusal($1), at: $0) }
     }
 
     /// Answers with a row for each of `rows`, which are made as by `forEachInSlices`.
-    package func respondInSlices<Row, Answer, Response: KafkaResponse>(
-        _ rows: [Row], row: @escaping (Row) -> Answer, response: @escaping ([Answer]) -> Response
+    package func respondInSlices<Row, RowResponse, Response: KafkaResponse>(
+        _ rows: [Row], row: @escaping (Row) -> RowResponse, response: @escaping ([RowResponse]) -> Response
     ) {
         let respond: (Response) -> Void = respondLater()
-        let gathered = ResultCollector<Answer>(count: rows.count) { respond(response($0)) }
+        let gathered = ResultCollector<RowResponse>(count: rows.count) { respond(response($0)) }
         forEachInSlices(rows) { gathered.put(row($1), at: $0) }
     }
 }

@@ -20,23 +20,23 @@ final class ResponseCollector<Row: Sendable> {
 
     func add(all rows: [Row]) { for row in rows { add(row) } }
 
-    /// Adds a row to the current topic. `question` runs on the shard that has the partition, and replies with the row,
+    /// Adds a row to the current topic. `work` runs on the shard that has the partition, and replies with the row,
     /// exactly once. If the partition is not available, `failed` makes the row from the error.
     ///
-    /// - Parameter mustLead: false if `question` also runs at a follower.
-    func ask(
+    /// - Parameter mustLead: false if `work` also runs at a follower.
+    func call(
         _ topic: String, _ partition: Int32, mustLead: Bool = true, failed: @escaping @Sendable (ErrorCode) -> Row,
-        _ question: @escaping @Sendable (HostedPartition, _ reply: @escaping (Row) -> Void) -> Void
+        _ work: @escaping @Sendable (HostedPartition, _ reply: @escaping (Row) -> Void) -> Void
     ) {
         guard let entry = host.topics[topic], let route = entry.route(partition) else {
             return add(failed(.unknownTopicOrPartition))
         }
         let slot = reserve()
-        host.ask(
+        host.call(
             route.shard, entry.id, partition, mustLead: mustLead,
             { served, reply in
                 switch served {
-                case .success(let hosted): question(hosted, reply)
+                case .success(let hosted): work(hosted, reply)
                 case .failure(let refused): reply(failed(refused.error))
                 }
             }, then: { self.fill(slot, $0) })
@@ -81,14 +81,14 @@ extension RequestContext {
     ///   - response: makes the response from the topics and their rows. The rows are in the order in which they were
     ///     added or asked for.
     func gather<Topic, Row: Sendable, Response: KafkaResponse>(
-        _ topics: [Topic], ask: (Topic, ResponseCollector<Row>) -> Void,
+        _ topics: [Topic], query: (Topic, ResponseCollector<Row>) -> Void,
         response: @escaping (Zip2Sequence<[Topic], [[Row]]>) -> Response
     ) {
         let respond: (Response) -> Void = respondLater()
         let gathering = ResponseCollector<Row>(shard.partitions) { rows in respond(response(zip(topics, rows))) }
         for topic in topics {
             gathering.beginTopic()
-            ask(topic, gathering)
+            query(topic, gathering)
         }
         gathering.finish()
     }

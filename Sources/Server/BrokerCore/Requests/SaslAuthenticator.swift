@@ -197,22 +197,22 @@ final class SaslAuthenticator: RequestServer {
 
 /// The handler of a connection with a gate, so that other connections pay nothing for SASL.
 final class SaslConnection: ConnectionHandler {
-    private let gate: SaslAuthenticator
+    private let authenticator: SaslAuthenticator
     private let session: ClientSession
 
-    init(_ gate: SaslAuthenticator, _ session: ClientSession) {
-        (self.gate, self.session) = (gate, session)
-        gate.awaitLogin(session)
+    init(_ authenticator: SaslAuthenticator, _ session: ClientSession) {
+        (self.authenticator, self.session) = (authenticator, session)
+        authenticator.awaitLogin(session)
     }
 
     func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition {
-        gate.handleBareToken(frame, session) ?? session.received(frame)
+        authenticator.handleBareToken(frame, session) ?? session.received(frame)
     }
 
     func inputEnded(_ connection: Connection) { session.inputEnded(connection) }
 
     func closed(_ reason: CloseReason) {
-        gate.closed(reason, session)
+        authenticator.closed(reason, session)
         session.closed(reason)
     }
 }

@@ -169,7 +169,7 @@ package final class ClientSession: ConnectionHandler {
             // Answers go out in the order of the requests, so without this one no later response can be sent.
             finish("the response to \(reply.key) version \(reply.version): \(error)")
         }
-        if reply.key != .produce { requests.answered(reply.key, usage.times) }
+        if reply.key != .produce { requests.completed(reply.key, usage.times) }
     }
 
     /// Throttles the client for as long as its quotas demand (KIP-219). The response is sent at once and contains the
@@ -237,7 +237,7 @@ package final class ClientSession: ConnectionHandler {
 
     private func write(_ pending: PendingProduce) {
         pending.countErrors(in: requests)
-        requests.answered(.produce, pending.times)
+        requests.completed(.produce, pending.times)
         let hints = pending.canNameLeaders ? leaderHints : nil
         write(pending.reply) { (output) throws(EncodeError) in try pending.encode(into: &output, hints) }
         pending.end()

@@ -26,19 +26,19 @@ struct UnsupportedClientLogger {
 
     private var log: LimitedLogger
     /// When each line was last logged.
-    private var told: [Key: Int64] = [:]
+    private var lastLogged: [Key: Int64] = [:]
 
     init(_ logger: Logger) { log = LimitedLogger(logger, limit: 1) }
 
     /// - Parameter now: milliseconds of a monotonic clock.
     mutating func warn(of client: Client, at now: Int64) {
         let key = Key(message: client.feature.message, host: client.host, id: client.id)
-        if let last = told[key], now - last < UnsupportedClientLogger.interval { return }
-        if told.count >= UnsupportedClientLogger.capacity {
-            told = told.filter { now - $0.value < UnsupportedClientLogger.interval }
+        if let last = lastLogged[key], now - last < UnsupportedClientLogger.interval { return }
+        if lastLogged.count >= UnsupportedClientLogger.capacity {
+            lastLogged = lastLogged.filter { now - $0.value < UnsupportedClientLogger.interval }
         }
-        if told.count >= UnsupportedClientLogger.capacity { told.removeAll() }
-        told[key] = now
+        if lastLogged.count >= UnsupportedClientLogger.capacity { lastLogged.removeAll() }
+        lastLogged[key] = now
         log.warning(key.message, at: now, metadata: UnsupportedClientLogger.metadata(of: client))
     }
 

@@ -24,7 +24,7 @@ final class AuditTopic: AuditSink {
         let done = { [name] (error: ErrorCode) in then(error == .none ? nil : "topic \(name): \(error)") }
         let index = topics.nodeID.rawValue % Int32(max(topics[name]?.partitions.count ?? 1, 1))
         guard let entry = topics[name], let route = entry.route(index) else {
-            shard.proposals.create(name)
+            shard.controllerChannel.create(name)
             return done(.unknownTopicOrPartition)
         }
         let key = Array("\(topics.nodeID)".utf8)
@@ -43,7 +43,7 @@ final class AuditTopic: AuditSink {
     private func append(
         _ batch: Buffer, to partition: PartitionKey, on owner: ShardIndex, then: @escaping (ErrorCode) -> Void
     ) {
-        shard.mesh.peers { $0 }.ask(
+        shard.mesh.peers { $0 }.call(
             owner,
             { shard, reply in
                 shard.writer.beforeWrites {

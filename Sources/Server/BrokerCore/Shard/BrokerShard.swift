@@ -19,7 +19,7 @@ package final class BrokerShard {
     package let fetches: FetchManager
     let followers: ReplicaFetcherManager
     package let connections: ConnectionManager
-    package let proposals: ControllerChannel
+    package let controllerChannel: ControllerChannel
     package let context: ShardContext
     package let environment: SessionEnvironment
 
@@ -49,9 +49,9 @@ package final class BrokerShard {
             loop: loop, host: partitions, relays: PartitionRelays(partitions, mesh.peers { $0.fetches.relays }),
             sessionSlots: configuration.network.fetchSessionSlots)
         followers = ReplicaFetcherManager(loop: loop, context: context)
-        proposals = ControllerChannel(loop: loop, autoCreatesTopics: configuration.topics.autoCreates)
+        controllerChannel = ControllerChannel(loop: loop, autoCreatesTopics: configuration.topics.autoCreates)
         self.context = ShardContext(
-            view: view, partitions: partitions, fetches: fetches, writer: writer, proposals: proposals,
+            view: view, partitions: partitions, fetches: fetches, writer: writer, controllerChannel: controllerChannel,
             environment: environment)
         self.context.createServices(services, mesh)
         let dispatcher = RequestDispatcher(self.context)
@@ -66,9 +66,9 @@ package final class BrokerShard {
     }
 
     /// Receives the mailboxes of the other threads. This is the first message that a shard gets.
-    package func meet(peers: [Mailbox<ShardMessage>], control: Mailbox<ControlMessage>) {
+    package func attach(peers: [Mailbox<ShardMessage>], control: Mailbox<ControlMessage>) {
         mesh.connect(self, peers.map { mailbox in { mailbox.post(.call($0)) } })
-        proposals.control = control
+        controllerChannel.control = control
         partitions.startMaintenance()
         if mesh.index == 0 {
             loop.logClockJumps()
@@ -124,10 +124,10 @@ package final class BrokerShard {
         }
         if !delta.changedBrokers.isEmpty { followers.update(delta.image) }
         let own = delta.image.brokers[view.context.nodeID]?.registration
-        proposals.reservesProducerIDs = delta.image.isShared && own?.incarnationId == view.context.incarnationID
+        controllerChannel.reservesProducerIDs = delta.image.isShared && own?.incarnationId == view.context.incarnationID
         followers.repairs.image = delta.image
         partitions.apply(delta) { [unowned self] in
-            proposals.control?.post(.applied(update: update.number))
+            controllerChannel.control?.post(.applied(update: update.number))
             partitions.resumeMoves()
             for service in context.services { service.partitionsOpened() }
         }
@@ -168,15 +168,15 @@ extension BrokerShard: PartitionEvents {
     }
 
     package func propose(_ changes: [InSyncProposal]) {
-        proposals.changeInSyncReplicas(changes) { [unowned self] refused in
+        controllerChannel.changeInSyncReplicas(changes) { [unowned self] refused in
             partitions.roles.proposalsEnded(changes, refused: refused)
         }
     }
 
-    package func leave(_ partitions: [PartitionKey]) { proposals.leaveInSyncReplicas(partitions) }
+    package func leave(_ partitions: [PartitionKey]) { controllerChannel.leaveInSyncReplicas(partitions) }
 
-    package func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, isAnswered: Bool) {
-        connections.appended(token, outcome, isAnswered: isAnswered)
+    package func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, expectsResponse: Bool) {
+        connections.appended(token, outcome, expectsResponse: expectsResponse)
     }
 
     package func acknowledged(_ acknowledgement: Acknowledgement) {

@@ -9,7 +9,7 @@ package final class ShardContext {
     package let topics: TopicTable
     let fetches: FetchManager
     package let writer: PartitionWriter
-    package let proposals: ControllerChannel
+    package let controllerChannel: ControllerChannel
     package let batches: BatchChecker
     package let environment: SessionEnvironment
     /// Set by the service of transactions.
@@ -20,14 +20,14 @@ package final class ShardContext {
 
     init(
         view: ClusterView, partitions: PartitionHost, fetches: FetchManager, writer: PartitionWriter,
-        proposals: ControllerChannel, environment: SessionEnvironment
+        controllerChannel: ControllerChannel, environment: SessionEnvironment
     ) {
         self.view = view
         self.partitions = partitions
         topics = partitions.topics
         self.fetches = fetches
         self.writer = writer
-        self.proposals = proposals
+        self.controllerChannel = controllerChannel
         batches = BatchChecker(view, environment, partitions.topics)
         self.environment = environment
     }

@@ -34,7 +34,7 @@ struct CompactedTransactions {
     }
 
     /// Notes a batch with data, so that the marker of its transaction is kept even if all of its records are dropped.
-    mutating func meet(_ header: RecordBatchHeader) {
+    mutating func observe(_ header: RecordBatchHeader) {
         guard header.attributes.isTransactional else { return }
         if let transaction = transaction(of: header) {
             met.insert(transaction.lastOffset)

@@ -108,7 +108,7 @@ struct SegmentCleaner: ~Copyable {
         let isLast = compaction.lastBatches.contains(header) && !PlantedBug.compactionForgetsProducers.isOn
         let mustStay = mustStay || isLast
         if header.attributes.isControl { return try fate(ofControl: batch, mustStay: mustStay, &target) }
-        transactions.meet(header)
+        transactions.observe(header)
         if header.recordCount == 0 { return mustStay ? .kept : .dropped }
         if transactions.isAborted(header) { return mustStay ? .emptied : .dropped }
         if header.baseOffset >= mappedEnd { return .kept }

@@ -94,7 +94,7 @@ extension FileSystem {
     /// descriptor.
     ///
     /// - Throws: for any other error of `replace`.
-    package func replaceIfRoom(_ path: String, with bytes: [UInt8], sync: Bool) throws(FileError) -> Bool {
+    package func replaceUnlessDiskFull(_ path: String, with bytes: [UInt8], sync: Bool) throws(FileError) -> Bool {
         do {
             try replace(path, with: bytes, sync: sync)
             return true

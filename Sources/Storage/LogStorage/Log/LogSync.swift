@@ -48,12 +48,12 @@ public struct LogSync: Sendable {
         var remainder = SyncRemainder()
         for seal in seals where try !seal.perform(place) { remainder.seals.insert(seal.baseOffset) }
         if let leaderEpochs {
-            remainder.hasLeaderEpochs = try !place.fileSystem.replaceIfRoom(
+            remainder.hasLeaderEpochs = try !place.fileSystem.replaceUnlessDiskFull(
                 "\(place.directory)/\(LogFiles.leaderEpochCheckpoint)", with: leaderEpochs, sync: true)
         }
         if let transactionChecksums {
             // The log works without this file; it only helps to notice damage.
-            _ = try place.fileSystem.replaceIfRoom(
+            _ = try place.fileSystem.replaceUnlessDiskFull(
                 "\(place.directory)/\(LogFiles.transactionChecksums)", with: transactionChecksums, sync: true)
         }
         return remainder
@@ -83,7 +83,7 @@ public struct LogSync: Sendable {
         var hasSpace = true
         for snapshot in snapshots {
             let path = place.path(snapshot.offset, .snapshot)
-            if try !place.fileSystem.replaceIfRoom(
+            if try !place.fileSystem.replaceUnlessDiskFull(
                 path, with: snapshot.bytes, sync: snapshot.beginsSegment && isSynced)
             {
                 hasSpace = false
@@ -120,7 +120,7 @@ struct SegmentSeal: Sendable {
             return true
         } catch {
             guard error.isTransient else { throw error }
-            for write in indexWrites { try write.takeBack(place.fileSystem) }
+            for write in indexWrites { try write.rollBack(place.fileSystem) }
             return false
         }
     }

@@ -180,7 +180,7 @@ extension LogRecoverer {
                     isCovered = true
                     checkedBytes += Int64(header.totalSize)
                 }
-                if let last { try takeIn(last.header, at: last.position, file, index) }
+                if let last { try applyBatch(last.header, at: last.position, file, index) }
                 last = (header, walker.batchPosition)
             }
             // If the segment seems to end too early, the last offset of its last batch may be damaged.
@@ -190,13 +190,13 @@ extension LogRecoverer {
                 throw walker.damaged
             }
         } catch .damaged(let damaged, let expected) {
-            if let last, last.position < damaged { try takeIn(last.header, at: last.position, file, index) }
+            if let last, last.position < damaged { try applyBatch(last.header, at: last.position, file, index) }
             throw .damaged(position: damaged, expectedOffset: expected)
         }
-        if let last { try takeIn(last.header, at: last.position, file, index) }
+        if let last { try applyBatch(last.header, at: last.position, file, index) }
     }
 
-    private mutating func takeIn(
+    private mutating func applyBatch(
         _ header: RecordBatchHeader, at position: Int64, _ file: any File, _ index: Int
     ) throws(ReadFailure) {
         segments[index].add(header, at: position, indexInterval: configuration.indexIntervalBytes)

@@ -118,7 +118,7 @@ struct IndexWrite: Sendable {
     }
 
     /// Removes what a failed `perform` may have written.
-    func takeBack(_ fileSystem: any FileSystem) throws(FileError) {
+    func rollBack(_ fileSystem: any FileSystem) throws(FileError) {
         guard let status = try fileSystem.status(path), status.size > position else { return }
         try fileSystem.open(path, .readWrite).truncate(to: position)
     }

@@ -20,7 +20,7 @@ public final class ReplicationPace: Sendable {
     ///
     /// - Returns: how long to wait before more is.
     @discardableResult
-    func copied(_ bytes: Int64, bytesPerSecond: Int64, now: MonotonicTime) -> Interval {
+    func transferred(_ bytes: Int64, bytesPerSecond: Int64, now: MonotonicTime) -> Interval {
         let price = Interval.nanoseconds(Int64(min(Double(bytes) / Double(bytesPerSecond) * 1e9, 1e18)))
         let (earliest, latest) = (now.nanoseconds - credit.nanoseconds, (now + maximumPause).nanoseconds)
         var before = paid.load(ordering: .relaxed)

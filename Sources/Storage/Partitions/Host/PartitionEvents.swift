@@ -18,7 +18,7 @@ public protocol PartitionEvents: AnyObject {
     /// `acknowledged` follows.
     ///
     /// - Parameter isAnswered: whether the request has a response in which the outcome can be told.
-    func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, isAnswered: Bool)
+    func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, expectsResponse: Bool)
     /// Partitions that this broker leads are to have other in-sync replicas. `ReplicaRoles.proposalsEnded` must follow.
     func propose(_ changes: [InSyncProposal])
     /// The disk of these partitions cannot be used: other brokers are to take over. Called repeatedly until they have.

@@ -21,7 +21,7 @@ extension PartitionHost {
         var assigned: [NameClaim] = []
         for topic in changed { assigned += apply(topic, image, defaults, rest) }
         for id in delta.mirrorsChanged ? Array(image.mirrors.topics.keys) : changed.map(\.id) {
-            topics[id]?.takeFirstOwnOffsets(from: image.mirrors)
+            topics[id]?.applyFirstOwnOffsets(from: image.mirrors)
         }
         if haveRolesChanged { for hosted in Array(topics.hosted) { roles.assign(to: hosted) } }
         assign(assigned, rest)

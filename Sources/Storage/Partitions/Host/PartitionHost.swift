@@ -76,7 +76,7 @@ public final class PartitionHost {
         }
         if elsewhere.isEmpty { return }
         for (home, group) in Dictionary(grouping: elsewhere, by: \.token.shard) {
-            peers.tell(home) { host in
+            peers.send(home) { host in
                 for acknowledgement in group { host.events?.acknowledged(acknowledgement) }
             }
         }
@@ -106,7 +106,7 @@ public final class PartitionHost {
         _ options: ProduceOptions
     ) {
         let parcel = BufferParcel(copying: UnsafeRawBufferPointer(records))
-        peers.tell(shard) { host in
+        peers.send(shard) { host in
             switch host.topics.served(topicID, partition) {
             case .success(let hosted): options.report(hosted.appender.append(parcel, options), from: host)
             case .failure(let refused):
@@ -119,13 +119,13 @@ public final class PartitionHost {
     /// with the reply, at once or later.
     ///
     /// - Parameter mustLead: whether only the partition's leader can reply.
-    public func ask<Reply: Sendable>(
+    public func call<Reply: Sendable>(
         _ shard: ShardIndex, _ topicID: UUID, _ partition: Int32, mustLead: Bool = true,
         _ query:
             @escaping @Sendable (Result<HostedPartition, NotServed>, @escaping (Reply) -> Void) -> Void,
         then: @escaping (Reply) -> Void
     ) {
-        peers.ask(
+        peers.call(
             shard, { host, reply in query(host.topics.served(topicID, partition, mustLead: mustLead), reply) },
             then: then)
     }
@@ -147,8 +147,8 @@ extension ProduceOptions {
     public func report(_ outcome: ProducedPartition, from host: PartitionHost) {
         guard acks != 0 || outcome.error != .none else { return }
         let notify = { @Sendable (home: PartitionHost) -> Void in
-            home.events?.appended(token, outcome, isAnswered: acks != 0)
+            home.events?.appended(token, outcome, expectsResponse: acks != 0)
         }
-        if token.shard == host.peers.index { notify(host) } else { host.peers.tell(token.shard, notify) }
+        if token.shard == host.peers.index { notify(host) } else { host.peers.send(token.shard, notify) }
     }
 }

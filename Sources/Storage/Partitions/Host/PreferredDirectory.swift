@@ -8,7 +8,7 @@ public enum PreferredDirectory {
     public static func set(_ directory: DirectoryIndex, for id: TopicPartition, on host: PartitionHost) {
         guard let entry = host.topics[id.topic], let route = entry.route(id.partition) else { return }
         let key = PartitionKey(topicID: entry.id, partition: id.partition)
-        host.peers.tell(route.shard) { owner in
+        host.peers.send(route.shard) { owner in
             guard owner.topics[key.topicID] != nil, owner.roster[key]?.isDeleted ?? true else { return }
             owner.roster.preferredDirectories[key] = directory
         }

@@ -106,7 +106,7 @@ public final class ReplicaRoles {
 
     /// Sets the followers that are reachable while etcd is not; nil while etcd is reachable. A leader without any other
     /// in-sync replica takes no records then, because they would be cut if another broker leads.
-    public func takeReached(_ brokers: Set<NodeID>?) {
+    public func setReachableBrokers(_ brokers: Set<NodeID>?) {
         var (isolated, hasChanged) = (0, false)
         for hosted in topics.hosted {
             let isIsolated = brokers.map(hosted.replica.isIsolated) ?? false

@@ -113,7 +113,7 @@ final class PartitionMover {
     private func copied(_ bytes: Int64, by move: PartitionMove, _ limit: Int64?) {
         move.passBytes += bytes
         guard let limit, bytes > 0 else { return goOn(move, limit) }
-        let pause = resources.environment.movePace.copied(bytes, bytesPerSecond: limit, now: resources.loop.now)
+        let pause = resources.environment.movePace.transferred(bytes, bytesPerSecond: limit, now: resources.loop.now)
         resources.loop.schedule(after: pause) { [weak self] in self?.goOn(move, limit) }
     }
 

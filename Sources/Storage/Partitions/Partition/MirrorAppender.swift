@@ -9,7 +9,7 @@ public import Replication
 import Runtime
 
 extension HostedPartition {
-    public var copier: MirrorAppender { MirrorAppender(hosted: self) }
+    public var mirrorAppender: MirrorAppender { MirrorAppender(hosted: self) }
 
     /// Whether this is a copy from another cluster that takes no records of this one yet.
     public var isReadOnly: Bool { interruptions.mirrorFence.map { log.logEndOffset < $0.firstOwnOffset } ?? false }

@@ -50,7 +50,7 @@ public struct PartitionAppender {
             return ProducedPartition(index: index, error: .notEnoughReplicas)
         }
         if hosted.interruptions.mirrorFence != nil,
-            let refusal = hosted.copier.refusal(of: UnsafeRawBufferPointer(records))
+            let refusal = hosted.mirrorAppender.refusal(of: UnsafeRawBufferPointer(records))
         {
             return refusal
         }

@@ -39,7 +39,7 @@ public struct PartitionRepair {
     /// records when `then` runs.
     ///
     /// - Parameter then: gets how far the repair is now; nil if it has failed, and its file is gone.
-    public func take(_ records: [UInt8], into repair: SegmentRepair, then: @escaping (SegmentRepair?) -> Void) {
+    public func append(_ records: [UInt8], into repair: SegmentRepair, then: @escaping (SegmentRepair?) -> Void) {
         // The directory may belong to another topic by now.
         guard !hosted.replica.isClosed else { return then(nil) }
         resources.runOnPool({ () -> SegmentRepair? in

@@ -18,14 +18,14 @@ struct ReplicationThrottle {
     /// The leader sends records to a follower.
     func sent(_ byteCount: Int) {
         guard let leaderLimit else { return }
-        hosted.resources.environment.replicationPaces.leader.copied(
+        hosted.resources.environment.replicationPaces.leader.transferred(
             Int64(byteCount), bytesPerSecond: leaderLimit, now: hosted.resources.loop.now)
     }
 
     /// The follower has received records.
     func received(_ byteCount: Int) {
         guard let followerLimit else { return }
-        hosted.resources.environment.replicationPaces.follower.copied(
+        hosted.resources.environment.replicationPaces.follower.transferred(
             Int64(byteCount), bytesPerSecond: followerLimit, now: hosted.resources.loop.now)
     }
 

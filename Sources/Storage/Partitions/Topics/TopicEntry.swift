@@ -40,14 +40,14 @@ public final class TopicEntry {
         for route in partitions { route.hosted?.reconfigure(configuration) }
     }
 
-    func takeFirstOwnOffsets(from mirrors: MirrorsImage) {
+    func applyFirstOwnOffsets(from mirrors: MirrorsImage) {
         guard let mirror = mirrors.topics[id]?.mirror else { return }
         let refusal = ProduceErrorDetails(
             message:
                 "The topic is a copy that the mirror \(mirror) keeps, and takes records after 'martlet mirror promote \(mirror)'."
         )
         for index in partitions.indices {
-            partitions[index].copy = mirrors.firstOwnOffset(of: id, Int32(index)).map {
+            partitions[index].mirrorTerms = mirrors.firstOwnOffset(of: id, Int32(index)).map {
                 MirrorWriteFence.Terms(firstOwnOffset: $0, refusal: refusal)
             }
         }
@@ -68,7 +68,7 @@ public struct PartitionRoute {
     public internal(set) var hosted: HostedPartition? {
         didSet {
             if hosted != nil { isOffline = false }
-            hosted?.copier.apply(copy)
+            hosted?.mirrorAppender.apply(mirrorTerms)
         }
     }
     /// Whether this shard has the partition and could not open its log; it tries again where that may help.
@@ -76,7 +76,7 @@ public struct PartitionRoute {
     /// The newest leader epoch in which this run of the broker has begun to follow the leader.
     var followedEpoch = LeaderEpoch.unknown
     /// nil unless the partition is, or was, a copy from another cluster.
-    var copy: MirrorWriteFence.Terms? { didSet { hosted?.copier.apply(copy) } }
+    var mirrorTerms: MirrorWriteFence.Terms? { didSet { hosted?.mirrorAppender.apply(mirrorTerms) } }
     /// What the metadata has of the partition.
     public internal(set) var state: PartitionState
     public var leader: NodeID { state.leader }

@@ -79,29 +79,30 @@ struct GroupMembershipTests {
     private func stable() throws -> GroupMembership {
         var member = GroupMembership()
         _ = member.begin()
-        _ = member.joinAnswered(try joined("m", leader: "other"))
-        #expect(member.syncAnswered(try synced([t0])) == [.adopt([t0])])
+        _ = member.handleJoinResponse(try joined("m", leader: "other"))
+        #expect(member.handleSyncResponse(try synced([t0])) == [.adopt([t0])])
         return member
     }
 
     @Test func aMemberIsGivenAnIdThenPartitions() throws {
         var member = GroupMembership()
         #expect(member.begin() == [.join] && member.begin() == [])
-        #expect(member.joinAnswered(refused(.memberIdRequired, member: "m")) == [.join])
+        #expect(member.handleJoinResponse(refused(.memberIdRequired, member: "m")) == [.join])
         #expect(member.memberId == "m")
-        #expect(member.joinAnswered(try joined("m", leader: "other", generation: 4)) == [.sync(assignments: [:])])
-        #expect(member.syncAnswered(try synced([t0])) == [.adopt([t0])])
+        #expect(member.handleJoinResponse(try joined("m", leader: "other", generation: 4)) == [.sync(assignments: [:])])
+        #expect(member.handleSyncResponse(try synced([t0])) == [.adopt([t0])])
         #expect(member.state == .stable && member.generation == 4 && !member.isLeader)
     }
 
     @Test func theLeaderDivides() throws {
         var member = GroupMembership()
         _ = member.begin()
-        #expect(member.joinAnswered(try joined("m", leader: "m", members: ["m", "n"])) == [.lookUp(topics: ["t"])])
+        #expect(
+            member.handleJoinResponse(try joined("m", leader: "m", members: ["m", "n"])) == [.lookUp(topics: ["t"])])
         guard case .sync(let assignments)? = member.divide(["t": 3]).first else { throw ExpectationFailed() }
         #expect(ConsumerProtocolBytes.assignment(assignments["m"] ?? [])?.map(\.partition) == [0, 1])
         #expect(ConsumerProtocolBytes.assignment(assignments["n"] ?? [])?.map(\.partition) == [2])
-        _ = member.syncAnswered(try synced([t0]))
+        _ = member.handleSyncResponse(try synced([t0]))
         #expect(member.partitionCountsChanged(["t": 3]) == [])
         #expect(member.partitionCountsChanged([:]) == [])
         #expect(member.partitionCountsChanged(["t": 4]) == [.revoke])
@@ -111,9 +112,9 @@ struct GroupMembershipTests {
 
     @Test func aRebalanceIsJoinedAfterWhatWasReadIsStored() throws {
         var member = try stable()
-        #expect(member.answered(.none) == [])
-        #expect(member.answered(.rebalanceInProgress) == [.revoke])
-        #expect(member.answered(.rebalanceInProgress) == [])
+        #expect(member.handleResponse(.none) == [])
+        #expect(member.handleResponse(.rebalanceInProgress) == [.revoke])
+        #expect(member.handleResponse(.rebalanceInProgress) == [])
         #expect(member.state == .revoking)
         #expect(member.revoked() == [.join] && member.memberId == "m")
     }
@@ -121,7 +122,7 @@ struct GroupMembershipTests {
     @Test(arguments: [ErrorCode.unknownMemberId, .illegalGeneration])
     func whoWasThrownOutStartsAnew(error: ErrorCode) throws {
         var member = try stable()
-        #expect(member.answered(error) == [.abandon, .join])
+        #expect(member.handleResponse(error) == [.abandon, .join])
         #expect(member.memberId.isEmpty && member.generation == -1)
     }
 
@@ -133,11 +134,12 @@ struct GroupMembershipTests {
 
     @Test func aCoordinatorThatMovedIsLookedFor() throws {
         var member = try stable()
-        #expect(member.answered(.notCoordinator) == [.findCoordinator] && member.state == .stable)
+        #expect(member.handleResponse(.notCoordinator) == [.findCoordinator] && member.state == .stable)
         var joining = GroupMembership()
         _ = joining.begin()
-        #expect(joining.joinAnswered(refused(.notCoordinator)) == [.joinLater(findingCoordinator: true)])
-        #expect(joining.joinAnswered(refused(.coordinatorLoadInProgress)) == [.joinLater(findingCoordinator: false)])
+        #expect(joining.handleJoinResponse(refused(.notCoordinator)) == [.joinLater(findingCoordinator: true)])
+        #expect(
+            joining.handleJoinResponse(refused(.coordinatorLoadInProgress)) == [.joinLater(findingCoordinator: false)])
         #expect(joining.unreachable() == [.joinLater(findingCoordinator: true)])
     }
 
@@ -145,7 +147,7 @@ struct GroupMembershipTests {
         for error in [ErrorCode.inconsistentGroupProtocol, .groupMaxSizeReached, .groupAuthorizationFailed] {
             var member = GroupMembership()
             _ = member.begin()
-            #expect(member.joinAnswered(refused(error)) == [.fail(error)])
+            #expect(member.handleJoinResponse(refused(error)) == [.fail(error)])
             #expect(member.state == .ended && member.begin() == [])
         }
     }
@@ -154,17 +156,17 @@ struct GroupMembershipTests {
         func syncing() throws -> GroupMembership {
             var member = GroupMembership()
             _ = member.begin()
-            _ = member.joinAnswered(try joined("m", leader: "other"))
+            _ = member.handleJoinResponse(try joined("m", leader: "other"))
             return member
         }
         var member = try syncing()
-        #expect(member.syncAnswered(try synced([], .rebalanceInProgress)) == [.join] && member.memberId == "m")
+        #expect(member.handleSyncResponse(try synced([], .rebalanceInProgress)) == [.join] && member.memberId == "m")
         member = try syncing()
-        #expect(member.syncAnswered(try synced([], .unknownMemberId)) == [.join] && member.memberId.isEmpty)
+        #expect(member.handleSyncResponse(try synced([], .unknownMemberId)) == [.join] && member.memberId.isEmpty)
         member = try syncing()
         var broken = SyncGroupResponse()
         broken.assignment = [0, 0, 127, 255, 255, 255]
-        #expect(member.syncAnswered(broken) == [.fail(.unknownServerError)])
+        #expect(member.handleSyncResponse(broken) == [.fail(.unknownServerError)])
     }
 }
 

@@ -38,7 +38,7 @@ struct PartitionQueueTests {
         var queue = PartitionQueue(maximumInFlight: 5, isIdempotent: true)
         queue.assign(identity)
         queue.enqueue(batch(-1))
-        _ = queue.take(now)
+        _ = queue.nextToSend(now)
         _ = queue.delivered(-1)
         for (id, size) in sizes.enumerated() { queue.enqueue(batch(id, records: size)) }
         return queue
@@ -47,7 +47,7 @@ struct PartitionQueueTests {
     /// Takes all that may go, as "id:epoch/sequence".
     private func take(_ queue: inout PartitionQueue) throws -> [String] {
         var taken: [String] = []
-        while let batch = queue.take(now) {
+        while let batch = queue.nextToSend(now) {
             let view = try batch.bytes.withUnsafeBytes { bytes throws in
                 let view = try RecordBatchView(bytes)
                 #expect(view.isChecksumValid)
@@ -142,7 +142,7 @@ struct PartitionQueueTests {
         queue.failed(5, .outOfOrderSequenceNumber, retryAt: now)
         let later = queue.takeRecords(after: 0, packing)
         #expect(later.map { $0.records.map(\.ordinal) } == [[5, 7]])
-        #expect(queue.take(now)?.records.map(\.ordinal) == [0, 4])
+        #expect(queue.nextToSend(now)?.records.map(\.ordinal) == [0, 4])
     }
 
     @Test func aRefusedIdentityIsReplaced() throws {
@@ -184,7 +184,7 @@ struct PartitionQueueTests {
 
     @Test func onlyWhatIsNotInFlightExpires() throws {
         var queue = queue([1, 1])
-        _ = queue.take(now)
+        _ = queue.nextToSend(now)
         queue.enqueue(batch(2))
         let expired = queue.takeExpired(createdUntil: now)
         #expect(expired.map(\.id) == [1, 2])

@@ -316,7 +316,7 @@ struct ProducerTests {
         test.broker.createTopic("t")
         let producer = test.producer { $0.bufferMemory = 400 }
         var rooms = 0
-        producer.onRoom = { rooms += 1 }
+        producer.onSpaceAvailable = { rooms += 1 }
         let reports = Reports()
         send(0..<5, to: producer, reports)
         #expect(!producer.isFull)

@@ -20,7 +20,7 @@ import Testing
         EmbeddedLog.open(directory, on: disk, now: 0, jobs: jobs) { opened = $0 }
         let log = try #require(opened).get()
         let follower = MetadataFollower()
-        log.follow(follower.take) {}
+        log.follow(follower.receive) {}
         #expect(follower.failure == nil)
         return (log, follower)
     }
@@ -150,7 +150,7 @@ import Testing
         jobs.runAll()
         let log = try #require(opened)
         let follower = MetadataFollower()
-        log.follow(follower.take) {}
+        log.follow(follower.receive) {}
         var lines: [String] = []
         log.propose([feature(1)], behind: .none, now: 0) { _ in lines.append("first") }
         log.writeSnapshot(of: follower.image, now: 0) { _ in lines.append("snapshot") }

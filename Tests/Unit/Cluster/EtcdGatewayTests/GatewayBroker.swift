@@ -23,7 +23,7 @@ final class GatewayBroker {
             EtcdGateway(client, settings: settings), timers: EventLoopTimers(eventLoop),
             random: SystemRandomNumberGenerator(),
             settings: .init(prefix: address.prefix))
-        log.follow(follower.take, caughtUp: caughtUp)
+        log.follow(follower.receive, caughtUp: caughtUp)
     }
 
     /// Runs `then` when the follower has every entry. An empty proposal is overtaken by the first entry that was missing, not the last.

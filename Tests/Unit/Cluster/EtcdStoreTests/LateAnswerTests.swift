@@ -53,7 +53,7 @@ import Testing
         append()
         let (client, follower) = (HoldingClient(direct), MetadataFollower())
         let log = EtcdMetadataLog(client, timers: client, random: SeededGenerator(seed: 2), settings: settings)
-        log.follow(follower.take) {}
+        log.follow(follower.receive) {}
         client.answerAll()
         append()
         client.fireTimers()

@@ -37,24 +37,24 @@ import Testing
                 )
             }
         }
-        follower.take(.entries([entry(1, at: 0, nextId: 5), entry(2, at: 1, nextId: 6)]))
-        follower.take(.entries([]))
-        follower.take(.entries([entry(3, at: 2, nextId: 7)]))
+        follower.receive(.entries([entry(1, at: 0, nextId: 5), entry(2, at: 1, nextId: 6)]))
+        follower.receive(.entries([]))
+        follower.receive(.entries([entry(3, at: 2, nextId: 7)]))
         #expect(lines == ["a -1 1 6", "b -1 1 6", "a 1 2 7", "b 1 2 7"])
         #expect(follower.image.nextProducerId == 7 && follower.newestEntry == id(3))
     }
 
     @Test func anEntryBehindAnotherOneEndsTheFollowing() {
-        follower.take(.entries([entry(1, at: 0, nextId: 5)]))
+        follower.receive(.entries([entry(1, at: 0, nextId: 5)]))
         let before = follower.image
-        follower.take(.entries([entry(2, at: 1, nextId: 6), entry(4, at: 2, nextId: 7)]))
+        follower.receive(.entries([entry(2, at: 1, nextId: 6), entry(4, at: 2, nextId: 7)]))
         #expect(follower.failure == .otherPredecessor(offset: 2))
-        follower.take(.entries([entry(2, at: 1, nextId: 6)]))
+        follower.receive(.entries([entry(2, at: 1, nextId: 6)]))
         #expect(follower.image == before && follower.newestEntry == id(1))
     }
 
     @Test func missingRecordsEndTheFollowing() {
-        follower.take(.entries([entry(1, at: 0, nextId: 5), entry(2, at: 3, nextId: 6)]))
+        follower.receive(.entries([entry(1, at: 0, nextId: 5), entry(2, at: 3, nextId: 6)]))
         #expect(follower.failure == .replay(MetadataReplayError(offset: 3, reason: .gap(expected: 1))))
         #expect(follower.image == .empty)
     }
@@ -62,24 +62,24 @@ import Testing
     @Test func aSnapshotIsOneChangeHoweverManyPartsItHas() {
         var offsets: [Int64] = []
         follower.subscribe { offsets.append($0.image.position.offset) }
-        follower.take(.entries([entry(1, at: 0, nextId: 5)]))
-        follower.take(part(40, at: 7, isLast: false))
+        follower.receive(.entries([entry(1, at: 0, nextId: 5)]))
+        follower.receive(part(40, at: 7, isLast: false))
         // The first snapshot is never completed.
-        follower.take(part(48, at: 9, isLast: false))
-        follower.take(part(49, at: 9, isFirst: false, isLast: false))
+        follower.receive(part(48, at: 9, isLast: false))
+        follower.receive(part(49, at: 9, isFirst: false, isLast: false))
         #expect(follower.image.nextProducerId == 5)
-        follower.take(part(50, at: 9, isFirst: false))
+        follower.receive(part(50, at: 9, isFirst: false))
         #expect(follower.image.nextProducerId == 50)
-        follower.take(.entries([entry(10, at: 10, nextId: 60)]))
+        follower.receive(.entries([entry(10, at: 10, nextId: 60)]))
         #expect(offsets == [0, 9, 10] && follower.failure == nil)
     }
 
     @Test(arguments: [true, false]) func aSnapshotWithoutItsStartOrEndIsRefused(hasStart: Bool) {
         if hasStart {
-            follower.take(part(40, at: 0, isLast: false))
-            follower.take(.entries([entry(1, at: 0, nextId: 5)]))
+            follower.receive(part(40, at: 0, isLast: false))
+            follower.receive(.entries([entry(1, at: 0, nextId: 5)]))
         } else {
-            follower.take(part(40, at: 9, isFirst: false))
+            follower.receive(part(40, at: 9, isFirst: false))
         }
         #expect(follower.failure == .incompleteSnapshot && follower.image == .empty)
     }

@@ -93,7 +93,7 @@ import Testing
             let log = EtcdMetadataLog(
                 client, timers: client, random: SeededGenerator(seed: UInt64(cluster.image.position.offset)),
                 settings: .init(prefix: "/martlet/test/"))
-            log.follow(follower.take) {}
+            log.follow(follower.receive) {}
             log.propose([.mirror(record)], behind: follower.newestEntry, now: 0) { _ in }
             cluster.pass(.seconds(2))
             return try disk.list("/data").filter { $0.hasPrefix("metadata-copy") }.contains { name in

@@ -11,7 +11,7 @@ import Testing
 
     init() {
         let follower = MetadataFollower()
-        log.follow(follower.take) {}
+        log.follow(follower.receive) {}
         queue = ProposalQueue(log, follower) { 0 }
     }
 

@@ -23,7 +23,7 @@ import Testing
     }
 
     private func answers() -> [String] {
-        coordinator.takeAnswers().map { answer in
+        coordinator.takeResponses().map { answer in
             switch answer.outcome {
             case .success(let value): "\(answer.token.number):\(value)"
             case .failure(let failure): "\(answer.token.number):\(failure.errorCode)"

@@ -17,7 +17,7 @@ import Testing
 
     @Test func aDebtIsPaidAtTheRateOfTheLimit() {
         var bucket = TokenBucket()
-        bucket.take(30, 2, now: 0, window)
+        bucket.consume(30, 2, now: 0, window)
         #expect(bucket.balance(2, now: 0, window) == -8)
         #expect(bucket.throttleMs(2, now: 0, window) == 4_000)
         #expect(bucket.throttleMs(2, now: 3_000, window) == 1_000)

@@ -9,22 +9,22 @@ import Testing
     @Test func copiesArePaidForOneAfterTheOther() {
         let pace = ReplicationPace()
         #expect(pace.pause(at: time(100)) == .zero)
-        #expect(pace.copied(300, bytesPerSecond: 100, now: time(100)) == .seconds(3))
-        #expect(pace.copied(200, bytesPerSecond: 100, now: time(101)) == .seconds(4))
+        #expect(pace.transferred(300, bytesPerSecond: 100, now: time(100)) == .seconds(3))
+        #expect(pace.transferred(200, bytesPerSecond: 100, now: time(101)) == .seconds(4))
         #expect(pace.pause(at: time(102)) == .seconds(3))
         #expect(pace.pause(at: time(106)) == .zero)
-        #expect(pace.copied(100, bytesPerSecond: 100, now: time(200)) == .seconds(1))
+        #expect(pace.transferred(100, bytesPerSecond: 100, now: time(200)) == .seconds(1))
     }
 
     @Test func timeWithoutCopiesCountsAsFarAsTheCreditGoes() {
         let pace = ReplicationPace(credit: .seconds(2))
-        #expect(pace.copied(200, bytesPerSecond: 100, now: time(100)) == .zero)
-        #expect(pace.copied(100, bytesPerSecond: 100, now: time(100)) == .seconds(1))
+        #expect(pace.transferred(200, bytesPerSecond: 100, now: time(100)) == .zero)
+        #expect(pace.transferred(100, bytesPerSecond: 100, now: time(100)) == .seconds(1))
     }
 
     @Test func noPauseIsLongerThanTheMaximum() {
         let pace = ReplicationPace(maximumPause: .seconds(10))
-        #expect(pace.copied(.max, bytesPerSecond: 1, now: time(100)) == .seconds(10))
-        #expect(pace.copied(500, bytesPerSecond: 100, now: time(108)) == .seconds(7))
+        #expect(pace.transferred(.max, bytesPerSecond: 1, now: time(100)) == .seconds(10))
+        #expect(pace.transferred(500, bytesPerSecond: 100, now: time(108)) == .seconds(7))
     }
 }

@@ -132,16 +132,16 @@ extension Diagnosis {
 
     private mutating func examineSpace(_ directory: DirectoryFacts, _ configuration: BrokerConfiguration?) {
         guard let space = directory.space, space.total > 0 else { return }
-        let room = "\(byteCountText(space.usable)) of \(byteCountText(space.total))"
+        let freeSpace = "\(byteCountText(space.usable)) of \(byteCountText(space.total))"
         let fix =
             "make room there, or keep less: --set log.retention.bytes=N for each partition, --set log.retention.hours=N"
         if space.usable < Diagnosis.leastSpace {
             find(
-                .error, "disk.full", "\(room) are free for \(directory.path)",
+                .error, "disk.full", "\(freeSpace) are free for \(directory.path)",
                 why: "Producers are refused until there is room.", fix: fix)
         } else if space.usable < space.total / 20 {
             find(
-                .warning, "disk.space", "\(room) are free for \(directory.path)",
+                .warning, "disk.space", "\(freeSpace) are free for \(directory.path)",
                 why: "When the disk is full, producers are refused.", fix: fix)
         }
         if let files = directory.files, files.total > 0, files.free < files.total / 20 {

@@ -3,7 +3,7 @@ import PlainText
 
 /// Checks of what the brokers of a cluster say about etcd.
 extension Diagnosis {
-    private static let makingRoom = """
+    private static let freeingSpace = """
         set a higher ETCD_QUOTA_BACKEND_BYTES in /etc/default/etcd and restart etcd's members one by one, then etcdctl defrag \
         on each machine
         """
@@ -30,11 +30,11 @@ extension Diagnosis {
             find(
                 .error, "etcd.space", "etcd is nearly full",
                 why: "New topics and settings are refused, so that room remains for changes of leaders.",
-                fix: Diagnosis.makingRoom)
+                fix: Diagnosis.freeingSpace)
         case .full:
             find(
                 .error, "etcd.full", "etcd has no space left", why: standstill,
-                fix: "\(Diagnosis.makingRoom) and etcdctl alarm disarm on one")
+                fix: "\(Diagnosis.freeingSpace) and etcdctl alarm disarm on one")
         case .notFollowed:
             find(
                 .error, "etcd.unfollowed", "the metadata in etcd is not followed any more by \(brokers)",

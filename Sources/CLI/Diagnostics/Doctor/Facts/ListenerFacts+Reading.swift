@@ -14,9 +14,10 @@ extension ListenerFacts {
             facts.isEncrypted = listener.securityProtocol.usesTLS
             facts.authenticates = configuration.settings.authenticates(on: listener)
             facts.advertised = configuration.advertisedAddress(of: listener).map { address in
-                let told = HostPort(host: address.isWildcard ? ProcessSetup.hostName : address.host, port: address.port)
+                let advertised = HostPort(
+                    host: address.isWildcard ? ProcessSetup.hostName : address.host, port: address.port)
                 return Advertised(
-                    address: told, addresses: (try? told.resolve()) ?? [],
+                    address: advertised, addresses: (try? advertised.resolve()) ?? [],
                     isNamed: configuration.advertisedListeners != nil && !address.isWildcard)
             }
             all.append(facts)

@@ -22,10 +22,10 @@ extension ProcessName {
     }
 
     private static func target(of link: String) -> String? {
-        var room = [CChar](repeating: 0, count: 256)
-        let length = readlink(link, &room, room.count)
+        var destination = [CChar](repeating: 0, count: 256)
+        let length = readlink(link, &destination, destination.count)
         guard length >= 0 else { return nil }
-        return String(decoding: room.prefix(length).map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        return String(decoding: destination.prefix(length).map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 }
 

@@ -28,22 +28,22 @@ extension SecurityFacts {
         let files = TLSFiles(authorities: store.authoritiesFile, certificate: store.certificateFile, key: store.keyFile)
         facts.certificates +=
             (try? TLSSettings { $0 == "ssl.ca.location" ? files.certificate : nil }.authorities()) ?? []
-        facts.openEtcd = address.endpoints.first { answersWithoutLogin($0, of: address, files) }
+        facts.openEtcd = address.endpoints.first { respondsWithoutLogin($0, of: address, files) }
         return facts
     }
 
-    private static func answersWithoutLogin(_ member: HostPort, of address: EtcdAddress, _ files: TLSFiles) -> Bool {
+    private static func respondsWithoutLogin(_ member: HostPort, of address: EtcdAddress, _ files: TLSFiles) -> Bool {
         var settings = EtcdGateway.Settings(address: address)
         (settings.address.endpoints, settings.tls) = ([member], files)
-        var answers = false
+        var responds = false
         try? EventLoop.run(name: "etcd") { eventLoop in
             guard let client = try? HTTPClient(on: eventLoop) else { return eventLoop.stop() }
             let question = EtcdTransaction([.read(.under(address.prefix), limit: 1, namesOnly: true)])
             EtcdGateway(client, settings: settings).run(question) { result in
-                if case .success = result { answers = true }
+                if case .success = result { responds = true }
                 eventLoop.stop()
             }
         }
-        return answers
+        return responds
     }
 }

@@ -36,10 +36,10 @@ struct MirrorCreateCommand: ParsableCommand {
         let mirror = try NewMirror(name, topics: topics, source, options)
         try ClusterSession.runOnMirrors(connection) { session in
             session.mirrorSession().create(mirror) { status in
-                let copied = status.topics.filter { !$0.isPromoted }.map(\.name)
+                let mirroredNames = status.topics.filter { !$0.isPromoted }.map(\.name)
                 session.write(
                     "created mirror \(mirror.name): "
-                        + (copied.isEmpty ? "no topic is copied yet\n" : "copying \(named(copied))\n"))
+                        + (mirroredNames.isEmpty ? "no topic is copied yet\n" : "copying \(named(mirroredNames))\n"))
                 for remark in status.remarks + status.contextLines {
                     session.terminal.writeError("note: \(remark.printable)\n")
                 }

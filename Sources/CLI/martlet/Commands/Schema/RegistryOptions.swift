@@ -27,7 +27,7 @@ struct RegistryOptions: ParsableArguments {
         var found: String?
         var isRefused = false
         try ClusterSession.run(connection) { session in
-            func ask(_ brokers: ArraySlice<(id: Int32, address: BrokerAddress)>) {
+            func query(_ brokers: ArraySlice<(id: Int32, address: BrokerAddress)>) {
                 guard found == nil, let broker = brokers.first else { return session.finish() }
                 session.admin.settings.describe(of: [.broker(broker.id)], names: [setting]) { results in
                     let listeners = (try? results.first?.get())?.first?.value ?? ""
@@ -35,7 +35,7 @@ struct RegistryOptions: ParsableArguments {
                         isRefused = true
                     }
                     found = url(of: listeners, on: broker.address.host)
-                    ask(brokers.dropFirst())
+                    query(brokers.dropFirst())
                 }
             }
             session.client.describeCluster { result in
@@ -44,7 +44,7 @@ struct RegistryOptions: ParsableArguments {
                 case .success(let cluster):
                     var brokers = cluster.brokers.map { (id: $0.key, address: $0.value.endpoint) }
                     _ = brokers.partition { !connection.bootstrap.endpoints.contains($0.address) }
-                    ask(brokers[...])
+                    query(brokers[...])
                 }
             }
         }

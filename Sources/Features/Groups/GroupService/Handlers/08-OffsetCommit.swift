@@ -23,13 +23,13 @@ package enum OffsetCommitHandler {
         let (known, refused) = split(body, context)
         guard !known.isEmpty || refused.topics.isEmpty else { return context.respond(refused) }
         body.topics = known
-        let asked = body
+        let requested = body
         context.respond(
             via: manager, group: body.groupId, .commitOffsets(body, context.client), needs: .read,
             response: { (reply) -> OffsetCommitResponse? in
                 guard case .commitOffsets(let response) = reply else { return nil }
                 return refused.adding(response)
-            }, failed: { refused.adding(.refusal(of: asked, $0)) })
+            }, failed: { refused.adding(.refusal(of: requested, $0)) })
     }
 
     private static func name(_ body: inout OffsetCommitRequest, _ context: RequestContext) {

@@ -19,9 +19,9 @@ enum OffsetFetchHandler {
         let body = try context.decode(
             OffsetFetchRequest.self, maximumElements: context.limits.partitions)
         let version = context.version
-        let asked = version >= 8 ? eachOnce(body.groups) : [Group(body)]
-        try context.limits.check(asked.flatMap { $0.topics ?? [] }) { ($0.name, $0.partitionIndexes.count) }
-        var groups = asked
+        let requested = version >= 8 ? eachOnce(body.groups) : [Group(body)]
+        try context.limits.check(requested.flatMap { $0.topics ?? [] }) { ($0.name, $0.partitionIndexes.count) }
+        var groups = requested
         let refused = groups.indices.map { screen(&groups[$0], context) }
         let isVisible = context.access.visibility(of: .topic)
         context.respond(
@@ -40,7 +40,7 @@ enum OffsetFetchHandler {
             },
             response: { rows in
                 let all = response(rows, refused)
-                return version >= 8 ? all : singleResponse(all.groups.first ?? Row(), of: asked[0], version)
+                return version >= 8 ? all : singleResponse(all.groups.first ?? Row(), of: requested[0], version)
             })
     }
 

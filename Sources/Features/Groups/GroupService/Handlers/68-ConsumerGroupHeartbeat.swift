@@ -23,8 +23,8 @@ enum ConsumerGroupHeartbeatHandler {
         if let denial { return context.respond(ConsumerGroupHeartbeatResponse(denial)) }
         let respond: (ConsumerGroupHeartbeatResponse) -> Void = context.respondLater()
         let client = context.client
-        func askCoordinator() {
-            manager.ask(body.groupId, .consumerGroupHeartbeat(body, client)) { outcome in
+        func callCoordinator() {
+            manager.call(body.groupId, .consumerGroupHeartbeat(body, client)) { outcome in
                 var response = ConsumerGroupHeartbeatResponse()
                 switch outcome {
                 case .success(.consumerGroupHeartbeat(let replied)): response = replied
@@ -34,12 +34,12 @@ enum ConsumerGroupHeartbeatHandler {
                 respond(response)
             }
         }
-        guard let pattern = body.subscribedTopicRegex, !pattern.isEmpty else { return askCoordinator() }
+        guard let pattern = body.subscribedTopicRegex, !pattern.isEmpty else { return callCoordinator() }
         context.shard.loop.run(
             patientlyOn: context.view.context.searches,
             job: { [topics = context.image.topics] in isCheap(pattern, over: topics) }
         ) { isCheap in
-            if isCheap { return askCoordinator() }
+            if isCheap { return callCoordinator() }
             let message = "Matching SubscribedTopicRegex against the names of all topics takes too long: simplify it."
             respond(ConsumerGroupHeartbeatResponse(ControllerError(.invalidRegularExpression, message)))
         }

@@ -29,7 +29,7 @@ extension RequestContext {
     ) {
         guard may(operation, .group(group)) else { return self.respond(failed(.groupAuthorizationFailed)) }
         let respond: (Response) -> Void = respondLater()
-        manager.ask(group, command) { respond($0.settled(response, failed)) }
+        manager.call(group, command) { respond($0.settled(response, failed)) }
     }
 
     /// Has the coordinators of several groups handle a command each, and answers when all have replied.
@@ -51,7 +51,7 @@ extension RequestContext {
             guard may(operation, .group(group)) else {
                 return gathered.put(failed(group, .groupAuthorizationFailed), at: place)
             }
-            manager.ask(group, command) { outcome in
+            manager.call(group, command) { outcome in
                 gathered.put(outcome.settled(row) { failed(group, $0) }, at: place)
             }
         }

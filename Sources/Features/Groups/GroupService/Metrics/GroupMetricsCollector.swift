@@ -35,7 +35,7 @@ final class GroupMetricsCollector {
 
     func collect(then: @escaping Reply) {
         let deadline = loop.now + GroupMetricsCollector.timeout
-        peers.askAll({ $0.report() }, then: { [self] in plan($0, until: deadline, then) })
+        peers.callAll({ $0.report() }, then: { [self] in plan($0, until: deadline, then) })
     }
 
     private func plan(_ reports: [GroupsReport], until deadline: MonotonicTime, _ then: @escaping Reply) {
@@ -59,7 +59,7 @@ final class GroupMetricsCollector {
         let results = ResultCollector<Void>(count: shards.count) { _ in round.finish(()) }
         for (place, shard) in shards.enumerated() {
             let places = plan.lookups[shard]
-            peers.ask(
+            peers.call(
                 ShardIndex(shard), { $0.findRecordTimes(at: places, then: $1) },
                 then: { [self] (found: [GroupLag.Place: Int64]) in
                     if !round.isFinished { recordTimes.store(found) }

@@ -58,13 +58,13 @@ struct GroupSeries {
             report.counts.add(counts)
             total += counts.groups
         }
-        var room = maximumOffsets
+        var remaining = maximumOffsets
         for (partition, name) in admitted {
             guard let machine = machines[partition] else { continue }
-            guard machine.offsetCount(of: name) <= room, let group = machine.measure(name),
-                group.partitions.count <= room
+            guard machine.offsetCount(of: name) <= remaining, let group = machine.measure(name),
+                group.partitions.count <= remaining
             else { continue }
-            room -= group.partitions.count
+            remaining -= group.partitions.count
             report.groups.append(group)
         }
         report.withoutSeries = total - report.groups.count

@@ -4,52 +4,52 @@ struct RecordTimes: Sendable {
     /// The maximum number of lookups for one response to `/metrics`, on all shards together.
     static let lookupLimit = 1_000
 
-    private struct Answer {
+    private struct Lookup {
         /// Milliseconds since 1970; -1 if there is no record, or none with a timestamp; nil while it is looked up.
         var time: Int64?
         /// If no record was found: up to where the log was searched. When the log has grown, the lookup is repeated.
         var end: Int64?
     }
 
-    private var answers: [GroupLag.Place: Answer] = [:]
+    private var lookups: [GroupLag.Place: Lookup] = [:]
     /// If there are more lookups than the limit allows: the index of the first one in the next round, so that each has
     /// its turn.
     private var turn = 0
 
     /// The timestamp in milliseconds since 1970; nil if unknown.
     subscript(place: GroupLag.Place) -> Int64? {
-        guard let time = answers[place]?.time, time >= 0 else { return nil }
+        guard let time = lookups[place]?.time, time >= 0 else { return nil }
         return time
     }
 
     /// Forgets timestamps that no group needs any more. Returns the places to look up, by shard.
     mutating func plan(_ lags: [GroupLag], shardCount: Int) -> [[GroupLag.Place]] {
-        var kept: [GroupLag.Place: Answer] = [:]
+        var kept: [GroupLag.Place: Lookup] = [:]
         var missing: [GroupLag.Unread] = []
         var seen: Set<GroupLag.Place> = []
         for unread in lags.lazy.compactMap(\.unread) where seen.insert(unread.place).inserted {
-            if let entry = answers[unread.place], let time = entry.time, time >= 0 || entry.end == unread.end {
+            if let entry = lookups[unread.place], let time = entry.time, time >= 0 || entry.end == unread.end {
                 kept[unread.place] = entry
             } else {
                 missing.append(unread)
             }
         }
-        answers = kept
-        var questions = Array(repeating: [GroupLag.Place](), count: shardCount)
-        guard !missing.isEmpty else { return questions }
+        lookups = kept
+        var queries = Array(repeating: [GroupLag.Place](), count: shardCount)
+        guard !missing.isEmpty else { return queries }
         let count = min(missing.count, RecordTimes.lookupLimit)
         for step in 0..<count {
             let unread = missing[(turn + step) % missing.count]
-            questions[unread.shard].append(unread.place)
-            answers[unread.place] = Answer(end: unread.end)
+            queries[unread.shard].append(unread.place)
+            lookups[unread.place] = Lookup(end: unread.end)
         }
         turn = count < missing.count ? (turn + count) % missing.count : 0
-        return questions
+        return queries
     }
 
     mutating func store(_ found: [GroupLag.Place: Int64]) {
         for (place, time) in found {
-            answers[place] = Answer(time: time, end: time >= 0 ? nil : answers[place]?.end)
+            lookups[place] = Lookup(time: time, end: time >= 0 ? nil : lookups[place]?.end)
         }
     }
 }

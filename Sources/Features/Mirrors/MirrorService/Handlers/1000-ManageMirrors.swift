@@ -44,7 +44,7 @@ enum ManageMirrorsHandler {
         }
         let respond: (ManageMirrorsResponse) -> Void = context.respondLater()
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
-        context.shard.proposals.decide { controller, _ in
+        context.shard.controllerChannel.decide { controller, _ in
             controller.changeMirror(command)
         } then: { refusal, change in
             audit({ change.auditTexts }, change.isConfirmed)

@@ -32,12 +32,12 @@ public struct Origins: Sendable, Equatable {
 extension MirrorsImage {
     /// The clusters whose schemas are copied into this cluster's registry as they are, by mirrors that are not promoted.
     public var registryOrigins: Origins {
-        let copying = schemaOrigins.filter { mirror, _ in
+        let mirroring = schemaOrigins.filter { mirror, _ in
             let texts = settings[mirror] ?? [:]
             return texts[MirrorSettings.Key.schemaContext.rawValue] == "."
                 && texts[MirrorSettings.Key.schemas.rawValue] != "none"
                 && texts[MirrorSettings.Key.state.rawValue] != MirrorSettings.State.promoted.rawValue
         }
-        return Origins(copying.values.sorted().joined(separator: ","))
+        return Origins(mirroring.values.sorted().joined(separator: ","))
     }
 }

@@ -42,16 +42,17 @@ public struct RuleAlignment {
     }
 
     private func aclChanges(_ source: [AclBinding]) -> [[MetadataRecord]] {
-        let copies = image.copies(of: mirror)
+        let mirroredTopics = image.mirroredTopics(of: mirror)
         // A promoted topic belongs to this cluster, whatever becomes of its source.
-        let promoted = Set(copies.filter(\.copy.isPromoted).map { ResourcePattern(.topic, Name($0.topic.name)) })
+        let promoted = Set(
+            mirroredTopics.filter(\.mirrored.isPromoted).map { ResourcePattern(.topic, Name($0.topic.name)) })
         var wanted: [AclBinding: Origins] = [:]
         if settings.rules == .all {
             for rule in source where !hasComeFromHere(.acl(rule)) { wanted[rule] = origins(of: .acl(rule)) }
         } else {
             // The source forgets a group when its consumers have moved here with a promoted topic.
             let groups = Set(survey.groups + (promoted.isEmpty ? [] : heldGroups))
-            wanted = covering(source, copies.map { ($0.copy.sourceName, $0.topic.name) }, groups)
+            wanted = covering(source, mirroredTopics.map { ($0.mirrored.sourceName, $0.topic.name) }, groups)
         }
         var gone: [AclBinding] = []
         for case .acl(let rule) in held where wanted[rule] == nil { gone.append(rule) }
@@ -81,13 +82,13 @@ public struct RuleAlignment {
 
     /// A prefix or a wildcard of the source would also cover this cluster's own topics and groups, so each rule is narrowed.
     private func covering(
-        _ source: [AclBinding], _ topics: [(source: String, copy: String)], _ groups: Set<String>
+        _ source: [AclBinding], _ topics: [(source: String, mirrored: String)], _ groups: Set<String>
     ) -> [AclBinding: Origins] {
         let (index, byPattern) = (AclsImage(source), Dictionary(grouping: source, by: \.pattern))
         let resources = topics.map { (ResourceType.topic, $0, $1) } + groups.map { (.group, $0, $0) }
         var rules: [AclBinding: Origins] = [:]
         // A rule for a group that is named `*` would be one for all groups.
-        for (type, name, copy) in resources where copy != "*" {
+        for (type, name, mirrored) in resources where mirrored != "*" {
             for rule in index.patterns(covering: type, Name(name)).flatMap({ byPattern[$0] ?? [] }) {
                 // Whoever may use any group at the source could else choose a group of this cluster, by committing under its name.
                 if type == .group, rule.pattern.isWildcard, rule.permission == .allow,
@@ -96,9 +97,10 @@ public struct RuleAlignment {
                     continue
                 }
                 // Under another name it is a new rule, which the original here may not cover.
-                if copy == name, hasComeFromHere(.acl(rule)) { continue }
+                if mirrored == name, hasComeFromHere(.acl(rule)) { continue }
                 let narrowed = AclBinding(
-                    rule.permission, rule.principal, rule.operation, ResourcePattern(type, Name(copy)), host: rule.host)
+                    rule.permission, rule.principal, rule.operation, ResourcePattern(type, Name(mirrored)),
+                    host: rule.host)
                 let way = origins(of: .acl(rule))
                 rules[narrowed] = Origins.shorter(way, rules[narrowed] ?? way)
             }

@@ -37,7 +37,7 @@ public struct SourceTopic: Sendable {
     ]
 
     /// The keys that a mirror sets and unsets in its copies.
-    public static let copiedKeys = TopicKey.allCases.filter { !ofMachines.contains($0) }
+    public static let mirroredKeys = TopicKey.allCases.filter { !ofMachines.contains($0) }
 
     public let name: String
     /// Zero if the source has no ids of topics.
@@ -57,21 +57,21 @@ public struct SourceTopic: Sendable {
     /// The settings of its own that a copy needs in order to behave as this topic.
     ///
     /// - Parameter defaults: gives the value that a topic of the target has without a setting of its own; nil if that is not known.
-    public func settingsOfCopy(replicationFactor: Int16, defaults: (TopicKey) -> String?) -> [String: String] {
-        var copied: [String: String] = [:]
-        for key in SourceTopic.copiedKeys {
+    public func mirroredSettings(replicationFactor: Int16, defaults: (TopicKey) -> String?) -> [String: String] {
+        var mirrored: [String: String] = [:]
+        for key in SourceTopic.mirroredKeys {
             guard let value = settings[key.name] else { continue }
             // With fewer replicas than the source has, its minimum could keep the copy from taking anything.
             if key == .minInSyncReplicas, replicationFactor < self.replicationFactor { continue }
             let differs = SourceTopic.ofRecords.contains(key) && value != defaults(key)
             let isWeaker = key == .minInSyncReplicas && Int(value) ?? 0 < defaults(key).flatMap { Int($0) } ?? 0
-            if ownKeys.contains(key.name) || differs && !isWeaker { copied[key.name] = value }
+            if ownKeys.contains(key.name) || differs && !isWeaker { mirrored[key.name] = value }
         }
-        return copied
+        return mirrored
     }
 
     /// The topic's own settings that mean nothing here, or belong to the source's machines.
-    public var keysNotCopied: [String] {
-        ownKeys.subtracting(SourceTopic.copiedKeys.map(\.name) + [TopicKey.mirrorOrigins.name]).sorted()
+    public var keysNotMirrored: [String] {
+        ownKeys.subtracting(SourceTopic.mirroredKeys.map(\.name) + [TopicKey.mirrorOrigins.name]).sorted()
     }
 }

@@ -18,7 +18,7 @@ public struct ExportJournal {
     public static func name(of mirror: String) -> String { "__martlet-mirror-\(mirror)" }
 
     /// Takes the topic's next committed record.
-    public mutating func take(_ entry: Entry) { values[entry.key] = entry.value }
+    public mutating func apply(_ entry: Entry) { values[entry.key] = entry.value }
 
     /// The tables by the partitions of the copies.
     public func tables() throws(InvalidMirror) -> [TopicPartition: OffsetTable] {
@@ -53,8 +53,8 @@ public struct ExportJournal {
 
 extension OffsetTable {
     /// The records that bring the journal up to date, in their order. From now on they count as written.
-    public mutating func takeEntries(of copy: TopicPartition) -> [ExportJournal.Entry] {
-        let (key, numbers) = ("\(copy.topic)/\(copy.partition)", firstPage..<firstPage + Int64(pages.count))
+    public mutating func takeEntries(of target: TopicPartition) -> [ExportJournal.Entry] {
+        let (key, numbers) = ("\(target.topic)/\(target.partition)", firstPage..<firstPage + Int64(pages.count))
         var head = ByteWriter()
         head.write(ExportJournal.version)
         head.writeUnsignedVarint(UInt32(sourceName.utf8.count))

@@ -9,32 +9,32 @@ extension SourceTopic {
 
     /// What has to change in the settings of this topic's copy in Apache Kafka, where nil unsets; and what users should know of that.
     /// Keys that the target does not describe, as those with `martlet.`, are left out.
-    public func changes(ofExported copy: SourceTopic, overrides: [String: String]) -> (
+    public func changes(ofExported target: SourceTopic, overrides: [String: String]) -> (
         changes: [String: String?], remarks: [String]
     ) {
-        var wanted = settingsOfCopy(replicationFactor: copy.replicationFactor) {
-            copy.ownKeys.contains($0.name) ? nil : copy.settings[$0.name]
+        var wanted = mirroredSettings(replicationFactor: target.replicationFactor) {
+            target.ownKeys.contains($0.name) ? nil : target.settings[$0.name]
         }
         var remarks: [String] = []
         for (key, value) in SourceTopic.keepingTimestamps where overrides[key.name] == nil {
             if let own = wanted[key.name], own != value {
                 remarks.append(
-                    "\(copy.name) has \(key.name)=\(value), so that records keep their timestamps; set it to \(own) after the switch"
+                    "\(target.name) has \(key.name)=\(value), so that records keep their timestamps; set it to \(own) after the switch"
                 )
             }
-            let isDefault = copy.settings[key.name] == value && !copy.ownKeys.contains(key.name)
+            let isDefault = target.settings[key.name] == value && !target.ownKeys.contains(key.name)
             wanted[key.name] = isDefault ? nil : value
         }
-        for key in wanted.keys where copy.settings[key] == nil {
+        for key in wanted.keys where target.settings[key] == nil {
             wanted[key] = nil
             if ownKeys.contains(key) {
-                remarks.append("\(copy.name) is without \(key): the target has no such setting")
+                remarks.append("\(target.name) is without \(key): the target has no such setting")
             }
         }
         wanted.merge(overrides) { $1 }
         var changes: [String: String?] = [:]
-        for key in Set(SourceTopic.copiedKeys.map(\.name)).union(wanted.keys) {
-            let present = copy.ownKeys.contains(key) ? copy.settings[key] : nil
+        for key in Set(SourceTopic.mirroredKeys.map(\.name)).union(wanted.keys) {
+            let present = target.ownKeys.contains(key) ? target.settings[key] : nil
             if present != wanted[key] { changes.updateValue(wanted[key], forKey: key) }
         }
         return (changes, remarks.sorted())

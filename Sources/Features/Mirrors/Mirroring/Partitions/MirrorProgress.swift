@@ -9,7 +9,7 @@ public struct MirrorProgress {
     /// The time of the newest copied record, in milliseconds since 1970.
     public var newestTimestamp: Int64 = -1
     public var copiedBytes: Int64 = 0
-    private var answeredAt: Int64?
+    private var respondedAt: Int64?
     private var movedAt: Int64?
     /// When the source last had nothing that is not verified by now.
     private var completeAt: Int64?
@@ -18,9 +18,9 @@ public struct MirrorProgress {
 
     public init() {}
 
-    public mutating func sourceAnswered(end: Int64, now: Int64) {
+    public mutating func sourceResponded(end: Int64, now: Int64) {
         if end != sourceEnd { movedAt = now }
-        (sourceEnd, answeredAt) = (end, now)
+        (sourceEnd, respondedAt) = (end, now)
         if goal == nil { goal = (end, now) }
         settle()
     }
@@ -31,19 +31,19 @@ public struct MirrorProgress {
     }
 
     private mutating func settle() {
-        guard let verified, let sourceEnd, let answeredAt, let reached = goal, verified >= reached.offset else {
+        guard let verified, let sourceEnd, let respondedAt, let reached = goal, verified >= reached.offset else {
             return
         }
-        completeAt = verified >= sourceEnd ? answeredAt : reached.at
-        goal = verified >= sourceEnd ? nil : (sourceEnd, answeredAt)
+        completeAt = verified >= sourceEnd ? respondedAt : reached.at
+        goal = verified >= sourceEnd ? nil : (sourceEnd, respondedAt)
     }
 
     /// Fills in the offsets and the ages.
     public func describe(into status: inout MirroredPartitionStatus, now: Int64, wallClockMs: Int64) {
         (status.sourceEndOffset, status.verifiedOffset) = (sourceEnd ?? -1, verified ?? -1)
         status.copiedBytes = copiedBytes
-        status.answerAgeMs = answeredAt.map { now - $0 } ?? -1
-        status.quietMs = answeredAt.flatMap { answered in movedAt.map { answered - $0 } } ?? -1
+        status.answerAgeMs = respondedAt.map { now - $0 } ?? -1
+        status.quietMs = respondedAt.flatMap { responded in movedAt.map { responded - $0 } } ?? -1
         // While a backlog is copied, the records' own times show the progress.
         let byRecords = newestTimestamp < 0 ? nil : max(wallClockMs - newestTimestamp, 0)
         status.behindMs = [completeAt.map { now - $0 }, byRecords].compactMap { $0 }.min() ?? -1

@@ -104,7 +104,7 @@ public struct PartitionMirror {
     public mutating func distrust() { (phase, probedGaps) = (.unchecked, []) }
 
     /// - Parameter now: milliseconds of a monotonic clock.
-    public mutating func take(sourceStart start: Int64, end: Int64, at log: Position, now: Int64) -> Verdict {
+    public mutating func receive(sourceStart start: Int64, end: Int64, at log: Position, now: Int64) -> Verdict {
         guard start >= 0, max(start, end) < MirrorEnd.offsetLimit else {
             return .retry("the source tells impossible offsets")
         }
@@ -130,21 +130,21 @@ public struct PartitionMirror {
         phase = offsets.first.map { .probing($0, rest: offsets.dropFirst()) } ?? .following
     }
 
-    public mutating func take(lastBatch: BatchFingerprint) { phase = .comparing(lastBatch) }
+    public mutating func receive(lastBatch: BatchFingerprint) { phase = .comparing(lastBatch) }
 
     /// Judges a response without an error.
     ///
     /// - Parameter records: its batches, all of format 2.
     public mutating func judge(
-        _ answer: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position, scratch: CodecScratch
+        _ response: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position, scratch: CodecScratch
     ) -> Verdict {
-        let verdict = judgeFirstBatch(answer, records, at: log, scratch: scratch)
-        return verdict == .append ? judgeGaps(answer, records, at: log) : verdict
+        let verdict = judgeFirstBatch(response, records, at: log, scratch: scratch)
+        return verdict == .append ? judgeGaps(response, records, at: log) : verdict
     }
 
     /// Looks for the places in a response where the marker of an open transaction may have been.
     private mutating func judgeGaps(
-        _ answer: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position
+        _ response: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position
     ) -> Verdict {
         var (batches, open, next) = (RecordBatches(records), log.open, log.end)
         var doubted: Set<Int64> = []
@@ -168,32 +168,32 @@ public struct PartitionMirror {
             probedGaps = []
             return .append
         }
-        guard oldest >= answer.logStartOffset else { return PartitionMirror.lostEnd(ofTransactionAt: oldest) }
+        guard oldest >= response.logStartOffset else { return PartitionMirror.lostEnd(ofTransactionAt: oldest) }
         probe(doubted.sorted()[...])
         return .goOn
     }
 
     private mutating func judgeFirstBatch(
-        _ answer: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position, scratch: CodecScratch
+        _ response: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position, scratch: CodecScratch
     ) -> Verdict {
         var batches = RecordBatches(records)
         let first: RecordBatchView?
         do { first = try batches.next() } catch { return .retry("the source sends records that cannot be read") }
         switch phase {
         case .unchecked, .reading: return .goOn
-        case .skipping(let start): return skip(to: start, first?.header, answer, log)
+        case .skipping(let start): return skip(to: start, first?.header, response, log)
         case .probing(let offset, let rest):
             guard let first else {
-                return answer.highWatermark < log.end ? .retry("the source has become shorter") : .goOn
+                return response.highWatermark < log.end ? .retry("the source has become shorter") : .goOn
             }
             guard first.header.baseOffset <= offset else { return PartitionMirror.lostEnd(ofTransactionAt: offset) }
             probe(rest)
             return .goOn
-        case .following: return follow(first?.header, answer, log)
+        case .following: return follow(first?.header, response, log)
         case .comparing(let own):
             // A broker leaves a partition out when its response is full.
             guard let first else {
-                return answer.highWatermark < log.end ? .retry("the source has become shorter") : .goOn
+                return response.highWatermark < log.end ? .retry("the source has become shorter") : .goOn
             }
             if first.header.baseOffset < log.end {
                 guard let theirs = BatchFingerprint(first, scratch: scratch) else {
@@ -208,9 +208,9 @@ public struct PartitionMirror {
 
     /// The source's log may start inside a batch, which is copied whole.
     private mutating func skip(
-        to start: Int64, _ first: RecordBatchHeader?, _ answer: FetchResponsePartition, _ log: Position
+        to start: Int64, _ first: RecordBatchHeader?, _ response: FetchResponsePartition, _ log: Position
     ) -> Verdict {
-        guard first != nil || answer.highWatermark <= start else { return .goOn }
+        guard first != nil || response.highWatermark <= start else { return .goOn }
         let resumption = min(start, first?.baseOffset ?? start)
         // Each open transaction is aborted at an offset of the gap.
         if resumption > log.end, resumption - log.end < log.open.count {
@@ -218,14 +218,14 @@ public struct PartitionMirror {
         }
         if resumption > log.end { return log.end == 0 ? .begin(at: resumption) : .skip(log.end..<resumption) }
         phase = .following
-        return follow(first, answer, log)
+        return follow(first, response, log)
     }
 
-    private func follow(_ first: RecordBatchHeader?, _ answer: FetchResponsePartition, _ log: Position) -> Verdict {
+    private func follow(_ first: RecordBatchHeader?, _ response: FetchResponsePartition, _ log: Position) -> Verdict {
         if let first { return first.baseOffset < log.end ? PartitionMirror.diverged(before: log.end) : .append }
         // The source has ended a transaction, and everything was copied without a marker for it.
-        if let open = log.open.first?.firstOffset, answer.highWatermark == log.end,
-            answer.lastStableOffset > max(open, answer.logStartOffset)
+        if let open = log.open.first?.firstOffset, response.highWatermark == log.end,
+            response.lastStableOffset > max(open, response.logStartOffset)
         {
             return PartitionMirror.lostEnd(ofTransactionAt: open)
         }

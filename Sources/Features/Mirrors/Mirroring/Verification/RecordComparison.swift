@@ -59,9 +59,9 @@ public struct RecordComparison {
     private static let maximumUnexplainedKeys = 1_000_000
 
     public enum Side: CaseIterable, Sendable {
-        case source, copy
+        case source, target
 
-        var other: Side { self == .source ? .copy : .source }
+        var other: Side { self == .source ? .target : .source }
     }
 
     /// What explains why a side lacks a record.
@@ -94,21 +94,21 @@ public struct RecordComparison {
 
     public private(set) var outcome = Outcome()
     private var source: Log
-    private var copy: Log
+    private var target: Log
     /// By key: the offset of a value that only the copy has, and that no later record has replaced yet.
     private var unexplained: [Int: Int64] = [:]
 
-    public init(source: Log, copy: Log) { (self.source, self.copy) = (source, copy) }
+    public init(source: Log, target: Log) { (self.source, self.target) = (source, target) }
 
     private subscript(side: Side) -> Log {
-        get { side == .source ? source : copy }
-        _modify { if side == .source { yield &source } else { yield &copy } }
+        get { side == .source ? source : target }
+        _modify { if side == .source { yield &source } else { yield &target } }
     }
 
     /// How many records of this side wait for the other one.
     public func backlog(of side: Side) -> Int { self[side].waiting.count }
 
-    public mutating func take(_ digest: RecordDigest, at offset: Int64, from side: Side) {
+    public mutating func add(_ digest: RecordDigest, at offset: Int64, from side: Side) {
         self[side].waiting.append((offset, digest))
         advance(side, to: offset &+ 1)
     }
@@ -122,14 +122,14 @@ public struct RecordComparison {
     /// The side has no more records before this offset; `Int64.max` at its end.
     public mutating func advance(_ side: Side, to position: Int64) {
         self[side].position = max(self[side].position, position)
-        while settleNext(of: .source) || settleNext(of: .copy) {}
+        while settleNext(of: .source) || settleNext(of: .target) {}
     }
 
-    /// Whether the source's records behind the compared ones are needed, for `takeLater`.
+    /// Whether the source's records behind the compared ones are needed, for `addLater`.
     public var hasUnexplainedKeys: Bool { !unexplained.isEmpty }
 
     /// Takes a record behind all that were compared so far. If it is committed, it replaces its key's value.
-    public mutating func takeLater(_ digest: RecordDigest) {
+    public mutating func addLater(_ digest: RecordDigest) {
         if !digest.isAborted, !unexplained.isEmpty { unexplained[digest.key] = nil }
     }
 
@@ -157,7 +157,7 @@ public struct RecordComparison {
         let counterpart = self[side.other].waiting.first
         if let counterpart, counterpart.offset == offset {
             self[side.other].waiting.removeFirst()
-            takeLater(digest)
+            addLater(digest)
             let fields = digest.differences(from: counterpart.digest)
             if fields.isEmpty {
                 outcome.equal += 1
@@ -166,7 +166,7 @@ public struct RecordComparison {
             }
         } else {
             guard offset < counterpart?.offset ?? self[side.other].position else { return false }
-            takeLater(digest)
+            addLater(digest)
             noteAbsence(of: digest, at: offset, from: side.other)
         }
         self[side].waiting.removeFirst()
@@ -186,7 +186,7 @@ public struct RecordComparison {
                 outcome.unchecked += 1
             }
         } else {
-            noteDifference(at: offset, side == .copy ? "is missing in the copy" : "is missing at the source")
+            noteDifference(at: offset, side == .target ? "is missing in the copy" : "is missing at the source")
         }
     }
 }

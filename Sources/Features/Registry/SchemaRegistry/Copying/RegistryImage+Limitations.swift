@@ -4,7 +4,7 @@ import SchemaCore
 
 extension RegistryImage {
     /// A line for each thing of this registry that would not work in a copy of it. This parses all schemas that are not deleted.
-    public func limitationsOfCopy() -> [String] {
+    public func mirroringLimitations() -> [String] {
         let parser = SchemaParser()
         var lines: [String] = []
         for subject in subjects.keys.sorted() {

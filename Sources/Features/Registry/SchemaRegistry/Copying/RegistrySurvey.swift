@@ -7,9 +7,9 @@ import TextFormats
 /// That API does not tell what has changed. So a reading begins with two small questions, for the subjects and for the next id, and
 /// lists everything only if their responses are new.
 public struct RegistrySurvey: Sendable {
-    public typealias Answer = (status: Int, body: [UInt8])
+    public typealias Response = (status: Int, body: [UInt8])
 
-    private enum Question: Sendable {
+    private enum Query: Sendable {
         case subjects
         case nextID(Int32)
         case contexts
@@ -22,7 +22,7 @@ public struct RegistrySurvey: Sendable {
 
     /// The most that the responses of one reading may have together.
     private static let maximumBytes = 512 << 20
-    private static let questionsAtOnce = 8
+    private static let queriesAtOnce = 8
     /// Confluent's registry answers with at most so many schemas.
     private static let pageSize = 1_000
 
@@ -30,7 +30,7 @@ public struct RegistrySurvey: Sendable {
     public private(set) var image = RegistryImage()
     /// Rises with each complete listing.
     public private(set) var revision: Int64 = 0
-    private var questions: ArraySlice<Question> = []
+    private var queries: ArraySlice<Query> = []
     private var subjects: [UInt8]?
     private var isListing = false
     private var isStale = true
@@ -44,30 +44,30 @@ public struct RegistrySurvey: Sendable {
     /// - Parameter isThorough: whether all is listed in any case, which also finds deleted versions and changed settings.
     public mutating func begin(isThorough: Bool) {
         (isStale, bytes) = (isStale || isThorough, 0)
-        questions = [.subjects]
-        if let id = image.nextID(in: SubjectName.defaultContext) { questions.append(.nextID(id)) }
+        queries = [.subjects]
+        if let id = image.nextID(in: SubjectName.defaultContext) { queries.append(.nextID(id)) }
     }
 
     /// What to GET next, behind the registry's URL; nothing when the reading is complete.
-    public var paths: [String] { questions.prefix(RegistrySurvey.questionsAtOnce).map(path) }
+    public var paths: [String] { queries.prefix(RegistrySurvey.queriesAtOnce).map(path) }
 
     /// Takes the responses to `paths`. After an error this value is of no use any more.
-    public mutating func take(_ answers: [Answer]) throws(RegistryError) {
-        for answer in answers {
-            guard let question = questions.popFirst() else { break }
-            bytes += answer.body.count + 1_024
+    public mutating func receive(_ responses: [Response]) throws(RegistryError) {
+        for response in responses {
+            guard let query = queries.popFirst() else { break }
+            bytes += response.body.count + 1_024
             guard bytes <= RegistrySurvey.maximumBytes else {
                 throw RegistryError(.schemaTooLarge, "its responses have more than 512 MiB")
             }
-            try take(answer, to: question)
+            try receive(response, to: query)
         }
-        guard questions.isEmpty else { return }
+        guard queries.isEmpty else { return }
         if isListing { return try complete() }
-        if isStale { (isListing, questions) = (true, [.contexts]) }
+        if isStale { (isListing, queries) = (true, [.contexts]) }
     }
 
-    private func path(of question: Question) -> String {
-        switch question {
+    private func path(of query: Query) -> String {
+        switch query {
         case .subjects: "/subjects"
         case .nextID(let id): "/schemas/ids/\(id)"
         case .contexts: "/contexts"
@@ -84,41 +84,43 @@ public struct RegistrySurvey: Sendable {
         context == SubjectName.defaultContext ? "" : "&\(name)=" + ":\(context):".percentEncoded
     }
 
-    private mutating func take(_ answer: Answer, to question: Question) throws(RegistryError) {
-        let json = answer.status == 200 ? try? JSON(answer.body) : nil
+    private mutating func receive(_ response: Response, to query: Query) throws(RegistryError) {
+        let json = response.status == 200 ? try? JSON(response.body) : nil
         let failure = RegistryError(
             .forwardingFailed,
-            "it answers GET \(path(of: question)) with status \(answer.status)"
-                + ([401, 403].contains(answer.status) ? "; the login is basic.auth.user.info in --from-config" : "")
-                + (answer.status == 200 ? ", but not as a schema registry does" : ""))
-        switch question {
+            "it answers GET \(path(of: query)) with status \(response.status)"
+                + ([401, 403].contains(response.status) ? "; the login is basic.auth.user.info in --from-config" : "")
+                + (response.status == 200 ? ", but not as a schema registry does" : ""))
+        switch query {
         case .subjects:
             guard json?.elements != nil else { throw failure }
-            (isStale, subjects) = (isStale || subjects != answer.body, answer.body)
+            (isStale, subjects) = (isStale || subjects != response.body, response.body)
         case .nextID: isStale = isStale || json != nil
         case .contexts:
-            guard answer.status < 500 else { throw failure }
+            guard response.status < 500 else { throw failure }
             let names = (json?.elements ?? []).compactMap(\.stringValue).map { Name($0) }
             for name in Set(names + [SubjectName.defaultContext]).sorted() {
-                questions.append(.schemas(name, includesDeleted: true, offset: 0, limit: RegistrySurvey.pageSize))
+                queries.append(.schemas(name, includesDeleted: true, offset: 0, limit: RegistrySurvey.pageSize))
             }
         case .schemas(let context, let includesDeleted, let offset, let limit):
-            if answer.status == 422, limit > 1 {
-                return questions.append(
+            if response.status == 422, limit > 1 {
+                return queries.append(
                     .schemas(context, includesDeleted: includesDeleted, offset: offset, limit: limit / 10))
             }
             guard let page = json?.elements else { throw failure }
             // A registry that does not know these parameters answers the same again.
-            if try take(page, includesDeleted: includesDeleted), page.count == limit {
-                questions.append(
+            if try receive(page, includesDeleted: includesDeleted), page.count == limit {
+                queries.append(
                     .schemas(context, includesDeleted: includesDeleted, offset: offset + limit, limit: limit))
             } else if includesDeleted {
-                questions.append(.schemas(context, includesDeleted: false, offset: 0, limit: limit))
-                askForSettings(in: context)
+                queries.append(.schemas(context, includesDeleted: false, offset: 0, limit: limit))
+                requestSettings(in: context)
             }
         case .configuration(let scope):
             // Whoever may read only some subjects may not read the settings of the whole registry.
-            guard json != nil || answer.status == 404 || answer.status == 403 && scope.isContext else { throw failure }
+            guard json != nil || response.status == 404 || response.status == 403 && scope.isContext else {
+                throw failure
+            }
             if let json { records.append(.configuration(scope, try SubjectConfiguration(json))) }
         case .highestID(let id):
             if let highest = json?["maxId"]?.int32Value { records.append(.highestIDs([id.context: highest])) }
@@ -126,7 +128,7 @@ public struct RegistrySurvey: Sendable {
     }
 
     /// Returns whether the page had something new.
-    private mutating func take(_ page: [JSON], includesDeleted: Bool) throws(RegistryError) -> Bool {
+    private mutating func receive(_ page: [JSON], includesDeleted: Bool) throws(RegistryError) -> Bool {
         let before = found.count + live.count
         for item in page {
             let key = VersionKey(
@@ -137,11 +139,11 @@ public struct RegistrySurvey: Sendable {
         return found.count + live.count > before
     }
 
-    private mutating func askForSettings(in context: Name) {
+    private mutating func requestSettings(in context: Name) {
         let versions = found.values.filter { $0.id.context == context }
         guard let any = versions.first else { return }
         let scopes = Set(versions.map(\.key.subject) + [any.key.subject.wholeContext])
-        questions += [.highestID(any.id)] + scopes.sorted().map { .configuration($0) }
+        queries += [.highestID(any.id)] + scopes.sorted().map { .configuration($0) }
     }
 
     private mutating func complete() throws(RegistryError) {

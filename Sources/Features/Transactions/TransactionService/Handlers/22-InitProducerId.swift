@@ -33,7 +33,7 @@ enum InitProducerIdHandler {
             return context.respond(response(.refused(.clusterAuthorizationFailed)))
         }
         let respond: (InitProducerIdResponse) -> Void = context.respondLater()
-        context.shard.proposals.nextProducerID { id in
+        context.shard.controllerChannel.nextProducerID { id in
             respond(
                 response(
                     id.map { .accepted(ProducerIDAndEpoch(id: $0, epoch: 0)) } ?? .refused(.coordinatorNotAvailable)))

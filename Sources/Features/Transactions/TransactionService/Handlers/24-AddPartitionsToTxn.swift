@@ -42,9 +42,9 @@ enum AddPartitionsToTxnHandler {
             }
         }
         context.respond(
-            response { asked in
-                if denied.contains(Name(asked.topic)) { return .topicAuthorizationFailed }
-                return context.topics[asked.topic]?.route(asked.partition) == nil
+            response { requested in
+                if denied.contains(Name(requested.topic)) { return .topicAuthorizationFailed }
+                return context.topics[requested.topic]?.route(requested.partition) == nil
                     ? .unknownTopicOrPartition : .operationNotAttempted
             })
     }
@@ -80,7 +80,7 @@ enum AddPartitionsToTxnHandler {
             if adds[command.id, default: 0] > maximumAdds {
                 put(.refused(.concurrentTransactions))
             } else {
-                transactions.host.ask(command, then: put)
+                transactions.host.call(command, then: put)
             }
         }
     }

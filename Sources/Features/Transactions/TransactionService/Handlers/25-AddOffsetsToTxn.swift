@@ -20,7 +20,7 @@ enum AddOffsetsToTxnHandler {
         }
         let topic = CoordinatorTopic.groups
         guard let index = topic.locate(body.groupId, in: context.topics)?.partition else {
-            context.shard.proposals.create(topic.name)
+            context.shard.controllerChannel.create(topic.name)
             return context.respond(response(.refused(.coordinatorLoadInProgress)))
         }
         let producer = ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch)

@@ -35,7 +35,7 @@ enum TxnOffsetCommitHandler {
         let (respond, version) = (context.respondLater() as (TxnOffsetCommitResponse) -> Void, context.version)
         transactions.appender.commit(commit, claim, bytes: context.request.body.count) { outcome in
             switch outcome {
-            case .answered(let response): respond(TxnOffsetCommitResponse(refused.adding(response)))
+            case .completed(let response): respond(TxnOffsetCommitResponse(refused.adding(response)))
             case .failed(.transactionAbortable) where version < 4: respond(failure(.invalidTxnState))
             case .failed(let error): respond(failure(error))
             }

@@ -28,7 +28,7 @@ enum DescribeTransactionsHandler {
             if let denial = context.denial(.describe, .transactionalID(id)) {
                 return gathered.put(row(id, .refused(denial.code), withClient: false), at: place)
             }
-            transactions.host.ask(TransactionCommand(Name(id), .describe)) { reply in
+            transactions.host.call(TransactionCommand(Name(id), .describe)) { reply in
                 var row = row(id, reply, withClient: body.includeClients)
                 row.topics.removeAll { !isVisible($0.topic) }
                 gathered.put(row, at: place)

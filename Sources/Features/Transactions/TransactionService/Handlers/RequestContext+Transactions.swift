@@ -20,7 +20,7 @@ extension RequestContext {
             return respondStale(response(.refused(.coordinatorNotAvailable)))
         }
         let (respond, isOld) = (respondLater() as (Response) -> Void, version < fencedVersion)
-        transactions.host.ask(command) { reply in
+        transactions.host.call(command) { reply in
             respond(response(isOld && reply.error == .producerFenced ? .refused(.invalidProducerEpoch) : reply))
         }
     }

@@ -116,7 +116,7 @@ final class GroupBench {
             isHolding ? held.append(write) : try commit(write)
         }
         if log.count > 200 { try compact() }
-        for answer in coordinator.takeAnswers() {
+        for answer in coordinator.takeResponses() {
             #expect(answers[answer.token.number] == nil, "a response is given once")
             answers[answer.token.number] = answer.outcome
         }

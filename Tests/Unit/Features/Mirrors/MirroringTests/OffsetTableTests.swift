@@ -36,7 +36,7 @@ extension OffsetTable {
             table.appendSingles(round * 200..<(round + 1) * 200)
             table.forget(below: round * 300)
             for entry in table.takeEntries(of: place) {
-                journal.take(entry)
+                journal.apply(entry)
                 _ = try journal.tables()
             }
             table = try #require(journal.tables()[place])
@@ -68,7 +68,7 @@ extension OffsetTable {
     @Test func aHeadWithoutItsPageIsRefused() {
         var (table, journal) = (emptyTable(), ExportJournal())
         table.appendSingles(0..<200)
-        for entry in table.takeEntries(of: place).dropFirst() { journal.take(entry) }
+        for entry in table.takeEntries(of: place).dropFirst() { journal.apply(entry) }
         #expect(throws: InvalidMirror.self) { try journal.tables() }
     }
 }

@@ -57,12 +57,12 @@ private struct Copy {
 
     @discardableResult
     mutating func bounds(_ source: Range<Int64>, now: Int64 = 0) -> PartitionMirror.Verdict {
-        machine.take(sourceStart: source.lowerBound, end: source.upperBound, at: log, now: now)
+        machine.receive(sourceStart: source.lowerBound, end: source.upperBound, at: log, now: now)
     }
 
     mutating func read(last bytes: [UInt8]) throws {
         let found = try bytes.withUnsafeBytes { BatchFingerprint(try RecordBatchView($0), scratch: CodecScratch()) }
-        machine.take(lastBatch: try #require(found))
+        machine.receive(lastBatch: try #require(found))
     }
 
     mutating func answer(_ bytes: [UInt8], of source: Range<Int64>, stable: Int64? = nil) -> PartitionMirror.Verdict {

@@ -20,28 +20,28 @@ private func digest(_ text: String) -> RecordDigest {
     func compactionExplainsOnlyWhatALaterRecordReplaces(copy: String, source: String, later: String, different: [Int64])
     {
         let log = RecordComparison.Log(start: 0, end: 2, isCompacted: true)
-        var comparison = RecordComparison(source: log, copy: log)
-        for (side, records) in [(RecordComparison.Side.copy, copy), (.source, source)] {
+        var comparison = RecordComparison(source: log, target: log)
+        for (side, records) in [(RecordComparison.Side.target, copy), (.source, source)] {
             for (offset, text) in records.split(separator: " ").enumerated() where text != "_" {
-                comparison.take(digest(String(text)), at: Int64(offset), from: side)
+                comparison.add(digest(String(text)), at: Int64(offset), from: side)
             }
             comparison.advance(side, to: .max)
         }
-        if !later.isEmpty { comparison.takeLater(digest(later)) }
+        if !later.isEmpty { comparison.addLater(digest(later)) }
         comparison.finish()
         #expect(comparison.outcome.examples.map(\.offset) == different)
     }
 
-    @Test(arguments: [[RecordComparison.Side.source, .copy], [.copy, .source]])
+    @Test(arguments: [[RecordComparison.Side.source, .target], [.target, .source]])
     func theOutcomeIsTheSameWhicheverSideIsAhead(order: [RecordComparison.Side]) {
         var comparison = RecordComparison(
             source: .init(start: 1, end: 8, isCompacted: true),
-            copy: .init(start: 0, end: 9, isCompacted: false, gaps: [2..<3]))
+            target: .init(start: 0, end: 9, isCompacted: false, gaps: [2..<3]))
         for side in order {
             let offsets: [Int64] = side == .source ? [1, 2, 3, 5, 6] : [0, 1, 4, 5, 6, 8]
             for offset in offsets {
-                let time: Int64 = offset == 6 && side == .copy ? 1 : 0
-                comparison.take(
+                let time: Int64 = offset == 6 && side == .target ? 1 : 0
+                comparison.add(
                     RecordDigest(timestamp: time, key: nil, value: nil, headers: nil), at: offset, from: side)
             }
             comparison.advance(side, to: .max)
@@ -52,6 +52,6 @@ private func digest(_ text: String) -> RecordDigest {
             outcome.examples.map { "\($0.offset) \($0.finding)" } == [
                 "3 is missing in the copy", "6 differs in timestamp", "8 is missing at the source",
             ])
-        #expect(comparison.backlog(of: .source) + comparison.backlog(of: .copy) == 0)
+        #expect(comparison.backlog(of: .source) + comparison.backlog(of: .target) == 0)
     }
 }

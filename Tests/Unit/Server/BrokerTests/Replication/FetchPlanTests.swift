@@ -60,7 +60,7 @@ import Testing
         #expect(first.parameters.sessionId == 0 && first.parameters.sessionEpoch == 0)
         #expect(first.partitions.map(\.key) == [key(0), key(1), key(2)])
         #expect(first.partitions[0].wanted.currentLeaderEpoch == 5 && first.partitions[0].wanted.lastFetchedEpoch == 3)
-        follower.plan.answered(sessionID: 7, at: follower.now)
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
         #expect(follower.judge(key(0)) == .advance)
         #expect(follower.judge(key(1), hasRecords: true) == .append)
         follower.offsets[key(1)] = 25
@@ -70,7 +70,7 @@ import Testing
         #expect(second.parameters.sessionId == 7 && second.parameters.sessionEpoch == 1)
         #expect(second.partitions.map(\.key) == [key(1)] && second.partitions[0].wanted.fetchOffset == 25)
         #expect(second.forgotten == [key(2)])
-        follower.plan.answered(sessionID: 7, at: follower.now)
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
         let third = try follower.query()
         #expect(third.partitions.isEmpty && third.forgotten.isEmpty && third.parameters.sessionEpoch == 2)
     }
@@ -78,7 +78,7 @@ import Testing
     @Test func afterAFailureTheLeaderIsToldEverythingAgain() throws {
         var follower = follower(2)
         _ = try follower.query()
-        follower.plan.answered(sessionID: 7, at: follower.now)
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
         _ = try follower.query()
         follower.plan.requestFailed(at: follower.now)
         #expect(follower.next() == .wait(until: follower.now + FetchPlan.firstBackoff))
@@ -86,7 +86,7 @@ import Testing
         let again = try follower.query()
         #expect(again.parameters.sessionId == 7 && again.parameters.sessionEpoch == 0 && again.partitions.count == 2)
         // A leader without room for sessions.
-        follower.plan.answered(sessionID: 0, at: follower.now)
+        follower.plan.handleResponse(sessionID: 0, at: follower.now)
         let full = try follower.query()
         #expect(full.parameters.sessionId == 0 && full.parameters.sessionEpoch == 0 && full.partitions.count == 2)
     }
@@ -94,7 +94,7 @@ import Testing
     @Test func theNextRequestWaitsForTheDiskButNotForASlowOne() throws {
         var follower = follower(3)
         _ = try follower.query()
-        follower.plan.answered(sessionID: 7, at: follower.now)
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
         _ = follower.judge(key(0), hasRecords: true)
         _ = follower.judge(key(1), hasRecords: true)
         let due = follower.now + FetchPlan.maximumStoreWait
@@ -109,19 +109,19 @@ import Testing
         _ = follower.plan.logChanged(key(1), true, at: follower.now)
         #expect(follower.next() == .hurry)
         #expect(follower.next() == .wait(until: .distantFuture))
-        follower.plan.answered(sessionID: 7, at: follower.now)
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
         #expect(try follower.query().partitions.map(\.key) == [key(1)])
     }
 
     @Test func aSlowDiskIsWaitedForOnce() throws {
         var follower = follower(3)
         _ = try follower.query()
-        follower.plan.answered(sessionID: 7, at: follower.now)
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
         _ = follower.judge(key(0), hasRecords: true)
         follower.now = follower.now + FetchPlan.maximumStoreWait
         for _ in 0..<3 {
             _ = try follower.query()
-            follower.plan.answered(sessionID: 7, at: follower.now)
+            follower.plan.handleResponse(sessionID: 7, at: follower.now)
             #expect(follower.judge(key(1), hasRecords: true) == .append)
             #expect(follower.next() == .wait(until: follower.now + FetchPlan.maximumStoreWait))
             _ = follower.plan.logChanged(key(1), true, at: follower.now)
@@ -133,7 +133,7 @@ import Testing
         var waits: [Int64] = []
         for failure in 1...9 {
             _ = try follower.query()
-            follower.plan.answered(sessionID: 7, at: follower.now)
+            follower.plan.handleResponse(sessionID: 7, at: follower.now)
             #expect(follower.judge(key(0), .unknownLeaderEpoch) == .wait(failures: failure))
             #expect(follower.judge(key(1), .notLeaderOrFollower) == .wait(failures: failure))
             guard case .wait(let until) = follower.next() else { throw Unexpected(step: follower.next()) }
@@ -142,10 +142,10 @@ import Testing
         }
         #expect(waits == [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000])
         _ = try follower.query()
-        follower.plan.answered(sessionID: 7, at: follower.now)
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
         #expect(follower.judge(key(0)) == .advance)
         _ = try follower.query()
-        follower.plan.answered(sessionID: 7, at: follower.now)
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
         #expect(follower.judge(key(0), .kafkaStorageError) == .wait(failures: 1))
     }
 
@@ -176,7 +176,7 @@ import Testing
         var follower = follower(1)
         follower.offsets[key(0)] = 100
         _ = try follower.query()
-        follower.plan.answered(sessionID: 7, at: follower.now)
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
         let diverging = FetchResponsePartition.EpochEndOffset(
             epoch: divergence.told.0, endOffset: divergence.told.1)
         let instruction = follower.judge(
@@ -197,7 +197,7 @@ import Testing
         var follower = follower(1)
         follower.offsets[key(0)] = 100
         _ = try follower.query()
-        follower.plan.answered(sessionID: 7, at: follower.now)
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
         #expect(follower.judge(key(0), .offsetOutOfRange) == .compareOffsets)
         let position = follower.position(key(0))
         #expect(follower.plan.compared(key(0), start: start, end: end, position, at: follower.now) == expected)
@@ -209,7 +209,7 @@ import Testing
         // The partition gets a newer leader epoch while the request is in flight.
         follower.plan.add(key(0), isChanging: false)
         #expect(follower.next() == .hurry)
-        follower.plan.answered(sessionID: 7, at: follower.now)
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
         #expect(follower.judge(key(0), hasRecords: true) == .nothing)
         #expect(follower.judge(key(1)) == .advance)
         #expect(try follower.query().partitions.map(\.key) == [key(0)])

@@ -28,7 +28,7 @@ package enum OffsetSpec: Int64 {
 
 extension BrokerConnection {
     /// Sends a request once, and decodes its response.
-    package func ask<Request: KafkaRequest>(
+    package func send<Request: KafkaRequest>(
         _ request: Request, deadline: MonotonicTime, then: @escaping (Result<Request.Response, RequestError>) -> Void
     ) {
         let decode = { (received: ReceivedResponse) -> Result<Request.Response, RequestError> in
