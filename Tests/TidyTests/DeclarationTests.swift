@@ -21,11 +21,7 @@ struct DeclarationTests {
     }
 
     @Test func publicFunctionsSayWhenTheyThrow() {
-        let folders = [
-            "Support/", "Wire/", "Testing/", "Features/Registry/SchemaCore/", "Features/Registry/AvroSchemas/",
-            "Features/Registry/JSONSchemas/", "Features/Registry/ProtobufSchemas/",
-        ]
-        for file in Repository.sources where folders.contains(where: { file.path.hasPrefix("Sources/\($0)") }) {
+        for file in Repository.sources {
             if file.isGenerated || Exceptions.reason(for: file, in: Exceptions.undocumentedErrors) != nil { continue }
             let lines = Repository.text(of: file.path).split(separator: "\n", omittingEmptySubsequences: false)
             for line in file.publicThrowingFunctions {

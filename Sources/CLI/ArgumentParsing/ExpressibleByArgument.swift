@@ -28,11 +28,13 @@ public enum ValueKind: Equatable, Sendable {
 }
 
 extension String: ExpressibleByArgument {
+    /// - Throws: Never; every text is valid.
     public init(argument: String) throws(InvalidArgument) { self = argument }
     public var argumentText: String { self }
 }
 
 extension FixedWidthInteger where Self: ExpressibleByArgument {
+    /// - Throws: `InvalidArgument` if the text is not a whole number in the range of the type.
     public init(argument: String) throws(InvalidArgument) {
         guard let value = Self(argument) else {
             let digits = argument.hasPrefix("-") ? argument.dropFirst() : argument[...]
@@ -55,6 +57,7 @@ extension UInt16: ExpressibleByArgument {}
 
 /// Enumerations with text values: `enum Codec: String, CaseIterable, ExpressibleByArgument`.
 extension ExpressibleByArgument where Self: RawRepresentable & CaseIterable, RawValue == String {
+    /// - Throws: `InvalidArgument` if the text is not the raw value of a case.
     public init(argument: String) throws(InvalidArgument) {
         guard let value = Self(rawValue: argument) else {
             throw InvalidArgument("must be one of \(Self.allCases.map(\.rawValue).joined(separator: ", "))")

@@ -9,6 +9,7 @@ public protocol ParsableArguments {
 }
 
 extension ParsableArguments {
+    /// - Throws: Never in this default implementation.
     public mutating func validate() throws {}
 }
 
@@ -21,6 +22,8 @@ public protocol ParsableCommand: ParsableArguments, SendableMetatype {
 
 extension ParsableCommand {
     /// Never called for a group of commands, because the parser requires one of its subcommands.
+    ///
+    /// - Throws: Never in this default implementation.
     public mutating func run() throws {
         preconditionFailure("\(Self.configuration.commandName) has neither subcommands nor a run() of its own")
     }

@@ -2,7 +2,7 @@ import Bytes
 import KafkaProtocol
 import Runtime
 
-/// A broker that can be asked: connects when it has to, waits after failures, and ends requests that take too long.
+/// A connection to a broker: connects on demand, backs off after failures, and times out requests.
 package final class BrokerConnection {
     private enum Link {
         case none
@@ -36,13 +36,13 @@ package final class BrokerConnection {
     /// Why the last connection could not be made or broke.
     private var lastFailure: String?
     private var deadline: (timer: ClientTimer, at: MonotonicTime)?
-    /// Told when the connection could not be made or broke.
+    /// Called when the connection could not be made or broke.
     package var onDisconnect: ((_ reason: String) -> Void)?
-    /// Told when a certificate, the login or the security protocol is wrong, before the requests fail.
+    /// Called when a certificate, the login or the security protocol is wrong, before the requests fail.
     package var onRefusal: ((_ reason: String) -> Void)?
-    /// Told when it can be used.
+    /// Called when the connection is ready for requests.
     package var onReady: (() -> Void)?
-    /// Told when it could not be made or broke, and somebody waited for it.
+    /// Called when the connection could not be made or broke while requests were pending.
     package var onRequestsLost: ((_ reason: String) -> Void)?
 
     /// - Parameter seed: for the randomness of waits.
@@ -55,7 +55,7 @@ package final class BrokerConnection {
         generator = SeededGenerator(seed: seed)
     }
 
-    /// How good a choice it is for a request that any broker can answer; less is better.
+    /// How good a choice it is for a request that any broker can serve; less is better.
     package var rank: Int {
         switch link {
         case .open: channel.state == .ready ? 0 : 1

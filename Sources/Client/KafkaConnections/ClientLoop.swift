@@ -1,8 +1,8 @@
 import Bytes
 import Runtime
 
-/// What a client needs of the event loop it lives on. `SocketClientLoop` provides it with an event loop, tests with a clock of their own
-/// and brokers that follow a script.
+/// A client's interface to its event loop. `SocketClientLoop` provides it with an event loop, tests with a clock of
+/// their own and brokers that follow a script.
 public protocol ClientLoop: AnyObject {
     var now: MonotonicTime { get }
     /// Milliseconds since 1970.
@@ -15,7 +15,7 @@ public protocol ClientLoop: AnyObject {
     /// Runs `action` when the input of this tick has been handled.
     func atEndOfTick(_ action: @escaping () -> Void)
 
-    /// Starts to connect. The handler is told how it went, never before this returns.
+    /// Starts to connect. The handler receives the outcome, never before this returns.
     func connect(
         to endpoint: BrokerAddress, timeout: Interval, maximumFrameSize: Int, handler: any ClientLinkHandler
     ) -> any ClientLink
@@ -31,7 +31,7 @@ public struct ClientTimer: Hashable, Sendable {
 public protocol ClientLink: AnyObject {
     /// Sends bytes that make whole frames, with their length prefixes. Ignored when the connection is closed.
     func send(_ frames: consuming ByteWriter)
-    /// Closes; the handler is not told.
+    /// Closes; the handler is not notified.
     func close()
 }
 
@@ -40,7 +40,7 @@ public protocol ClientLinkHandler: AnyObject {
     func linkOpened()
     /// A whole frame without its length prefix. The bytes are valid, and may be changed, until the end of the tick.
     func linkReceived(_ frame: UnsafeMutableRawBufferPointer)
-    /// It could not be made, or broke. Told once.
+    /// The link could not be made, or broke. Called once.
     func linkClosed(_ reason: String)
     /// In place of `linkClosed`, if the same settings would fail again: a certificate, a login, or the protocol is wrong.
     func linkRefused(_ reason: String)

@@ -6,7 +6,7 @@ import TextFormats
 public struct LinkSecurity: Sendable {
     public static let plaintext = LinkSecurity(tls: nil, login: nil)
 
-    /// Is asked for each new connection, so that certificates can be renewed.
+    /// Called for each new connection, so that certificates can be renewed.
     let tls: (@Sendable () -> TLSContext)?
     package let login: LoginMethod?
 
@@ -20,7 +20,7 @@ public struct LinkSecurity: Sendable {
 
     package init(tls: (@Sendable () -> TLSContext)?, login: LoginMethod?) { (self.tls, self.login) = (tls, login) }
 
-    /// Takes `security.protocol`, `ssl.*` and `sasl.*` in the names of Java's client or of librdkafka. Reads files.
+    /// Parses `security.protocol`, `ssl.*` and `sasl.*` in the names of Java's client or of librdkafka. Reads files.
     ///
     /// - Throws: an error that names the setting, and no secret.
     public init(clientProperties properties: [String: String]) throws {

@@ -15,7 +15,7 @@ struct LoginExchange: Sendable {
 
     /// Of both requests. Every broker from Kafka 2.2 on has it.
     private static let version: Int16 = 1
-    /// Answers to earlier requests may still come while a login is renewed. Those count from 0.
+    /// Responses to earlier requests may still arrive during a re-authentication. Their ids count from 0.
     private static let correlationId: Int32 = -1
 
     private let mechanism: SaslMechanism
@@ -31,7 +31,7 @@ struct LoginExchange: Sendable {
             request)
     }
 
-    /// The body of a frame; nil if it answers no request of a login.
+    /// The body of a frame; nil if it is not a response to a login request.
     static func responseBytes(in frame: UnsafeRawBufferPointer) -> [UInt8]? {
         var cursor = ByteCursor(frame)
         return (try? cursor.int32()) == correlationId ? Array(frame.suffix(cursor.remaining)) : nil

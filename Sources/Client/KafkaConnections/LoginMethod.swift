@@ -80,7 +80,8 @@ extension SaslCredentials {
     }
 }
 
-/// Gets credentials without blocking its event loop. An endpoint's token is used for 80 % of its life, as by Java's client.
+/// Gets credentials without blocking its event loop. An endpoint's token is used for 80 % of its lifetime, as by Java's
+/// client.
 package final class CredentialSource {
     package typealias Outcome = Result<SaslCredentials, LinkFailure>
 

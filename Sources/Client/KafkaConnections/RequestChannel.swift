@@ -10,17 +10,18 @@ struct RequestChannel {
     enum State: Equatable {
         /// Not open yet. Can become `negotiating`.
         case connecting
-        /// ApiVersions was asked in this version. Can become `negotiating` with a lower one, or `ready`.
+        /// ApiVersions was sent in this version. Can become `negotiating` with a lower one, or `ready`.
         case negotiating(version: Int16)
         /// Requests may be sent.
         case ready
     }
 
-    /// What an incoming frame means.
+    /// The meaning of an incoming frame.
     enum Arrival {
         /// The response to this request.
         case response(OutgoingRequest, ReceivedResponse)
-        /// Versions are agreed, or asked for again: there is something to send, and these requests cannot be.
+        /// Versions are agreed, or requested again: there is something to send. `refused` are the requests that cannot
+        /// be sent.
         case negotiated(refused: [(OutgoingRequest, RequestError)])
         /// The peer does not speak the protocol; the connection is of no more use.
         case violation(String)
@@ -42,7 +43,7 @@ struct RequestChannel {
 
     init(clientId: String) { self.clientId = clientId }
 
-    /// Requests that were not answered yet, sent or not.
+    /// The number of incomplete requests, sent or not.
     var load: Int { pending.count + waiting.count }
 
     /// The versions of a request that both sides speak; nil when there is none, or nothing is agreed yet.
@@ -54,7 +55,7 @@ struct RequestChannel {
         return lower <= upper ? lower...upper : nil
     }
 
-    /// The connection is open: asks for the broker's versions.
+    /// The connection is open: requests the broker's versions.
     mutating func opened(into writer: inout ByteWriter) {
         precondition(state == .connecting, "a connection opens once")
         negotiate(ApiVersionsRequest.versions.upperBound, into: &writer)
@@ -92,7 +93,7 @@ struct RequestChannel {
         }
     }
 
-    /// Takes out the requests that were written and get no response.
+    /// Removes the requests that were written and will get no response.
     mutating func takeWithoutResponse() -> [OutgoingRequest] {
         defer { withoutResponse = [] }
         return withoutResponse
@@ -112,7 +113,7 @@ struct RequestChannel {
         (0..<pending.count).contains { pending[$0].request.deadline <= now }
     }
 
-    /// Takes out the requests that were not sent and are over their time.
+    /// Removes the unsent requests whose deadline has passed.
     mutating func takeExpired(_ now: MonotonicTime) -> [OutgoingRequest] {
         var expired: [OutgoingRequest] = []
         var rest = Deque<OutgoingRequest>()

@@ -7,7 +7,7 @@ package struct RequestError: Error, Equatable, Sendable, CustomStringConvertible
         case refused
         /// The response did not come in time.
         case timedOut
-        /// The two sides share no version of the request, or the version cannot say what was asked.
+        /// The two sides share no version of the request, or the version cannot express the request.
         case unsupportedVersion
         /// The connection was shut on this side.
         case closed
@@ -16,7 +16,7 @@ package struct RequestError: Error, Equatable, Sendable, CustomStringConvertible
     package let code: Code
     /// One sentence without a full stop.
     package let message: String
-    /// Whether the broker may have done what it was asked: the request was sent, and no response came.
+    /// Whether the broker may have executed the request: the request was sent, and no response came.
     package let isInDoubt: Bool
 
     package init(_ code: Code, _ message: String, isInDoubt: Bool = false) {

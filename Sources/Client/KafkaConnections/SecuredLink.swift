@@ -120,7 +120,8 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
         }
     }
 
-    /// A listener of another protocol mostly just closes, as a broker that stops does. The moment tells what is likely.
+    /// A listener of another protocol usually just closes, as a stopping broker does. The stage at which it closed
+    /// suggests the cause.
     private func explain(_ reason: CloseReason) -> LinkFailure {
         if let failure = tls?.failure {
             return LinkFailure(description: "TLS failed: \(failure)", isRefusal: framesReceived == 0)
@@ -142,7 +143,7 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
 }
 
 extension CloseReason {
-    /// For people, as the end of "the connection broke: …".
+    /// The end of "the connection broke: …".
     fileprivate var text: String {
         switch self {
         case .closedHere: "closed"

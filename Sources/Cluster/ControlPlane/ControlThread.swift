@@ -79,7 +79,7 @@ package final class ControlThread {
         }
     }
 
-    /// Stores the first records of a new cluster. A broker of a cluster goes on trying until etcd answers.
+    /// Stores the first records of a new cluster. A broker of a cluster goes on trying until etcd responds.
     private func bootstrap(_ then: @escaping (Result<ControlThread, StartupError>) -> Void) {
         controllerEvents.bootstrap(isShared: cluster != nil) { [self] isStored in
             if isStored {

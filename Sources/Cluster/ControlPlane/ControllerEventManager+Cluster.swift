@@ -62,7 +62,7 @@ extension ControllerEventManager {
         }
     }
 
-    /// Does what the cluster needs although nobody has asked for it.
+    /// Runs the cluster's background maintenance.
     ///
     /// - Parameter isDue: is told whether there is something to do, and decides whether this broker does it.
     func upkeep(of image: ClusterImage, balancesLeaders: Bool, isDue: (_ isUndone: Bool) -> Bool) {

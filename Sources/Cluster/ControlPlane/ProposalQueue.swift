@@ -10,8 +10,8 @@ struct Decision {
     let conclude: (_ isStored: Bool) -> Void
 }
 
-/// Has decisions made and stored one after another. Each is made from an image that contains all earlier ones. If
-/// another writer's entry is stored first, the decision is made again from the newer image.
+/// Makes and stores decisions one after another. Each is made from an image that contains all earlier ones. If another
+/// writer's entry is stored first, the decision is made again from the newer image.
 ///
 /// The queue stays short: each connection waits for at most one decision at a time, and so does each shard for its
 /// producer IDs.
@@ -25,7 +25,7 @@ final class ProposalQueue {
     }
 
     let follower: MetadataFollower
-    /// Whether the last attempt to store a change failed, for another reason than a lack of room.
+    /// Whether the last attempt to store a change failed, for a reason other than a lack of space.
     private(set) var hasFailed = false
     /// Why the last change that was not stored was not, for clients.
     private(set) var problem = "the metadata cannot be stored"

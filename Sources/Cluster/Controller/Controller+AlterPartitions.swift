@@ -37,8 +37,8 @@ public enum InSyncOutcome: Sendable, Equatable {
 }
 
 extension Controller {
-    /// Takes a broker out of the in-sync replicas of partitions whose disk it cannot use, and elects other leaders. Nothing changes where
-    /// no other active broker is in sync.
+    /// Removes a broker from the in-sync replicas of partitions whose disk it cannot use, and elects other leaders.
+    /// Nothing changes where no other active broker is in sync.
     public func leaveInSyncReplicas(
         _ id: NodeID, of partitions: [(topicID: UUID, partition: Int32)]
     ) -> ControllerResult<Void> {

@@ -39,8 +39,8 @@ extension Controller {
         return ControllerResult(records: [.brokerFencing(record)] + elections, reply: true)
     }
 
-    /// Takes brokers out of all in-sync replicas, and elects other leaders for their partitions. Brokers that are fenced
-    /// already, or have registered again, stay as they are.
+    /// Removes brokers from all in-sync replicas, and elects other leaders for their partitions. Brokers that are
+    /// fenced already, or have registered again, stay as they are.
     public func fenceBrokers(_ brokers: [(id: NodeID, epoch: BrokerEpoch)]) -> ControllerResult<Void> {
         let known = brokers.filter {
             image.brokers[$0.id]?.epoch == $0.epoch && image.brokers[$0.id]?.isFenced == false

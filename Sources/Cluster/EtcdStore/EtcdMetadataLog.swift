@@ -1,6 +1,6 @@
 public import Metadata
 
-/// The metadata log of a cluster, in etcd. All brokers write to it, and whoever is first wins.
+/// The metadata log of a cluster, in etcd. All brokers write to it, and the first write wins.
 ///
 /// The log belongs to one thread and never blocks it. It does no I/O itself: it is given a client for etcd, timers and
 /// randomness. It has to be closed, as its timers keep it alive.

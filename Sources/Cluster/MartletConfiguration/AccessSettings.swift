@@ -3,8 +3,8 @@ extension BrokerSettings {
     public var auditFile: String? { nonEmpty("martlet.audit.file") }
     public var auditTopic: String? { nonEmpty("martlet.audit.topic") }
 
-    /// Whether requests pass that the ACLs refuse. `enforce` in these settings wins: whoever may change settings while
-    /// the rules are observed must not be able to keep them so.
+    /// Whether requests pass that the ACLs refuse. `enforce` in these settings wins: a principal that may change
+    /// settings while the rules are observed must not be able to keep them so.
     ///
     /// - Parameter storedMode: the value of `martlet.authorizer.mode` that is set for all brokers at run time.
     public func observesRules(storedMode: String?) -> Bool {

@@ -16,7 +16,7 @@ public struct SaslSettings: Sendable {
         public var path: String? { url.hasPrefix("file:/") ? "/" + url.dropFirst(5).drop { $0 == "/" } : nil }
     }
 
-    /// Who may log in at some place, beside the users and tokens in the metadata.
+    /// The credentials that a listener accepts, besides the users and tokens in the metadata.
     public struct Realm: Sendable {
         /// The entries `user_NAME` of `sasl.jaas.config`, by the bytes of the name.
         public internal(set) var passwordDigests: [[UInt8]: [UInt8]] = [:]

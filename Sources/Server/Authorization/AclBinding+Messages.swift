@@ -8,6 +8,8 @@ public struct InvalidAcl: Error, Sendable {
 }
 
 extension AclBinding {
+    /// - Throws: `InvalidAcl` if a code is unknown or only valid in filters, or the principal or resource name is
+    ///   invalid.
     public init(_ row: CreateAclsRequest.AclCreation) throws(InvalidAcl) {
         guard let type = ResourceType(rawValue: row.resourceType),
             let kind = ResourcePattern.Kind(rawValue: row.resourcePatternType),

@@ -1,7 +1,7 @@
 public import Bytes
 public import Metadata
 
-/// Who asks for something, and from where.
+/// The principal of a request, and its address.
 public struct Requester: Hashable, Sendable {
     public let principal: Principal
     /// Further principals. A rule for any of them counts as one for the user.

@@ -71,7 +71,7 @@ public final class BrokerServer: Sendable {
         self.outcome = outcome
     }
 
-    /// Stops cleanly: takes no more requests, answers those that it has taken, makes every log durable, and records the
+    /// Stops cleanly: accepts no more requests, completes the accepted ones, makes every log durable, and records the
     /// clean stop in the log directories. Blocks until everything is done. Call it only once.
     ///
     /// - Parameter timeout: how long connections may take to finish.
@@ -84,7 +84,9 @@ public final class BrokerServer: Sendable {
     /// logs. For tests. Call it only once, and not after `stop`.
     public func kill() { broker.abandon() }
 
-    /// How many brokers of the cluster run, as far as each thread of this one has heard.
+    /// How many brokers of the cluster are active, as known to every shard of this one.
+    ///
+    /// - Throws: `SystemError` if the descriptor to wait on cannot be created.
     public func runningBrokerCount() throws(SystemError) -> Int {
         var least = Int.max
         for shard in broker.shards {

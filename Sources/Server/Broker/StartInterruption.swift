@@ -1,8 +1,8 @@
 import Synchronization
 
-/// Ends the start of a broker, which may wait for etcd for as long as that does not answer.
+/// Ends the start of a broker, which may wait for etcd for as long as that is unreachable.
 public final class StartInterruption: Sendable {
-    /// What the start does.
+    /// The current stage of the start.
     enum Stage {
         /// Nothing is open that has to be closed.
         case readingMetadata

@@ -46,7 +46,7 @@ package struct StartedBroker: Sendable {
         ).run(then: then)
     }
 
-    /// Has the registry answer a request without a check of rights. For the simulation, which has no HTTP.
+    /// Serves a registry request without authorization. For the simulation, which has no HTTP.
     package func serveRegistry(_ operation: RegistryOperation, then: @escaping @Sendable (RegistryResponse) -> Void) {
         shards[0].post(
             .call { $0.context.service(SchemaManager.self).registry.serve(operation, changed: { _, _ in }, then: then) }
@@ -75,8 +75,8 @@ package struct StartedBroker: Sendable {
         directories.release()
     }
 
-    /// Takes no more requests, answers those already taken, and makes every log durable. The threads keep running until
-    /// `close`.
+    /// Accepts no more requests, completes the accepted ones, and makes every log durable. The threads keep running
+    /// until `close`.
     ///
     /// - Parameters:
     ///   - timeout: how long connections may take to finish.
@@ -84,7 +84,7 @@ package struct StartedBroker: Sendable {
     package func end(within timeout: Interval, then: @escaping @Sendable (_ isClean: Bool) -> Void) {
         Logger(label: "broker").info("stopping")
         context.status.enter(.stopping)
-        // In a cluster clients still get answers, and learn from them which broker leads now.
+        // In a cluster clients still get responses, and learn from them which broker leads now.
         control.post(
             .beginLeaving {
                 endConnections(within: timeout) { control.post(.leave { closeLogs(then) }) }
@@ -108,7 +108,7 @@ package struct StartedBroker: Sendable {
         for shard in shards { shard.post(.call { $0.partitions.close { logsClosed.put($0) } }) }
     }
 
-    /// Has each log directory manager write its checkpoint files for the last time; they say where the logs end.
+    /// Writes the final checkpoint files of each log directory, which record where the logs end.
     private func closeDirectoryManagers(_ then: @escaping @Sendable () -> Void) {
         let closed = JointOutcome(of: threads.directoryManagers.count) { _ in then() }
         for directoryManager in threads.directoryManagers { directoryManager.close { closed.put(true) } }

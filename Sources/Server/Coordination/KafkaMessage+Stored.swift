@@ -4,6 +4,7 @@ public import KafkaProtocol
 /// Keys and values as Kafka's coordinators store them: a message behind 16 bits, which are the type of a key or the
 /// version of a value.
 extension KafkaMessage {
+    /// - Throws: `EncodeError` if the message cannot be encoded in this version.
     @inlinable public func stored(behind prefix: Int16, version: Int16) throws(EncodeError) -> [UInt8] {
         var writer = ByteWriter()
         writer.write(prefix)
@@ -12,6 +13,8 @@ extension KafkaMessage {
     }
 
     /// Reads a value; nil for a record without one.
+    ///
+    /// - Throws: `DecodeError` if the value is truncated or malformed.
     @inlinable public init?(storedValue value: ByteCursor?) throws(DecodeError) {
         guard var value else { return nil }
         let version = try value.int16()

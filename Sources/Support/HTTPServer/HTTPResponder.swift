@@ -1,8 +1,8 @@
 import Synchronization
 
-/// Takes the response to one request, at once or later, from any thread. Until then the connection is suspended, and the
-/// server handles other connections. If a responder is released without a response, the request is answered with status
-/// 500.
+/// Accepts the response to one request, at once or later, from any thread. Until then the connection is suspended, and
+/// the server handles other connections. If a responder is released without a response, the request is answered with
+/// status 500.
 public final class HTTPResponder: Sendable {
     private let exchange: Exchange
 

@@ -58,7 +58,7 @@ public struct PrincipalMapping: Sendable {
         return word
     }
 
-    /// Takes everything up to the next slash that has no backslash.
+    /// Consumes everything up to the next slash that has no backslash.
     private static func parsePart(from rest: inout Substring) -> Substring? {
         let start = rest
         while let character = rest.first {

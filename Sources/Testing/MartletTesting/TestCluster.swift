@@ -81,7 +81,7 @@ public final class TestCluster {
         return brokers[id - 1]
     }
 
-    /// The brokers hear of each other one after the other. A topic that is created before could lack replicas.
+    /// The brokers learn of each other one by one. A topic that is created before could lack replicas.
     private func waitForEachOther() throws {
         let running = brokers.filter(\.isRunning)
         while try !running.allSatisfy({ try $0.knownBrokerCount() >= running.count }) { usleep(2_000) }

@@ -1,6 +1,6 @@
 import Bytes
 
-/// Who leads a partition, told together with an error that says that someone else does (KIP-951).
+/// A partition's current leader, sent with an error that says that the broker is not the leader (KIP-951).
 public struct LeaderIdAndEpoch: Equatable, Sendable {
     /// -1 when unknown.
     public var leaderId: Int32 = -1

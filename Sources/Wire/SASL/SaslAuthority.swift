@@ -1,4 +1,4 @@
-/// Who has logged in.
+/// An authenticated identity.
 public struct SaslIdentity: Equatable, Sendable {
     public let user: String
     public let groups: [String]
@@ -13,7 +13,7 @@ public struct SaslIdentity: Equatable, Sendable {
     }
 }
 
-/// Who a SCRAM client says that it is.
+/// The identity that a SCRAM client claims.
 public struct ScramClaim: Sendable {
     public let mechanism: ScramMechanism
     /// A user, or the id of a delegation token.
@@ -27,7 +27,7 @@ public protocol SaslAuthority {
     func salting(for claim: ScramClaim) -> ScramSalting
     /// For an unknown name, a made-up one.
     func credential(for claim: ScramClaim) -> ScramCredential
-    /// Who the client is, provided that its proof is right.
+    /// The client's identity, provided that its proof is right.
     func identity(for claim: ScramClaim) throws(SaslError) -> SaslIdentity
     func identity(user: String, password: String) throws(SaslError) -> SaslIdentity
     func identity(bearerToken: String) throws(SaslError) -> SaslIdentity

@@ -58,7 +58,7 @@ public struct SaslClient: Sendable {
         }
     }
 
-    /// Takes the server's response. The first response of SCRAM takes milliseconds.
+    /// Handles the server's response. The first response of SCRAM takes milliseconds.
     ///
     /// - Returns: the next message, or nil if the client is logged in.
     /// - Throws: if the server refuses, or does not prove that it knows the user.

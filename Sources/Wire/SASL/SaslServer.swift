@@ -50,7 +50,7 @@ public struct SaslServer: Sendable {
         }
     }
 
-    /// What a refused client is told: Kafka's words for wrong credentials, whatever the reason is.
+    /// The message for a refused client: Kafka's text for wrong credentials, whatever the reason is.
     public var refusalText: String {
         switch mechanism {
         case .plain: "Authentication failed: Invalid username or password"
@@ -61,7 +61,7 @@ public struct SaslServer: Sendable {
         }
     }
 
-    /// Takes the client's next message.
+    /// Handles the client's next message.
     public mutating func receive(_ message: [UInt8], _ authority: some SaslAuthority) -> Step {
         let before = state
         state = .ended

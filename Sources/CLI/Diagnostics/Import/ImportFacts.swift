@@ -14,13 +14,13 @@ package struct ImportFacts {
         package var metadata = ClusterMetadata()
         /// By broker.
         var directories: [Int32: [DescribedLogDirectory]] = [:]
-        /// Those of the broker with the lowest id.
+        /// The settings of the broker with the lowest id.
         package var settings: [String: DescribedSetting] = [:]
         /// What is set for single groups.
         var groupSettings: [String: [String: String]] = [:]
         var hasAuthorizer: Bool?
         var acls: [AclBinding] = []
-        /// Those with a password for SCRAM.
+        /// The users with a password for SCRAM.
         var users: Set<String> = []
 
         package subscript(setting: String) -> String? { settings[setting]?.value }

@@ -33,7 +33,8 @@ struct SecuredEtcd {
         return isNew ? [instructions] : []
     }
 
-    /// Who may speak Raft to etcd can change any key. So its members have an authority of their own, whose key is dropped.
+    /// Any Raft peer of etcd can change any key. So its members have a certificate authority of their own, whose key is
+    /// dropped.
     private func makePeerCertificate(for members: [String]) throws {
         let authority = try TLSIdentity.authority(named: "Peers of etcd", days: 3_650)
         let peer = try authority.issue(to: "etcd peer", isOrganization: true, hosts: members, days: 3_650)

@@ -23,7 +23,7 @@ public struct GroupHistory: Sendable, Equatable {
         public let reason: String
     }
 
-    /// Who did something, or was to.
+    /// The member that an event concerns.
     public struct Member: Sendable, Equatable {
         /// Empty where it was not given one yet.
         public let id: String
@@ -115,7 +115,7 @@ extension GroupHistory.Member {
     }
 }
 
-/// A time that is not known is told as -1.
+/// An unknown time is sent as -1.
 private func known(_ time: Int64) -> Int64? { time < 0 ? nil : time }
 
 extension GroupHistory.Event: JSONRepresentable {

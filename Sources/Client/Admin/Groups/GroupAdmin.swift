@@ -121,7 +121,7 @@ public struct GroupAdmin {
             refusal: { $0.firstRetriable }, completion: { completion($0.map { $0.outcomes(of: group) }) })
     }
 
-    /// Takes offsets of a group away.
+    /// Deletes committed offsets of a group.
     ///
     /// - Parameter completion: is given a response for each partition.
     public func deleteOffsets(

@@ -14,7 +14,7 @@ package struct TopicSummary {
 /// A topic with its partitions and settings.
 package struct TopicDescription {
     package let topic: ClusterMetadata.Topic
-    /// Those that are set for the topic itself.
+    /// The settings that are set for the topic itself.
     package fileprivate(set) var settings: [DescribedSetting] = []
     /// Why the settings are missing.
     package fileprivate(set) var settingsError: ClientError?

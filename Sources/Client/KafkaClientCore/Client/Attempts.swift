@@ -2,7 +2,7 @@ import KafkaConnections
 import KafkaProtocol
 import Runtime
 
-/// Something that is asked again, with growing waits, until it succeeds, fails for good, or time is up.
+/// An operation that is retried with backoff until it succeeds, fails permanently, or times out.
 final class Attempts<Response> {
     typealias Outcome = Result<Response, ClientError>
 

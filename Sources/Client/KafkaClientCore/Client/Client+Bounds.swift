@@ -1,7 +1,7 @@
 import Bytes
 
 extension Client {
-    /// Asks where logs start, and where their high watermarks are. It fails if one of them is not told.
+    /// Requests the log start offsets and high watermarks. Fails if one of them is missing.
     ///
     /// - Parameter isolationLevel: with `readCommitted` the ends are the last stable offsets.
     public func bounds(

@@ -62,7 +62,7 @@ extension Client {
         }
     }
 
-    /// Asks which broker is the coordinator, once, where that is not known; and for the brokers, where these are not.
+    /// Looks up the coordinator once if it is unknown, and the brokers if they are.
     private func findCoordinator(
         of key: CoordinatorKey, timeout: Interval, completion: @escaping (Result<Int32, ClientError>) -> Void
     ) {

@@ -64,7 +64,8 @@ extension Client {
         }
     }
 
-    /// Fetches once from a partition's leader, who must be known, and does not wait for records. The last batch may be cut off.
+    /// Fetches once from a partition's leader, which must be known, and does not wait for records. The last batch may
+    /// be cut off.
     package func batches(
         of partition: TopicPartition, from offset: Int64, atMost bytes: Int32,
         completion: @escaping (Result<(bytes: [UInt8], end: Int64), ClientError>) -> Void
@@ -77,7 +78,7 @@ extension Client {
         fetch([wanted], from: leader.nodeId, FetchParameters(), partitionMaximumBytes: bytes) { result in
             completion(
                 result.flatMap { fetched in
-                    // A broker that throttles answers without partitions.
+                    // A broker that throttles responds without partitions.
                     let code = fetched[partition]?.header.errorCode ?? .throttlingQuotaExceeded
                     guard code == .none, let partitionResponse = fetched[partition] else {
                         return .failure(ClientError(code.rawValue, doing: what))

@@ -29,7 +29,7 @@ extension Client {
     }
 }
 
-/// Finds offsets of several partitions, whoever leads them.
+/// Finds offsets of several partitions, across their leaders.
 private final class OffsetLookup {
     private let client: Client
     private let isolationLevel: IsolationLevel

@@ -35,7 +35,7 @@ extension Client {
         attempts.start()
     }
 
-    /// Starts `round` again while it fails in a way that may pass, since what it asks for may have moved to another broker.
+    /// Repeats `round` while it fails with a retriable error, since its subject may have moved to another broker.
     package func retrying<Value>(
         refusal: @escaping (Value) -> ErrorCode = { _ in .none },
         round: @escaping (@escaping (Result<Value, ClientError>) -> Void) -> Void,
@@ -47,7 +47,7 @@ extension Client {
         attempts.start()
     }
 
-    /// Another broker may answer sooner than one that hangs, if the request changes nothing.
+    /// Another broker may respond sooner than one that hangs, if the request changes nothing.
     private func attemptTimeout(for apiKey: ApiKey, to destination: Destination) -> Interval {
         let readOnlyKeys: Set<ApiKey> = [
             .apiVersions, .describeCluster, .describeConfigs, .findCoordinator, .listPartitionReassignments, .metadata,

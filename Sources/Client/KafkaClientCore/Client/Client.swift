@@ -3,7 +3,7 @@ import KafkaConnections
 import KafkaProtocol
 import Runtime
 
-/// Which broker is to answer a request.
+/// The broker to which a request is sent.
 public enum Destination: Sendable, Hashable {
     case any
     case controller
@@ -11,7 +11,7 @@ public enum Destination: Sendable, Hashable {
     case leader(TopicPartition)
 }
 
-/// What became of one of a client's connections.
+/// A change in the state of one of a client's connections.
 public enum ConnectionChange: Sendable {
     /// Requests can be sent.
     case ready(BrokerAddress)
@@ -21,8 +21,8 @@ public enum ConnectionChange: Sendable {
 
 /// A client of one cluster: connections, metadata and requests. Producers and consumers share it.
 ///
-/// It lives on one event loop, whose thread alone may call it; completions are called there too, never before the call that
-/// they belong to has returned to the loop, unless the client is closed.
+/// It belongs to one event loop, whose thread alone may call it; completions are called there too, never before the
+/// call that they belong to has returned to the loop, unless the client is closed.
 public final class Client {
     public let configuration: ClientConfiguration
     public private(set) var metadata = ClusterMetadata()
@@ -35,12 +35,12 @@ public final class Client {
     private var observers: [() -> Void] = []
     /// Where coordinators were last found.
     var coordinators: [CoordinatorKey: Int32] = [:]
-    /// Told what becomes of connections. What is asked is tried again all the same, so this is for people to read.
+    /// Called when a connection's state changes. Requests are retried regardless, so this is only for display.
     public var onConnectionChange: ((ConnectionChange) -> Void)?
-    /// Told of each error `refused`. Calls end with it, but producers and consumers go on asking for metadata.
+    /// Called for each `refused` error. Calls fail with it, but producers and consumers keep requesting metadata.
     public var onRefusal: ((ClientError) -> Void)?
 
-    /// A fetch waits on the broker for data, and a broker answers a connection's requests one after another: it gets a
+    /// A fetch waits on the broker for data, and a broker serves a connection's requests one after another: it gets a
     /// connection of its own, so that nothing else waits behind it.
     package enum Purpose: Hashable {
         case general
@@ -138,7 +138,7 @@ extension Client {
         return connection
     }
 
-    /// Lets go of connections to addresses that the cluster no longer has.
+    /// Closes connections to addresses that the cluster no longer has.
     private func pruneConnections() {
         let known = Set(metadata.brokers.values.map(\.endpoint)).union(configuration.bootstrapServers)
         for (key, connection) in connections where !known.contains(key.endpoint) && connection.load == 0 {
@@ -152,12 +152,12 @@ extension Client {
 
 extension Client {
     private struct MetadataState {
-        /// Topics that somebody here produces to or consumes from.
+        /// The topics that this client's producers and consumers use.
         var topics: Set<String> = []
-        /// Those of them that were there. One that is gone was deleted: brokers are not asked to create it again.
+        /// Those of `topics` that have existed. One that is gone was deleted, and is not auto-created again.
         var foundTopics: Set<String> = []
         var isInFlight = false
-        /// Asked for while a request was in flight that may not have covered it.
+        /// A refresh was requested while a request was in flight that may not have covered it.
         var isWantedAgain = false
         /// The next refresh: by age, or the backoff after one.
         var timer: ClientTimer?
@@ -168,7 +168,7 @@ extension Client {
         var backoff: Backoff
     }
 
-    /// Describes the cluster and its topics: those named, or all. Nothing is created by asking.
+    /// Describes the cluster and its topics: those named, or all. No topic is auto-created.
     ///
     /// - Parameter completion: gets a picture that holds what was asked for; `topicErrors` says what is not there.
     public func describeCluster(
@@ -191,10 +191,10 @@ extension Client {
     /// Calls `handler` whenever metadata arrived.
     package func observeMetadata(_ handler: @escaping () -> Void) { observers.append(handler) }
 
-    /// Makes sure that metadata of `topic` is asked for, now and from now on.
+    /// Includes `topic` in metadata requests from now on.
     func track(topic: String) { track(topics: CollectionOfOne(topic)) }
 
-    /// Makes sure that metadata of all of `topics` is asked for, together, now and from now on.
+    /// Includes all of `topics` in metadata requests from now on.
     func track(topics: some Sequence<String>) {
         let known = metadataState.topics.count
         metadataState.topics.formUnion(topics)
@@ -207,7 +207,7 @@ extension Client {
         metadata.forget(topic: topic)
     }
 
-    /// Asks for metadata, soon: not again within the retry backoff, and not twice at a time.
+    /// Requests metadata soon: not again within the retry backoff, and not twice at a time.
     package func refreshMetadata() {
         guard !isClosed else { return }
         if metadataState.isInFlight {
@@ -267,8 +267,8 @@ extension Client {
             after: isAgain ? configuration.retryBackoff : configuration.metadataMaximumAge, isForAge: !isAgain)
     }
 
-    /// Why a topic is not known; nil if no broker has said so. While brokers do not answer, that is the reason: what they said
-    /// before may be out of date, as for a topic that they create on demand.
+    /// Why a topic is not known; nil if no broker has said so. While brokers do not respond, that is the reason: what
+    /// they said before may be out of date, as for a topic that they create on demand.
     func reason(forMissing topic: String) -> ClientError? {
         guard let code = metadata.topicErrors[topic] else { return nil }
         let what = "finding topic \(topic)"
@@ -278,7 +278,7 @@ extension Client {
         return ClientError(failure.code, "\(what): \(failure)")
     }
 
-    /// Takes in metadata that came by whatever request, and tells who waits for it.
+    /// Applies a Metadata response, and notifies the waiters.
     func learn(_ response: MetadataResponse) {
         metadata.update(with: response)
         metadataState.failure = nil
@@ -287,7 +287,7 @@ extension Client {
         for observer in observers { observer() }
     }
 
-    /// Takes in a leader that a response named; asks for metadata when its address is not known.
+    /// Applies a leader that a response named; refreshes the metadata if its address is unknown.
     func learn(_ partition: TopicPartition, leader: Int32, leaderEpoch: Int32) {
         let isChanged = metadata.update(partition, leader: leader, leaderEpoch: leaderEpoch)
         if !isChanged || metadata.brokers[leader] == nil { refreshMetadata() }

@@ -2,7 +2,7 @@ import Bytes
 import KafkaConnections
 import KafkaProtocol
 
-/// What is known of a cluster: its brokers, topics and who leads which partition.
+/// The client's view of a cluster: its brokers, topics and partition leaders.
 public struct ClusterMetadata: Sendable {
     public struct Broker: Sendable, Equatable {
         public let nodeId: Int32
@@ -35,7 +35,7 @@ public struct ClusterMetadata: Sendable {
     public private(set) var controllerId: Int32?
     public private(set) var brokers: [Int32: Broker] = [:]
     public private(set) var topics: [String: Topic] = [:]
-    /// Why a topic that was asked for is not known.
+    /// Why a topic that was requested is not known.
     public private(set) var topicErrors: [String: ErrorCode] = [:]
     private var names: [UUID: String] = [:]
     /// Responses that were taken in.
@@ -65,7 +65,7 @@ public struct ClusterMetadata: Sendable {
         self.partition(partition)?.leader.flatMap { brokers[$0] }
     }
 
-    /// Takes in a response. Topics that it does not mention stay as they are.
+    /// Applies a response. Topics that it does not mention stay as they are.
     mutating func update(with response: MetadataResponse) {
         responseCount += 1
         clusterId = response.clusterId ?? clusterId
@@ -97,7 +97,7 @@ public struct ClusterMetadata: Sendable {
         topicErrors[name] = nil
         if let known, known.id != topic.topicId { names[known.id] = nil }
         if !topic.topicId.isZero { names[topic.topicId] = name }
-        // A broker that lags behind may answer with a leader of the past; epochs tell, within one topic id.
+        // A lagging broker may report a stale leader; within one topic id the epochs reveal that.
         let isSameTopic = known.map { $0.id == topic.topicId } ?? false
         let partitions = topic.partitions.map { partition in
             let fresh = Partition(partition)
@@ -110,7 +110,7 @@ public struct ClusterMetadata: Sendable {
             partitions: partitions.sorted { $0.index < $1.index })
     }
 
-    /// Takes in a new leader that a produce or fetch response named (KIP-951).
+    /// Applies a new leader that a produce or fetch response named (KIP-951).
     ///
     /// - Returns: whether it is news.
     mutating func update(_ partition: TopicPartition, leader: Int32, leaderEpoch: Int32) -> Bool {

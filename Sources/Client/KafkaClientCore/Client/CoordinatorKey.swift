@@ -1,6 +1,6 @@
 import Bytes
 
-/// What has a coordinator: a group or a transactional id.
+/// The key of a coordinator: a group or a transactional id.
 package struct CoordinatorKey: Hashable, CustomStringConvertible {
     /// Numbered as in FindCoordinator.
     enum Kind: Int8 {

@@ -2,7 +2,7 @@ import Bytes
 import KafkaProtocol
 import Records
 
-/// Says which batches a reader of committed records has to drop.
+/// Decides which batches a reader of committed records has to drop.
 struct AbortedTransactionFilter {
     /// By first offset, the latest first.
     private var upcoming: [FetchResponsePartition.AbortedTransaction]

@@ -11,7 +11,7 @@ extension Consumer {
         var partition: TopicPartition { wanted.partition }
     }
 
-    /// Asks each leader that is not busy for all its partitions that are ready.
+    /// Fetches all ready partitions from each leader that is not busy.
     func fetch() {
         let now = client.loop.now
         var byLeader: [Int32: [RequestedPartition]] = [:]

@@ -4,7 +4,7 @@ import KafkaProtocol
 import Records
 import Runtime
 
-/// Takes what a consumer fetched.
+/// Receives the records that a consumer fetched.
 public protocol ConsumerDelegate: AnyObject {
     /// Called for each record, in order. It may pause, unassign and close.
     func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition)
@@ -24,17 +24,17 @@ extension ConsumerDelegate {
     public func consumer(_ consumer: Consumer, lost position: Int64, of partition: TopicPartition) {}
 }
 
-/// Reads partitions that it is told to, each from a position, and hands its delegate the records in order.
+/// Reads its assigned partitions, each from a position, and delivers the records to its delegate in order.
 ///
 /// It belongs to its client's event loop. Positions are not stored anywhere: that is what groups are for.
 public final class Consumer {
     public let configuration: ConsumerConfiguration
-    /// Whom to tell.
+    /// Receives the records and errors.
     public weak var delegate: (any ConsumerDelegate)?
 
     let client: Client
     var positions: [TopicPartition: PartitionPosition] = [:]
-    /// All partitions; those that were served stand behind those that were not.
+    /// All partitions, the recently served ones last.
     var order: [TopicPartition] = []
     /// Brokers that have a fetch of ours.
     var busyBrokers: Set<Int32> = []

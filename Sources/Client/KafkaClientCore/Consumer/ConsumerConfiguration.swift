@@ -1,7 +1,7 @@
 import Runtime
 
-/// How records are fetched. Defaults are those of Kafka's own consumer, apart from where to start, which is said with each
-/// assignment.
+/// How records are fetched. Defaults are those of Kafka's own consumer, apart from where to start, which is given with
+/// each assignment.
 public struct ConsumerConfiguration: Sendable {
     public var isolationLevel = IsolationLevel.readUncommitted
     /// Whether a reader of committed records gets those of aborted transactions too, marked as such.

@@ -6,13 +6,13 @@ struct PartitionPosition {
     enum Phase: Equatable {
         /// The offset to start from has to be looked up. Can become `positioning`, or `ready` when it is a number.
         case unpositioned(StartPosition)
-        /// It is being looked up. Can become `ready`, `failed`.
+        /// The offset is being looked up. Can become `ready`, `failed`.
         case positioning
         /// To be fetched. Can become `fetching`.
         case ready
         /// A request is on its way. Can become `ready`, `waiting`, `unpositioned`, `failed`.
         case fetching
-        /// Not before then again. Can become `ready`.
+        /// Backing off until this time. Can become `ready`.
         case waiting(until: MonotonicTime)
         /// Ended with an error.
         case failed
@@ -22,7 +22,7 @@ struct PartitionPosition {
     /// The next offset to deliver; meaningful from `ready` on.
     var offset: Int64 = -1
     var isPaused = false
-    /// Tells this assignment from an earlier one, whose responses may still come.
+    /// Distinguishes this assignment from an earlier one, whose responses may still come.
     let generation: Int
     var backoff: Backoff
 }

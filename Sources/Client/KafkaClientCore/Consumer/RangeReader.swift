@@ -2,7 +2,7 @@ import Bytes
 import KafkaConnections
 import Runtime
 
-/// Reads the committed records of some ranges of offsets, once. It reads only while somebody holds it.
+/// Reads the committed records of some ranges of offsets, once. It reads only while it is retained.
 public final class RangeReader: ConsumerDelegate {
     private let consumer: Consumer
     private var rest: [TopicPartition: Range<Int64>]

@@ -4,14 +4,14 @@ import KafkaProtocol
 import Runtime
 
 extension Client {
-    /// Asks how far a group has come in all partitions that it has an offset of; a group that is not there has none.
+    /// Fetches all committed offsets of a group; a group that does not exist has none.
     public func committedOffsets(
         of group: String, completion: @escaping (Result<[TopicPartition: GroupOffset], ClientError>) -> Void
     ) {
         fetchOffsets(of: group, nil, completion: completion)
     }
 
-    /// Asks how far a group has come in these partitions. Those without an offset are not in the response.
+    /// Fetches a group's committed offsets. Partitions without one are not in the result.
     func committedOffsets(
         of group: String, in partitions: [TopicPartition],
         completion: @escaping (Result<[TopicPartition: GroupOffset], ClientError>) -> Void
@@ -69,7 +69,7 @@ private func outcome(_ code: Int16, _ what: String) -> Result<Void, ClientError>
 extension OffsetFetchResponse {
     fileprivate var wholeError: Int16 { groups.first?.errorCode ?? errorCode }
 
-    /// That of the whole, or of a partition, as where a transaction is about to move its offset.
+    /// The top-level error, or else a partition's, such as that for a pending transactional offset.
     fileprivate var firstError: ErrorCode {
         ErrorCode(rawValue: ([wholeError] + rows.map(\.errorCode)).first { $0 != 0 } ?? 0)
     }

@@ -2,9 +2,9 @@ import Bytes
 import KafkaMessages
 import KafkaProtocol
 
-/// What members of a classic group tell each other, as bytes that brokers pass on unread.
+/// The subscriptions and assignments of a classic group's members, which brokers pass on as opaque bytes.
 package enum ConsumerProtocolBytes {
-    /// What consumers call what they speak among themselves.
+    /// The protocol type of consumer groups.
     package static let protocolType = "consumer"
 
     /// Nil where it cannot be read.

@@ -1,11 +1,11 @@
 import Bytes
 
-/// What a member has processed and not stored yet. One request at a time: a later one would otherwise be able to arrive
-/// before an earlier.
+/// The offsets that a member has processed and not yet committed. One request at a time, so that a later commit cannot
+/// overtake an earlier one.
 struct GroupCommits {
     private var processed: [TopicPartition: Int64] = [:]
     private var isUnderWay = false
-    /// Who waits until everything that was processed is stored.
+    /// The callbacks that wait until all processed offsets are committed.
     private var waiting: [() -> Void] = []
 
     mutating func processed(upTo offset: Int64, of partition: TopicPartition) { processed[partition] = offset }
@@ -15,7 +15,7 @@ struct GroupCommits {
 
     enum Beginning {
         case nothingToStore
-        /// A request is under way; who asks goes on after that, or after the next.
+        /// A request is in flight; the caller continues after it, or after the next.
         case waits
         case store([TopicPartition: Int64])
     }
@@ -39,7 +39,7 @@ struct GroupCommits {
         if isStored {
             for (partition, offset) in offsets where processed[partition] == offset { processed[partition] = nil }
         }
-        // What could not be stored is not tried again for those who wait: they have something else to do.
+        // A failed commit is not retried for the waiters, which must not be held up.
         if isStored, !processed.isEmpty { return ([], true) }
         defer { waiting = [] }
         return (waiting, false)

@@ -4,7 +4,7 @@ import KafkaMessages
 import KafkaProtocol
 import Runtime
 
-/// Takes what a member of a group is given to read.
+/// Receives the assignments and records of a group member.
 public protocol GroupConsumerDelegate: AnyObject {
     /// These partitions are this member's now, perhaps none; records of them follow.
     func groupConsumer(_ consumer: GroupConsumer, assigned partitions: [TopicPartition])
@@ -13,18 +13,18 @@ public protocol GroupConsumerDelegate: AnyObject {
     /// The position is known, or has moved; `end` is where readers of this isolation level have to wait.
     func groupConsumer(
         _ consumer: GroupConsumer, reached position: Int64, end: Int64, of partition: TopicPartition)
-    /// What the group had stored, or where this member stood, is not in the log any more; it goes on where
-    /// `GroupConsumerConfiguration.start` says.
+    /// The committed offset, or this member's position, is no longer in the log; reading continues at
+    /// `GroupConsumerConfiguration.start`.
     func groupConsumer(_ consumer: GroupConsumer, lost position: Int64, of partition: TopicPartition)
     /// The partitions are given up: the last moment to say what was processed.
     func groupConsumerWillRevoke(_ consumer: GroupConsumer)
-    /// It is over: it cannot be a member, or a partition cannot be read.
+    /// A fatal error: the consumer cannot be a member, or a partition cannot be read.
     func groupConsumer(_ consumer: GroupConsumer, failed error: ClientError)
 }
 
-/// Reads topics together with the other members of a classic group, and stores what it is told was processed.
+/// Reads topics together with the other members of a classic group, and commits the offsets marked as processed.
 ///
-/// It belongs to its client's event loop. Once started it goes on until it is told to leave, whatever becomes of brokers.
+/// It belongs to its client's event loop. Once started it runs until it leaves the group, across broker failures.
 public final class GroupConsumer {
     public let configuration: GroupConsumerConfiguration
     public weak var delegate: (any GroupConsumerDelegate)?
@@ -37,8 +37,8 @@ public final class GroupConsumer {
     private var isHeartbeatUnderWay = false
     private var lastResponse: MonotonicTime
     private var commits: GroupCommits
-    /// Partitions of which nothing is stored, or what is gone: where reading begins in them is to be stored, so that the next
-    /// one who reads them begins there too.
+    /// Partitions without a valid committed offset. The position where reading begins is committed, so that their next
+    /// owner begins there too.
     private var unsettled: Set<TopicPartition> = []
     private var joinBackoff: Backoff
 
@@ -86,7 +86,7 @@ public final class GroupConsumer {
         identity.memberId = member
         identity.reason = "the consumer is closed"
         let group = configuration.group
-        // It may be waiting for a rebalance, which would hold up what comes behind.
+        // The group's connection may be blocked by a rebalance, which would delay later requests.
         sendToCoordinator(
             LeaveGroupRequest(), timeout: .seconds(5), purpose: .general,
             adapt: { (request, version) in
@@ -168,7 +168,7 @@ extension GroupConsumer {
         request.memberId = membership.memberId
         request.protocolType = ConsumerProtocolBytes.protocolType
         request.protocols = [offered]
-        // The coordinator answers when all members have joined, or their time is up.
+        // The coordinator responds when all members have joined, or their time is up.
         sendToCoordinator(request, timeout: configuration.rebalanceTimeout + .seconds(5)) { [weak self] result in
             guard let self, !isClosed else { return }
             switch result {

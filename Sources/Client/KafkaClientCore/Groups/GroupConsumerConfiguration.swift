@@ -4,7 +4,7 @@ import Runtime
 public struct GroupConsumerConfiguration: Sendable {
     public var group: String
     public var topics: [String]
-    /// A member that is not heard of for so long is thrown out: `session.timeout.ms`.
+    /// A member without a heartbeat for this long is removed: `session.timeout.ms`.
     public var sessionTimeout = Interval.seconds(45)
     /// For how long a rebalance waits for a member that has to give up its partitions.
     public var rebalanceTimeout = Interval.seconds(60)

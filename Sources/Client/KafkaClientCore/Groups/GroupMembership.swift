@@ -4,7 +4,7 @@ import KafkaProtocol
 
 /// One member of a classic group, as it speaks with the coordinator: no I/O, no clock.
 ///
-/// It gives up all its partitions before it joins again (the eager protocol), so that nobody reads one that another has.
+/// It gives up all its partitions before it joins again (the eager protocol), so that no two members read the same one.
 struct GroupMembership {
     enum State: Equatable {
         /// Not in the group. Can become `joining`.
@@ -17,13 +17,13 @@ struct GroupMembership {
         case syncing
         /// It has its partitions. Can become `revoking`, `joining`, `ended`.
         case stable
-        /// It stores how far it has come before it joins again. Can become `joining`.
+        /// It commits its offsets before it joins again. Can become `joining`.
         case revoking
         /// It left, or was refused.
         case ended
     }
 
-    /// What is to be done next.
+    /// The next action.
     enum Step: Equatable {
         case join
         /// Again, a little later: with a coordinator that is looked for anew where the one there was is none.
@@ -45,7 +45,7 @@ struct GroupMembership {
     private(set) var memberId = ""
     private(set) var generation: Int32 = -1
     private(set) var isLeader = false
-    /// What the members read, while this one divides partitions among them.
+    /// The members' subscriptions, while this one computes the assignment.
     private var members: [RangeAssignment.Member] = []
     /// The sizes by which this member divided partitions last.
     private var partitionCounts: [String: Int] = [:]
@@ -126,7 +126,7 @@ struct GroupMembership {
 
     // MARK: Being a member
 
-    /// A heartbeat or a commit was answered.
+    /// Handles the response to a heartbeat or a commit.
     mutating func handleResponse(_ error: ErrorCode) -> [Step] {
         guard state == .stable else { return [] }
         switch error {
@@ -145,7 +145,7 @@ struct GroupMembership {
         return isOther ? giveUp() : []
     }
 
-    /// Nothing was heard of the coordinator for as long as a session lasts: it will have given the partitions away.
+    /// The coordinator has not responded for a session timeout, so it will have reassigned the partitions.
     mutating func sessionEnded() -> [Step] { state == .stable ? lost() : [] }
 
     private mutating func giveUp() -> [Step] {
@@ -159,7 +159,7 @@ struct GroupMembership {
         return [.abandon, .join]
     }
 
-    /// What was read is stored, as far as that could be.
+    /// The offsets were committed, as far as possible.
     mutating func revoked() -> [Step] {
         guard state == .revoking else { return [] }
         state = .joining

@@ -11,7 +11,7 @@ struct BatchPacking {
     var isTransactional = false
 }
 
-/// What a producer keeps of a record beside the bytes in its batch.
+/// A producer's state for a record, apart from the bytes in its batch.
 struct BatchedRecord {
     /// The record's place among all that the producer accepted.
     let ordinal: Int

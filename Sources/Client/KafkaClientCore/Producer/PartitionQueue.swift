@@ -120,8 +120,8 @@ struct PartitionQueue {
         return batch
     }
 
-    /// Takes out the batches made until `time` that are not in flight. What is still to come keeps its sequences: whether
-    /// the broker has what was taken out, its response to the next batch tells.
+    /// Removes the batches created until `time` that are not in flight. Later batches keep their sequences: the
+    /// response to the next one shows whether the broker has the removed ones.
     mutating func takeExpired(createdUntil time: MonotonicTime) -> [ProducerBatch] {
         var expired: [ProducerBatch] = []
         while !waiting.isEmpty, waiting[0].createdAt <= time {
@@ -130,7 +130,7 @@ struct PartitionQueue {
         return expired
     }
 
-    /// Takes out the records accepted after `ordinal` that are not in flight. A batch that has earlier records as well is
+    /// Removes the records accepted after `ordinal` that are not in flight. A batch that has earlier records as well is
     /// cut, unless the broker may have written it: it recognises only the whole batch.
     mutating func takeRecords(after ordinal: Int, _ packing: BatchPacking) -> [ProducerBatch] {
         var taken: [ProducerBatch] = []
@@ -154,7 +154,7 @@ struct PartitionQueue {
     /// When the oldest batch was created that is not in flight.
     var oldestWaiting: MonotonicTime? { waiting.isEmpty ? nil : waiting[0].createdAt }
 
-    /// Takes out everything.
+    /// Removes and returns all batches.
     mutating func removeAll() -> [ProducerBatch] {
         for index in inFlight.indices { inFlight[index].isInDoubt = true }
         var all = inFlight + retrying

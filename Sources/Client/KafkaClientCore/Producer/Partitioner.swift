@@ -1,4 +1,4 @@
-/// Chooses partitions as Kafka's own producer does, so that a key lands on the same partition whoever writes it.
+/// Chooses partitions as Kafka's own producer does, so that a key lands on the same partition with either client.
 struct Partitioner {
     /// Records without a key stay on one partition until it got this many bytes, so that batches fill up.
     private let stickyBytes: Int

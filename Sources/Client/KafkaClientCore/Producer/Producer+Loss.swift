@@ -1,4 +1,4 @@
-/// What a producer does after a record could not be written, if it stops there.
+/// How a producer that stops at a lost record handles the loss.
 ///
 /// The output ends at the earliest lost record. Records accepted before it are still written; when one of them is lost too,
 /// the output ends there. Records behind it are not sent any more. Those that are on their way to the partition of the lost
@@ -12,7 +12,7 @@ extension Producer {
         scheduleDrain()
     }
 
-    /// Reports the records behind the first lost one, but for those that are on their way.
+    /// Reports the records after the first lost one, except those in flight.
     func abandonRecordsAfterLoss() {
         guard let firstLoss else { return }
         for (topic, entries) in unrouted {

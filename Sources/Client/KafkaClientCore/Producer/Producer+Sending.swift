@@ -71,7 +71,8 @@ extension Producer {
     private func overdue(_ partition: TopicPartition) -> ClientError {
         let message = "not delivered to \(partition) within \(configuration.deliveryTimeout.milliseconds / 1_000) s"
         guard let last = partitions[partition]?.lastError else { return ClientError(.timedOut, message) }
-        // Brokers send NOT_ENOUGH_REPLICAS for several reasons, as every client tries again after it. Their message tells which.
+        // Brokers send NOT_ENOUGH_REPLICAS for several reasons, as every client tries again after it. Their message
+        // says which.
         if case .broker(let code) = last.code, code != .notEnoughReplicas {
             return ClientError(last.code, "\(message), last because of \(code)")
         }
@@ -243,7 +244,7 @@ extension Producer {
         }
     }
 
-    /// What to note of an error that is worth another attempt; nil for one that is not.
+    /// The code to record for a retriable error; nil for any other error.
     private func retriableCode(of error: ClientError, _ batch: ProducerBatch) -> ErrorCode? {
         switch error.code {
         case .broker(let code):
@@ -261,7 +262,7 @@ extension Producer {
 // MARK: - Identity
 
 extension Producer {
-    /// Gives a partition that needs one an identity, or asks a broker for one.
+    /// Gives a partition that needs one an identity, or requests one from a broker.
     private func assignIdentity(_ partition: TopicPartition) {
         guard let queue = partitions[partition]?.queue, queue.needsIdentity else { return }
         if let identity, identity.id != queue.refusedProducerId {

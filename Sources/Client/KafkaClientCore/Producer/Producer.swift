@@ -4,13 +4,13 @@ import KafkaProtocol
 import Records
 import Runtime
 
-/// Writes records: gathers them into batches by partition, sends those to the partitions' leaders, and reports of each
-/// record where it is or why it is not.
+/// Writes records: gathers them into batches by partition, sends those to the partitions' leaders, and reports each
+/// record's offset or error.
 ///
 /// It belongs to its client's event loop. Handlers are called there.
 public final class Producer {
     public let configuration: ProducerConfiguration
-    /// Called when the producer was full and has room again.
+    /// Called when a full producer has buffer space again.
     public var onSpaceAvailable: (() -> Void)?
     /// Called with the reason whenever a partition's records could not be written, and are tried again. For people to read.
     public var onRetry: ((TopicPartition, ClientError) -> Void)?
@@ -36,7 +36,7 @@ public final class Producer {
     var isIdentityRequested = false
     /// Nil until transactions are initialized.
     var transaction: ProducerTransactionState?
-    /// Who waits for a commit or an abort.
+    /// The completion of the pending commit or abort.
     var onTransactionEnd: ((Result<Void, ClientError>) -> Void)?
     var isClosed = false
     private var isDrainScheduled = false
@@ -77,7 +77,7 @@ public final class Producer {
     /// Whether so much waits for delivery that no more should be sent until `onSpaceAvailable`.
     public var isFull: Bool { bufferedBytes >= configuration.bufferMemory }
 
-    /// Takes a record. Every record is reported, sooner or later; a full producer takes them too.
+    /// Queues a record, even if the producer is full. The outcome of every record is eventually reported.
     public func send(_ record: ProducerRecord, delivery: DeliveryHandler? = nil) {
         let size = record.sizeEstimate
         guard !isClosed else {

@@ -5,7 +5,7 @@ import Runtime
 /// A batch that is complete and waits for, or is on, its way.
 struct ProducerBatch {
     var bytes: [UInt8]
-    /// What its records count for in the producer's buffer.
+    /// The bytes that its records occupy in the producer's buffer.
     let bufferedBytes: Int
     let createdAt: MonotonicTime
     /// In the order in which they were accepted; at least one.
@@ -17,10 +17,10 @@ struct ProducerBatch {
     /// Whether an earlier batch of the partition was unanswered when this one was sent last. A broker that refuses the
     /// earlier one then finds this one out of order, whatever was wrong with the first.
     var wasSentBehindAnother = false
-    /// Whether the broker may have written it: it was sent, and the response did not come or did not tell.
+    /// Whether the broker may have written it: it was sent, and the response was missing or inconclusive.
     var isInDoubt = false
 
-    /// Names it among all batches of the producer, and orders those of a partition.
+    /// Identifies it among all batches of the producer, and orders those of a partition.
     var id: Int { records[0].ordinal }
     var recordCount: Int32 { Int32(truncatingIfNeeded: records.count) }
 }

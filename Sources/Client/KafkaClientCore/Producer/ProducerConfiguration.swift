@@ -5,7 +5,7 @@ import Runtime
 public struct ProducerConfiguration: Sendable {
     /// When a record counts as written.
     public enum Acknowledgement: Int16, Sendable {
-        /// When it was sent: nobody says whether it arrived, nor where.
+        /// No acknowledgement: a record counts as delivered once it is sent, and its offset is unknown.
         case none = 0
         /// When the partition's leader has it.
         case leader = 1

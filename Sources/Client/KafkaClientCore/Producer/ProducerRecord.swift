@@ -25,7 +25,7 @@ public struct ProducerRecord: Sendable {
         self.headers = headers
     }
 
-    /// Bytes that it takes in a batch, at most.
+    /// An upper bound on its size in a batch.
     var sizeEstimate: Int {
         var size = 32 + (key?.count ?? 0) + (value?.count ?? 0)
         for header in headers { size += 10 + header.key.count + (header.value?.count ?? 0) }
@@ -42,5 +42,5 @@ public struct RecordMetadata: Sendable, Equatable {
     public let timestamp: Int64
 }
 
-/// Told once of each record: where it is, or why it is not.
+/// Called once for each record, with its offset or its error.
 public typealias DeliveryHandler = (Result<RecordMetadata, ClientError>) -> Void

@@ -1,7 +1,7 @@
 import Bytes
 import KafkaProtocol
 
-/// What a transactional producer asks its coordinator next, and what the responses mean. It does no I/O.
+/// Decides a transactional producer's next request to its coordinator, and interprets the responses. It does no I/O.
 struct ProducerTransactionState {
     /// Kafka's `transaction.version`.
     enum Version {
@@ -10,7 +10,7 @@ struct ProducerTransactionState {
         /// Brokers add partitions, and each transaction has its own epoch (KIP-890).
         case two
 
-        // Brokers tell the two protocols apart by the versions of these requests.
+        // Brokers distinguish the two protocols by the versions of these requests.
         var produceVersions: ClosedRange<Int16> { self == .one ? 3...11 : 12...Int16.max }
         var endTxnVersions: ClosedRange<Int16> { self == .one ? 0...4 : 5...5 }
     }
@@ -26,7 +26,7 @@ struct ProducerTransactionState {
         case endTransaction(Outcome)
         /// InitProducerId with the present identity (KIP-360).
         case bumpEpoch
-        /// The transaction has ended as was asked.
+        /// The transaction has ended as requested.
         case succeed
         case fail(ClientError)
     }
@@ -166,8 +166,8 @@ struct ProducerTransactionState {
 }
 
 extension ClientError {
-    /// Whether a commit that failed so may take effect. A coordinator also answers with retriable codes when it has written
-    /// its decision and could not wait for the replicas.
+    /// Whether a commit that failed so may take effect. A coordinator also responds with retriable codes when it has
+    /// written its decision and could not wait for the replicas.
     fileprivate var leavesOutcomeOpen: Bool {
         guard case .broker(let error) = code else { return isInDoubt || code == .malformedResponse }
         return error == .unknownServerError || error.isRetriable && error != .coordinatorLoadInProgress

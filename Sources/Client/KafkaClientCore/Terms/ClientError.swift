@@ -1,7 +1,7 @@
 import KafkaConnections
 import KafkaProtocol
 
-/// Why something asked of a cluster did not happen.
+/// Why an operation on a cluster failed.
 public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
     public enum Code: Equatable, Sendable {
         /// A broker refused, with this code.
@@ -14,7 +14,7 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         case timedOut
         /// The partition has no leader that is known.
         case leaderUnavailable
-        /// Broker and client share no version of the request, or the version cannot say what was asked.
+        /// Broker and client share no version of the request, or the version cannot express the request.
         case unsupportedVersion
         /// A broker sent bytes that are no response.
         case malformedResponse
@@ -31,7 +31,7 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
     public let code: Code
     /// One sentence without a full stop.
     public let message: String
-    /// Whether what was asked for may have been done all the same: the request was sent, and no response told.
+    /// Whether the request may have taken effect anyway: it was sent, and no conclusive response came.
     public private(set) var isInDoubt: Bool
 
     public init(_ code: Code, _ message: String, isInDoubt: Bool = false) {
@@ -66,7 +66,7 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
     /// The same error of something that may have been done.
     var inDoubt: ClientError { ClientError(code, message, isInDoubt: true) }
 
-    /// What the codes mean that people meet, for brokers that say nothing themselves.
+    /// Explanations of common error codes, for responses without a message.
     private static func words(for error: ErrorCode) -> String? {
         switch error {
         case .unknownTopicOrPartition: "there is no such topic or partition"

@@ -2,7 +2,7 @@
 public struct GroupOffset: Sendable, Equatable {
     /// Of the next record to read.
     public var offset: Int64
-    /// Of the record before it; -1 where nobody said it.
+    /// The leader epoch of the preceding record; -1 if unknown.
     public var leaderEpoch: Int32
     /// The client's own.
     public var metadata: String

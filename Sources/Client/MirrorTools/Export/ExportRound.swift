@@ -89,7 +89,7 @@ final class ExportRound {
         return false
     }
 
-    /// Fences whoever ran the mirror before, which ends their transaction, and only then reads the journal.
+    /// Fences the mirror's previous run, which ends its transaction, and only then reads the journal.
     private func takeOver(then: @escaping () -> Void) {
         let settings = [
             (TopicKey.cleanupPolicy.name, "compact"), (TopicKey.segmentBytes.name, "\(16 << 20)"),

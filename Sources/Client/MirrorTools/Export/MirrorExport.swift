@@ -18,7 +18,7 @@ package final class MirrorExport {
     private static let roundInterval = Interval.seconds(3)
     /// Before a round that was not complete is repeated, and before the export begins again.
     private static let retryInterval = Interval.milliseconds(300)
-    /// So many notes are remembered, so that each is told once.
+    /// This many notes are remembered, so that each is shown once.
     private static let maximumNotes = 10_000
 
     package let source: Client

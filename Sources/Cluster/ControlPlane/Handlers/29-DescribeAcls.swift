@@ -6,9 +6,9 @@ import KafkaProtocol
 import Metadata
 import Runtime
 
-/// DescribeAcls, versions 1 to 3. Version 2 added flexible encoding; 3 users as resources. With a tagged field that Kafka
-/// does not have, a client can ask instead for the rules that would allow what this broker has observed. With
-/// another one a mirror asks where copied rules have come from.
+/// DescribeAcls, versions 1 to 3. Version 2 added flexible encoding; 3 users as resources. With a tagged field that
+/// Kafka does not have, a client can ask instead for the rules that would allow what this broker has observed. With
+/// another one a mirror asks where mirrored rules have come from.
 enum DescribeAclsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(DescribeAclsRequest.self)

@@ -7,8 +7,8 @@ import MartletCollections
 import MartletConfiguration
 import Metadata
 
-/// DescribeDelegationToken, versions 1 to 3. Version 2 added flexible encoding; 3 the requester. The response has the HMACs, so
-/// who may describe a token can log in with it.
+/// DescribeDelegationToken, versions 1 to 3. Version 2 added flexible encoding; 3 the requester. The response has the
+/// HMACs, so a principal that may describe a token can log in with it.
 enum DescribeDelegationTokenHandler {
     private typealias Response = DescribeDelegationTokenResponse
 

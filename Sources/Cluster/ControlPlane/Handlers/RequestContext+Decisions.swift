@@ -7,7 +7,7 @@ import Quotas
 import Runtime
 
 extension RequestContext {
-    /// Has the controller decide on a change, and sends its reply when every shard has applied the change.
+    /// Submits a change to the controller, and responds when every shard has applied the change.
     ///
     /// - Parameter amend: adds the rows that were refused before the decision.
     func decide<Response: ChangeResponse>(

@@ -22,7 +22,7 @@ extension SettingsRow where Self: Outcome {
 }
 
 extension RequestContext {
-    /// Takes out the rows that the client may not change or that would break TLS, and returns their responses; nil if the
+    /// Removes the rows that the client may not change or that would break TLS, and returns their responses; nil if the
     /// request is postponed.
     ///
     /// - Parameter records: what the controller would store for these rows.

@@ -6,7 +6,7 @@ import MartletLogging
 import Metadata
 import Runtime
 
-/// What a broker does for its cluster: fences brokers that have died, and does the work that nobody has asked for.
+/// A broker's duties in its cluster: fencing dead brokers, and background maintenance.
 final class ClusterMaintenance {
     /// The time between two looks at the leases.
     private static let lookInterval = Interval.milliseconds(500)
@@ -122,7 +122,7 @@ final class ClusterMaintenance {
             decided = dead
             return dead
         }) { [self] _ in
-            // What could not be stored is found again.
+            // If the decision was not stored, the dead brokers are detected again.
             dead = dead.filter { decided[$0.key] != $0.value }
             if !dead.isEmpty { proposeFence() }
         }
@@ -140,7 +140,7 @@ final class ClusterMaintenance {
 
     private func upkeep() {
         let (image, now) = (image(), loop.nowMs)
-        // A broker that follows others, but that nobody can reach, is no use as a leader.
+        // A broker that replicates from others but is unreachable itself must not become a leader.
         let balances = now - lastBalance >= context.configuration.leaderBalanceInterval && reachesAll()
         if balances { lastBalance = now }
         controllerEvents.upkeep(of: image, balancesLeaders: balances) { isUndone in

@@ -19,7 +19,7 @@ final class ClusterMember {
     private let membership: Membership
     private let neighbours: FailureDetector
     private let care: ClusterMaintenance
-    /// When etcd has answered last, in milliseconds of the monotonic clock; nil before and after the broker's membership.
+    /// When etcd last responded, in milliseconds of the monotonic clock; nil before and after the broker's membership.
     var etcdRespondedAt: Int64? { care.etcdRespondedAt }
     /// Whether the others go on without this broker, by metadata that it has not read.
     var isLeftBehind: Bool { neighbours.haveMovedOn(from: store.follower.image) }
@@ -51,7 +51,7 @@ final class ClusterMember {
             }, doubted: doubted)
         care.reachesAll = { [unowned neighbours] in neighbours.reachesAll }
         store.onStop = { problem in
-            // As long as this broker kept its lease, nobody else would lead its partitions.
+            // As long as this broker kept its lease, no other broker would lead its partitions.
             if case .aheadOfRecovery = problem { context.status.fail(StartupError(.identity, "\(problem)")) }
         }
         store.copies.update()

@@ -4,17 +4,19 @@ import EtcdStore
 import MartletLogging
 import Runtime
 
-/// Notices when etcd has not answered for as long as a lease lasts, and tells the shards then which followers still fetch.
+/// Detects that etcd has not responded for the length of a lease, and then reports to the shards which followers still
+/// fetch.
 ///
-/// Others may have elected new leaders by then. What a leader takes without its followers would be cut from its log later.
-/// If another broker shows that they have, this one takes no connections until it has caught up, so that its clients ask the others.
+/// Others may have elected new leaders by then. What a leader accepts without its followers would be truncated later.
+/// If another broker shows that they have, this one accepts no connections until it has caught up, so that its clients
+/// use the others.
 final class IsolationWatch {
     private static let interval = Interval.seconds(1)
     private static let lease = Int64(OwnLease.seconds) * 1_000
 
     private let loop: EventLoop
     private let shards: [ShardContacts]
-    /// When etcd has answered last; nil for a broker that is not a member of a cluster now.
+    /// When etcd last responded; nil for a broker that is not a member of a cluster now.
     private let respondedAt: () -> Int64?
     /// Whether the others go on without this broker, by metadata that it has not read.
     private let isLeftBehind: () -> Bool
@@ -57,7 +59,7 @@ final class IsolationWatch {
         for shard in shards { shard.admit(true) }
     }
 
-    /// Asks one shard after the other, then tells all of them.
+    /// Collects the recent contacts of each shard in turn, then sends their union to all shards.
     private func collectContacts(_ rest: ArraySlice<ShardContacts>, heard: Set<NodeID>) {
         guard let shard = rest.first else {
             if isSilent { for shard in shards { shard.setReachable(heard) } }

@@ -8,9 +8,9 @@ import Partitions
 
 /// The log directories in which this start of the broker finds the replicas of the last run, by their ids.
 struct KeptReplicas: Sendable {
-    /// They have every record.
+    /// The log directories that have every record.
     var complete: [UUID] = []
-    /// They may lack what was not synced.
+    /// The log directories that may lack unsynced records.
     var synced: [UUID] = []
     /// The partitions whose files are missing all the same.
     var lost: Set<TopicPartition> = []
@@ -32,7 +32,8 @@ struct KeptReplicas: Sendable {
         for directory in directories {
             let path = "\(directory.path)/broker-incarnations"
             let (known, lost) = try read(path, fileSystem)
-            // The last start has made empty logs in place of the missing ones, and has ended before it could tell the cluster.
+            // The last start created empty logs in place of the missing ones, and ended before it could report that to
+            // the cluster.
             if known.last != registered { kept.lost.formUnion(lost) }
             let isKept = registered.map(known.contains) ?? false || PlantedBug.emptiedDirectoryKept.isOn
             if isKept {

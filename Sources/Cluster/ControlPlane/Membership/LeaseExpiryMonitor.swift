@@ -16,7 +16,7 @@ struct LeaseExpiryMonitor {
     private let nodeID: NodeID
     /// How long a lease lasts, in milliseconds.
     private let lease: Int64
-    /// When etcd has answered last.
+    /// When etcd last responded.
     private var lastResponse: Int64?
     /// Before this time a missing key proves nothing: etcd, or this broker, was away, and others may not have been able to
     /// keep their leases.

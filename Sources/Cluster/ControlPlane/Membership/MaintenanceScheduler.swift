@@ -1,9 +1,8 @@
 import Bytes
 
-/// Decides when this broker does the work that nobody has asked for: preferred leaders, steps of reassignments and the like.
+/// Decides when this broker runs background maintenance: preferred leaders, steps of reassignments and the like.
 ///
-/// It is the work of the unfenced broker with the lowest id. Each other broker steps in when the work has been undone for
-/// longer.
+/// The unfenced broker with the lowest id is responsible. Each other broker takes over after a longer delay.
 struct MaintenanceScheduler {
     /// How much longer each broker waits than the one before it, in milliseconds.
     static let step: Int64 = 1_000

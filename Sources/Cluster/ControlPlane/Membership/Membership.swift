@@ -38,7 +38,7 @@ final class Membership {
     private let log = Logger(label: "cluster")
     private var state = State.outside
     private var endpoints: [BrokerEndpoint] = []
-    /// Is told once how the first registration has ended.
+    /// Called once with the outcome of the first registration.
     private var joined: ((StartupError?) -> Void)?
     /// When the present attempt to join has begun.
     private var joiningSince: Int64 = 0
@@ -64,7 +64,7 @@ final class Membership {
 
     // MARK: Joining
 
-    /// Registers the broker, and lets it serve. As long as etcd does not answer, that waits.
+    /// Registers the broker, and lets it serve. Waits while etcd is unreachable.
     ///
     /// - Parameter then: gets the reason if the broker cannot join.
     func join(_ endpoints: [BrokerEndpoint], then: @escaping (StartupError?) -> Void) {

@@ -9,7 +9,7 @@ import EtcdStore
 /// | held | etcd says that the lease is over, because this broker was paused or cut off: `beginning` |
 /// | ended | – |
 final class OwnLease {
-    /// How long others believe that the broker is alive if it says nothing more, in seconds.
+    /// The lease's time to live, in seconds.
     static let seconds = 4
     /// The time between two renewals, in milliseconds.
     private static let interval: Int64 = 1_000

@@ -7,7 +7,7 @@ struct PeerHealth {
     enum Event {
         case opened
         case closed
-        /// The machine of the broker answers that nobody listens.
+        /// The connection was refused: the machine is up, but nothing listens.
         case refused
         /// There is no connection, for another reason.
         case failed
@@ -33,7 +33,7 @@ struct PeerHealth {
         /// There was no connection to this incarnation of the broker yet, or the network has failed since the last one.
         case unknown
         case connected
-        /// The connection has closed, and the next attempt tells more.
+        /// The connection has closed; the next attempt shows why.
         case lost
         case suspected
         case unreachable

@@ -24,15 +24,15 @@ final class PeerLink {
     }
 
     private static let connectTimeout = Interval.seconds(2)
-    /// The time between two requests. Without them nobody would notice that a firewall has begun to refuse.
+    /// The time between two requests. Without them a firewall that begins to reject packets would go unnoticed.
     private static let requestInterval = Interval.seconds(1)
     /// A broker that has closed this many connections in a row without a response takes none: further attempts come after a pause.
     private static let hastyAttempts = 3
 
     let peer: Peer
-    /// The broker's newest answer.
+    /// The broker's newest response.
     private(set) var view: PeerView?
-    /// How many connections were lost since that answer.
+    /// How many connections were lost since that response.
     private var losses = 0
     private let loop: EventLoop
     private let resolvers: BlockingPool
@@ -47,7 +47,7 @@ final class PeerLink {
     private var address: SocketAddress?
     private var attempt: ConnectionAttempt?
     private var connection: SecuredLink?
-    /// Why TLS or the login has failed since the newest answer.
+    /// Why TLS or the login has failed since the newest response.
     private var refusal: String?
     private var isClosed = false
     /// Whether the broker can be reached.

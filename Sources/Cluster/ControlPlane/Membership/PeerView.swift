@@ -3,7 +3,7 @@ import KafkaMessages
 import KafkaProtocol
 import Metadata
 
-/// What another broker knows of the cluster, from its response to DescribeQuorum.
+/// Another broker's view of the cluster, from its response to DescribeQuorum.
 struct PeerView {
     private static let version: Int16 = 0
 

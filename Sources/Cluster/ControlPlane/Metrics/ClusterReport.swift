@@ -3,11 +3,11 @@ import MartletMetrics
 import Metadata
 import Partitions
 
-/// What the control plane contributes to the metrics.
+/// The control plane's metrics.
 struct ClusterReport: Sendable {
     let nodeID: NodeID
     let image: ClusterImage
-    /// Whether the last attempt to store a change of the metadata failed, for another reason than a lack of room.
+    /// Whether the last attempt to store a change of the metadata failed, for a reason other than a lack of space.
     let hasStoreFailed: Bool
     /// `min.insync.replicas` for topics without a value of their own.
     let minimumInSyncReplicas: Int

@@ -9,14 +9,14 @@ import Metadata
 import Partitions
 import Runtime
 
-/// Opens the metadata of a cluster, which is in etcd. As long as etcd does not answer, the start waits for it.
+/// Opens the metadata of a cluster, which is in etcd. As long as etcd is unreachable, the start waits for it.
 struct ClusterOpening {
     typealias Completion = (Result<ClusterStore, StartupError>) -> Void
 
     private let context: BrokerContext
     private let settings: ClusterSettings
     private let store: ClusterStore
-    /// Then an etcd without this cluster refuses the start, which must leave nothing there.
+    /// If true, an etcd without this cluster fails the start, which must write nothing there.
     private let hasFollowedBefore: Bool
 
     init(
@@ -63,7 +63,7 @@ struct ClusterOpening {
     }
 
     private func follow(_ then: @escaping Completion) {
-        // Until the log has been read or has stopped, nobody else holds the store.
+        // Until the log has been read or has stopped, nothing else retains the store.
         store.onStop = { [store] problem in
             store.onStop = nil
             guard case .otherHistory = problem, store.metadataLog.newestEntry == .none else {

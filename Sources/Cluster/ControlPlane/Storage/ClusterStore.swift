@@ -57,7 +57,7 @@ final class ClusterStore {
     }
 }
 
-/// Tells the operator what the metadata log in etcd reports.
+/// Logs the events of the metadata log in etcd for the operator.
 final class ClusterNotices {
     var onStop: (EtcdLogProblem) -> Void = { _ in }
     private let status: BrokerStatus

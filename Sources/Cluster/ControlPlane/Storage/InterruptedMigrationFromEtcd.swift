@@ -13,7 +13,7 @@ struct InterruptedMigrationFromEtcd {
     let loop: EventLoop
     let jobs: PoolJobs
 
-    /// Waits until etcd answers, if it has to be asked.
+    /// Waits until etcd responds, if it is needed.
     ///
     /// - Parameter then: runs when the log directories say where the metadata is.
     func finish(then: @escaping (StartupError?) -> Void) {

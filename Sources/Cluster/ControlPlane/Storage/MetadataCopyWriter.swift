@@ -27,7 +27,8 @@ final class MetadataCopyWriter {
         var written = AppliedEntry.none
         var error: FileError?
 
-        /// The entry is written even if there is no room for the copy: by it the next start notices that etcd has another log.
+        /// The entry is written even if there is no space for the copy: the next start uses it to detect that etcd has
+        /// another log.
         func taking(_ newest: AppliedEntry, _ content: (copy: MetadataCopy, bytes: [UInt8])?) -> Directory {
             var next = self
             next.error = nil

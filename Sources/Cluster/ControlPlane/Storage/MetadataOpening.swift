@@ -19,7 +19,7 @@ struct MetadataOpening {
         let proposals: ProposalQueue
         let home: Home
         let place: Place
-        /// What the log directories of a broker of a cluster have of its last run.
+        /// The replicas that a cluster member's log directories have kept from its last run.
         let kept: KeptReplicas
     }
 

@@ -117,8 +117,8 @@ package final class GroupManager: ShardService {
 
     // MARK: Commands
 
-    /// Has a group's coordinator handle a command, whatever shard it is on. `then` runs once, on this shard. An invalid
-    /// request is refused without asking the coordinator.
+    /// Submits a command to a group's coordinator, on any shard. `then` runs once, on this shard. An invalid request is
+    /// refused without reaching the coordinator.
     package func call(
         _ group: String, _ command: GroupOperation, then: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
     ) {

@@ -5,7 +5,7 @@ import Mirroring
 import Runtime
 
 extension MirrorSettings {
-    /// Where and how the source is reached. Throws if that cannot be told from the settings.
+    /// The source's addresses and security. Throws if the settings do not determine them.
     func links() throws(InvalidMirror) -> (addresses: [BrokerAddress], security: LinkSecurity) {
         guard let addresses = BrokerAddress.list(source) else {
             throw InvalidMirror("the source must be HOST:PORT, or several separated by commas")

@@ -9,7 +9,7 @@ import Partitions
 import Replication
 import Runtime
 
-/// Has what the leaders of one shard find stored in the metadata, that of a tick in one decision, and logs it.
+/// Logs the state changes of one shard's mirrored partitions and stores them in the metadata, in one decision per tick.
 final class MirrorCheckpoints {
     /// How many gaps of a partition are remembered. The log has them all.
     private static let gapCount = 16

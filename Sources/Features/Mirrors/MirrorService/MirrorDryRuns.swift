@@ -4,14 +4,14 @@ import KafkaMessages
 import KafkaProtocol
 import Mirroring
 
-/// What the `MirrorReconciler` of a dry run calls, once, in place of storing something or going on.
+/// The callbacks that the `MirrorReconciler` of a dry run calls, once, instead of storing something or continuing.
 struct MirrorDryRun {
     /// The mirror would change its own settings, and begin again.
     let wouldAlter: (MirrorCommand) -> Void
     let ended: (MirrorStatus) -> Void
 }
 
-/// Tells what a new mirror would do. Its first round runs on the code of a real one, so that the two cannot differ.
+/// Predicts what a new mirror would do. Its first round runs on the code of a real one, so that the two cannot differ.
 final class MirrorDryRuns {
     /// Each has the source's schemas in memory.
     private static let maximumRunning = 4

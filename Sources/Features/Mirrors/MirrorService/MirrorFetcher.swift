@@ -14,10 +14,10 @@ import Records
 import Replication
 import Runtime
 
-/// Copies the partitions of one mirror that one shard leads. `PartitionMirror` decides; this asks the source, with one fetch at a
-/// time for each of its brokers, and hands the responses to the logs.
+/// Fetches the partitions of one mirror that one shard leads. `PartitionMirror` decides; this sends the requests, one
+/// fetch at a time to each source broker, and passes the responses to the logs.
 final class MirrorFetcher {
-    /// What the fetchers of a shard share.
+    /// The dependencies shared by the fetchers of a shard.
     struct Environment {
         let links: SocketClientLoop
         let writer: PartitionWriter
@@ -32,7 +32,7 @@ final class MirrorFetcher {
     private static let unstoredLimit = 16 << 20
 
     let settings: MirrorSettings
-    /// Those that were served last stand last, because a broker fills its response in this order.
+    /// The most recently served come last, because a broker fills its response in this order.
     var partitions: [MirroredPartition] = [] { didSet { scheduleStep() } }
     /// This shard's part of the mirror's limit.
     var bytesPerSecond: Int64?
@@ -156,7 +156,7 @@ final class MirrorFetcher {
     private func handle(_ bounds: Result<(start: Int64, end: Int64), ClientError>, of partition: MirroredPartition) {
         switch bounds {
         case .failure(let error):
-            // The client would not believe lower leader epochs, as a source has them after it was restored from a backup.
+            // The client would ignore lower leader epochs, which a source has after it was restored from a backup.
             if error.code == .broker(.unknownLeaderEpoch) { client.forget(topic: partition.source.topic) }
             checkpoints.failed(partition, "\(error)")
         case .success(let (start, end)):
@@ -216,7 +216,7 @@ final class MirrorFetcher {
             var served: Set<TopicPartition> = []
             for ((partition, _), end) in zip(requested, ends) {
                 partition.hasRequestInFlight = false
-                // After a failed write the log ends earlier than when it was asked for.
+                // After a failed write the log ends earlier than when the fetch was sent.
                 guard partition.isMirroring, partition.hosted.log.logEndOffset == end else { continue }
                 switch result.map({ $0[partition.source] }) {
                 case .success(let row?): handle(row, partition)

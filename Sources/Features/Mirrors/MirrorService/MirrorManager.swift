@@ -13,7 +13,7 @@ import RegistryService
 import Replication
 import Runtime
 
-/// The copied partitions that one shard leads, from their first fetch to their first own record.
+/// The mirrored partitions that one shard leads, from their first fetch to their first own record.
 package final class MirrorManager: ShardService {
     private static let lookInterval = Interval.milliseconds(250)
 
@@ -178,7 +178,8 @@ package final class MirrorManager: ShardService {
         for fetcher in fetchers.values { fetcher.scheduleStep() }
     }
 
-    /// Takes the next step: notes where the copy ends, writes the markers there, or lets go of the partition.
+    /// Advances a promotion: records where the mirrored records end, writes the markers there, or releases the
+    /// partition.
     private func promote(_ partition: MirroredPartition) {
         guard partition.topic.isPromoted, !partition.isChanging else { return }
         let hosted = partition.hosted

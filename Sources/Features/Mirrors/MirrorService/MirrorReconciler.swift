@@ -11,15 +11,15 @@ import Mirroring
 import Partitions
 import Runtime
 
-/// Keeps all of a mirror but its records in line with the source, in *rounds*: it surveys the source, copies the schemas, has the
-/// controller align topics and rules, and hands the groups' offsets to their coordinators. A round needs nothing of the one before,
-/// so another broker can take over at any time.
+/// Keeps all of a mirror but its records in line with the source, in *rounds*: it surveys the source, mirrors the
+/// schemas, has the controller align topics and rules, and hands the groups' offsets to their coordinators. A round
+/// needs nothing of the one before, so another broker can take over at any time.
 final class MirrorReconciler {
     private static let interval = Interval.seconds(3)
     /// An attended mirror is paused when its command has been silent for this long.
     private static let attendanceTimeout = Interval.seconds(15)
 
-    /// What one round has found so far.
+    /// The state of one round.
     private final class Round {
         let began: MonotonicTime
         var survey: SourceSnapshot
@@ -43,9 +43,9 @@ final class MirrorReconciler {
     private var last: Round?
     /// Set between rounds.
     private var timer: DeadlineToken?
-    /// Whether somebody waits for a round that has not begun yet.
+    /// True if a caller waits for a round that has not begun yet.
     private var isHurried = false
-    /// Whether `last` began after everybody who waits had asked.
+    /// True if the last round started after all pending requests.
     private var isCurrent = false
     private var attendedAt: MonotonicTime
     private var hasEnded = false
@@ -70,7 +70,7 @@ final class MirrorReconciler {
     private var manager: MirrorManager { supervisor.manager }
     private var loop: EventLoop { manager.loop }
 
-    /// What the last round has found.
+    /// The status from the last round.
     var status: MirrorStatus {
         var status = last?.status ?? MirrorStatus()
         if let last, isCurrent { status.roundAgeMs = (loop.now - last.began).milliseconds }
@@ -79,7 +79,7 @@ final class MirrorReconciler {
 
     func attended() { attendedAt = loop.now }
 
-    /// Has a round begin as soon as possible. Until that has ended, the status has no round's age.
+    /// Starts a round as soon as possible. Until that has ended, the status has no round's age.
     func hurry() {
         (isCurrent, isAwaited) = (false, true)
         if timer == nil { isHurried = true } else { schedule(after: .zero) }
@@ -133,7 +133,7 @@ final class MirrorReconciler {
         }
     }
 
-    /// The same for something that a mirror can do without: `next` gets nil if the source does not have it, or does not tell.
+    /// The same for optional data: `next` receives nil if the source does not have it or does not disclose it.
     private func ifReceived<Value>(_ round: Round, _ what: String, _ next: @escaping (Value?) -> Void) -> (
         Result<Value, ClientError>
     ) -> Void {
@@ -218,7 +218,7 @@ final class MirrorReconciler {
             round.status.remarks += outcome.limitations
             guard let problem = outcome.problem else { return align(round) }
             guard !mirroredTopics.isEmpty else { return finish(round, problem: problem) }
-            // The copies that exist keep their rules and offsets current, but no further one is made.
+            // Existing mirrored topics keep their rules and offsets current, but no new one is created.
             round.status.problem = problem
             round.survey.topics.removeAll { !mirroredTopics.contains(selection.targetName(of: $0.name)) }
             align(round)
@@ -299,7 +299,7 @@ final class MirrorReconciler {
                 metadata: ["mirror": "\(name)", "reason": "\(problem)"])
         }
         (last, isCurrent) = (round, !isHurried)
-        // A large source is asked for a fifth of the time at most.
+        // A large source is queried for a fifth of the time at most.
         let rest = round.status.problem == nil ? Interval.nanoseconds(4 * (loop.now - round.began).nanoseconds) : .zero
         schedule(after: isHurried ? .zero : retriesSoon ? .milliseconds(500) : max(MirrorReconciler.interval, rest))
     }

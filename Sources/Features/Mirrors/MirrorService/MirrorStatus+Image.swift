@@ -6,7 +6,7 @@ import Partitions
 import Runtime
 
 extension MirrorStatus {
-    /// What the metadata says about a mirror, with what brokers have reported of it.
+    /// Combines a mirror's metadata with the brokers' reports.
     init(_ name: String, in image: ClusterImage, reports: [(broker: NodeID, status: MirrorStatus)]) {
         self = reports.first { $0.broker == image.controllerID }?.status ?? MirrorStatus()
         self.name = name
@@ -41,7 +41,7 @@ extension MirrorStatus {
 }
 
 extension MirroredPartitionStatus {
-    /// What the leader has reported, with what the metadata says.
+    /// Combines the leader's report with the metadata.
     init(_ key: PartitionKey, reported: MirroredPartitionStatus?, _ mirrored: MirroredTopic, in image: ClusterImage) {
         let notes = image.mirrors.notes(of: key.topicID, key.partition)
         self = reported ?? MirroredPartitionStatus()

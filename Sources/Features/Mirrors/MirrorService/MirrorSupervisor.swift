@@ -10,7 +10,7 @@ import Partitions
 import Runtime
 
 extension MirrorManager {
-    /// Has shard 0 answer a command that changes no metadata.
+    /// Serves on shard 0 a command that changes no metadata.
     func serve(_ command: MirrorCommand, then: @escaping (ManageMirrorsResponse) -> Void) {
         peers.call(0, { $0.ownSupervisor.serve(command, then: $1) }, then: then)
     }
@@ -24,8 +24,8 @@ extension MirrorManager {
     }
 }
 
-/// A broker's part in mirrors beyond single partitions: it gathers their status from all brokers, and commits copied offsets. On
-/// the controller it also has a `MirrorReconciler` for each mirror that runs.
+/// A broker's part in mirrors beyond single partitions: it gathers their status from all brokers, and commits mirrored
+/// offsets. On the controller it also has a `MirrorReconciler` for each mirror that runs.
 final class MirrorSupervisor {
     unowned let manager: MirrorManager
     private let offsets: OffsetCommitter
@@ -105,7 +105,7 @@ final class MirrorSupervisor {
         }
     }
 
-    /// What this broker knows beyond the metadata.
+    /// This broker's part of the status that is not in the metadata.
     private func report(_ name: String, then: @escaping (ManageMirrorsResponse) -> Void) {
         manager.peers.callAll { manager in
             manager.partitions.values.filter { name.isEmpty || $0.topic.mirror == name }.map {
@@ -128,7 +128,7 @@ final class MirrorSupervisor {
         }
     }
 
-    /// Has a broker, which may be this one, answer a command. Without a response the error is NETWORK_EXCEPTION.
+    /// Sends a command to a broker, which may be this one. Without a response the error is NETWORK_EXCEPTION.
     func call(
         _ broker: NodeID, _ command: MirrorCommand, within time: Interval,
         then: @escaping (ManageMirrorsResponse) -> Void

@@ -21,7 +21,7 @@ final class MirrorVerifier {
     private let checkpoints: MirrorCheckpoints
     private var queue: Deque<MirroredPartition> = []
     private var running = 0
-    /// Is told when a partition has come further.
+    /// Called when a partition's verified offset advances.
     var advanced: (MirroredPartition) -> Void = { _ in }
 
     init(_ loop: EventLoop, _ pool: BlockingPool, _ checkpoints: MirrorCheckpoints) {

@@ -13,7 +13,7 @@ import Runtime
 /// A partition that this broker leads, and that does not take this cluster's records yet.
 final class MirroredPartition {
     let hosted: HostedPartition
-    /// As the newest metadata has them.
+    /// From the newest metadata.
     var topic: MirroredTopic
     var notes: MirroredPartitionState
     var mirroring = PartitionMirror()
@@ -24,7 +24,7 @@ final class MirroredPartition {
     var wantedStart: Int64 = 0
     /// About how many bytes of the log were not read back yet.
     var unverifiedBytes: Int64
-    /// Whether the source, or the log, has been asked something for `mirroring`.
+    /// Whether a request to the source, or a read of the log, is pending for `mirroring`.
     var hasRequestInFlight = false
     /// Whether notes are being stored, or the log is being begun anew.
     var isChanging = false
@@ -80,7 +80,7 @@ final class MirroredPartition {
         return LogMetadata(own.elements + rest.elements)
     }
 
-    /// What only the leader knows; `MirrorStatus.init(_:in:)` has the rest.
+    /// The part of the status that only the leader knows; `MirrorStatus.init(_:in:)` has the rest.
     func status(on loop: EventLoop) -> MirroredPartitionStatus {
         var status = MirroredPartitionStatus()
         (status.index, status.problem) = (hosted.id.partition, problem)

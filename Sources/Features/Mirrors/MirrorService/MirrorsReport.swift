@@ -2,7 +2,7 @@ import KafkaMessages
 import MartletMetrics
 import Mirroring
 
-/// What one shard knows of mirrors.
+/// One shard's mirror metrics.
 struct MirrorsReport: Sendable {
     /// The partitions that the shard leads and that are not promoted, by mirror.
     var partitions: [String: [MirroredPartitionStatus]] = [:]

@@ -16,7 +16,7 @@ final class SchemaMirror {
         var count = 0
         var remark: String?
         var problem: String?
-        /// In a dry run: what would not work in the copy.
+        /// In a dry run: the features that would not work in the target registry.
         var limitations: [String] = []
     }
 
@@ -28,7 +28,7 @@ final class SchemaMirror {
         let promoted: [String]
     }
 
-    /// Is told of each change of the registry.
+    /// Called for each change of the registry.
     var changed: RegistryServer.Changed = { _, _ in }
     private let name: String
     private let settings: MirrorSettings
@@ -41,7 +41,7 @@ final class SchemaMirror {
     /// Set for a dry run, in which nothing is stored.
     var dryRun: MirrorDryRun?
 
-    /// nil if the mirror copies no schemas.
+    /// nil if the mirror includes no schemas.
     init?(_ name: String, _ settings: MirrorSettings, _ client: Client, _ manager: MirrorManager) {
         let context = manager.view.context
         switch settings.schemas {
@@ -87,8 +87,8 @@ final class SchemaMirror {
         }
     }
 
-    /// Two registries that copy each other as they are would undo each other's changes. So a mirror stores its origins before its first
-    /// schema, and asks for the source's after it has read the source's schemas.
+    /// Two registries that mirror each other unchanged would undo each other's changes. So a mirror stores its origins
+    /// before its first schema, and requests the source's after it has read the source's schemas.
     ///
     /// - Parameter then: is told whether the source's registry is a copy of this cluster's.
     private func checkOrigins(failed: @escaping (String?) -> Void, then: @escaping (Bool) -> Void) {

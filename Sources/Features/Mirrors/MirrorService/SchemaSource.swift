@@ -11,7 +11,7 @@ import SASL
 import SchemaRegistry
 import TextFormats
 
-/// What a mirror has found where its source keeps schemas.
+/// The result of reading the source's schemas.
 enum SourceSchemas {
     /// The image is the same for as long as the revision is.
     case read(RegistryImage, revision: Int64)
@@ -114,7 +114,7 @@ final class SchemasTopicSource: SchemaSource {
     }
 }
 
-/// Asks a registry with Confluent's REST API what a `RegistrySurvey` wants to know.
+/// Sends the requests of a `RegistrySurvey` to a registry with Confluent's REST API.
 final class SchemasRESTSource: SchemaSource {
     /// How often all is listed although no subject and no id is new.
     private static let listingInterval = Interval.seconds(60)

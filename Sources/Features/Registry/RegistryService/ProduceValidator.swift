@@ -8,8 +8,8 @@ import SchemaRegistry
 
 /// Keeps the schemas by which the batches of one shard's clients are validated.
 ///
-/// A verdict may need what the shard does not have: a newer image, or a parsed schema. The validator then asks for that, and
-/// the batch is judged again when it has arrived.
+/// A verdict may need what the shard does not have: a newer image, or a parsed schema. The validator then requests
+/// that, and the batch is judged again when it has arrived.
 final class ProduceValidator: RecordValidator {
     typealias CatchUp = (_ within: Interval, _ then: @escaping (_ isCurrent: Bool) -> Void) -> Void
 

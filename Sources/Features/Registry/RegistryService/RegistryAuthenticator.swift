@@ -9,7 +9,7 @@ import SASL
 import SchemaRegistry
 import TextFormats
 
-/// What an HTTP request shows of its sender.
+/// The credentials and origin of an HTTP request.
 struct RegistryCaller: Sendable {
     /// The value of the header `Authorization`.
     let authorization: String?

@@ -5,8 +5,8 @@ import Runtime
 import SchemaRegistry
 import Synchronization
 
-/// Where the threads of the HTTP server meet the registry. They answer lookups themselves, from the newest image, and send
-/// every other request to shard 0. Where logins count they are given no image, and send all.
+/// The interface between the HTTP server's threads and the registry. They serve lookups themselves, from the newest
+/// image, and send every other request to shard 0. If logins matter they get no image, and send all requests.
 final class RegistryHTTP: Sendable {
     typealias Serve =
         @Sendable (RegistryOperation, RegistryCaller, _ then: @escaping @Sendable (RegistryResponse) -> Void) -> Void

@@ -11,7 +11,7 @@ import SchemaRegistry
 
 /// Reads `_schemas-0` from its leader, in *rounds*: each reads up to the high watermark that the leader has when it begins.
 ///
-/// Whoever asks waits for a round that begins after that, and so sees every change that was acknowledged before.
+/// A caller waits for a round that begins after its call, and so sees every change acknowledged before.
 package final class RegistryReader {
     /// Each fetch makes a new version of the image, and so copies a part of it.
     private static let fetchBytes: Int32 = 16 << 20
@@ -31,7 +31,7 @@ package final class RegistryReader {
     private var term: SchemasTerm?
     /// Where the log starts, once the leader of this term has confirmed that its high watermark is current.
     private var logStart: Int64?
-    /// The round under way. Answers for another one are dropped.
+    /// The round under way. Responses for another one are dropped.
     private var round: Round?
     private var waiting: [Awaited<Bool>] = []
 

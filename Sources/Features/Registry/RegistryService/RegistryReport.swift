@@ -1,7 +1,7 @@
 import MartletMetrics
 import SchemaRegistry
 
-/// What one shard knows of schemas.
+/// One shard's schema metrics.
 struct RegistryReport: Sendable {
     /// Only shard 0 sets these, once the registry is used.
     var image: RegistryImage?

@@ -3,7 +3,7 @@ import SchemaRegistry
 
 /// The schema registry of a broker. It belongs to shard 0, and exists from its first use on.
 package final class RegistryServer {
-    /// Requests are refused while those without a response hold more.
+    /// New requests are refused while the pending ones hold more bytes than this.
     private static let maximumPendingBytes = 64 << 20
 
     package let reader: RegistryReader
@@ -11,7 +11,7 @@ package final class RegistryServer {
     private let loop: EventLoop
     private let workers: RegistryWorkers
     private var pendingBytes = 0
-    /// Whether the last regular catching up failed. Requests that the old image answers do not wait for another then.
+    /// Whether the last periodic catch-up failed. Requests that the old image can serve then do not wait for another.
     private(set) var isBehind = false
 
     init(loop: EventLoop, _ workers: RegistryWorkers, _ reader: RegistryReader, _ writer: RegistryWriter) {
@@ -19,7 +19,7 @@ package final class RegistryServer {
         follow()
     }
 
-    /// Catches up twice a second, because nothing else tells lookups and validation of a deletion on another broker.
+    /// Catches up twice a second, because nothing else notifies lookups and validation of a deletion on another broker.
     private func follow() {
         reader.catchUp(within: .seconds(1)) { [self] isCurrent in
             isBehind = !isCurrent
@@ -27,10 +27,10 @@ package final class RegistryServer {
         }
     }
 
-    /// Is told of a change that was made, or may have been.
+    /// Called for a change that was made, or may have been.
     package typealias Changed = (_ summary: String, _ isConfirmed: Bool) -> Void
 
-    /// Answers a request of a client.
+    /// Serves a request of a client.
     package func serve(
         _ operation: RegistryOperation, changed: @escaping Changed, then: @escaping (RegistryResponse) -> Void
     ) {
@@ -42,7 +42,7 @@ package final class RegistryServer {
         }
     }
 
-    /// Answers a request that another broker has passed on, or with nil if this broker does not lead `_schemas-0`.
+    /// Serves a request that another broker has forwarded; the result is nil if this broker does not lead `_schemas-0`.
     func serve(forwarded operation: RegistryOperation, then: @escaping (RegistryResponse?) -> Void) {
         admit(operation, then: then) { write(operation, nil, mayForward: false, $0) }
     }

@@ -6,7 +6,7 @@ import SchemaRegistry
 package struct RegistryWorkers: Sendable {
     let parser = SchemaParser()
     private let requests: BlockingPool
-    /// Apart from `requests`, so that producers do not wait behind whoever sends large schemas.
+    /// Separate from `requests`, so that producers do not wait behind clients that send large schemas.
     private let validation: BlockingPool
 
     init() throws(SystemError) {

@@ -14,7 +14,7 @@ import SchemaRegistry
 /// The leader of `_schemas-0` appends what was decided over the end of its log; another broker passes the request on to the leader.
 /// An attempt that fails is made again from the beginning, until the request's time is up.
 final class RegistryWriter {
-    /// Has the shard with the log make a `ConditionalAppend`.
+    /// Performs a `ConditionalAppend` on the shard that owns the log.
     typealias Append = (Buffer, _ offset: Int64, LocalSchemasLeader, @escaping (ConditionalAppend.Outcome) -> Void) ->
         Void
 

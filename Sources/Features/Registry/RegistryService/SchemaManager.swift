@@ -28,7 +28,7 @@ package final class SchemaManager: ShardService {
     private let peers: Peers<SchemaManager>
     /// Set on shard 0, if the registry has listeners.
     private var authenticator: RegistryAuthenticator?
-    /// Set on shard 0, if the HTTP server may answer lookups from an image of its own.
+    /// Set on shard 0, if the HTTP server may serve lookups from an image of its own.
     private var http: RegistryHTTP?
     private var hasEnded = false
 

@@ -7,7 +7,7 @@ import Records
 import SchemaCore
 import SchemaRegistry
 
-/// What a shard knew of the schemas at one moment. Any thread may validate batches by it.
+/// An immutable snapshot of a shard's schemas. Any thread may validate batches against it.
 final class SchemaSnapshot: ValidationSnapshot {
     /// A version keeps its identity while it is here.
     struct Parsed: Sendable {
@@ -16,7 +16,7 @@ final class SchemaSnapshot: ValidationSnapshot {
         var outcome: Result<any ParsedSchema, SchemaError>?
     }
 
-    /// What the shard has to get before a batch can be judged.
+    /// The schemas that the shard must load before it can validate a batch.
     final class Needs: ValidationNeeds {
         let newerImage: Bool
         let unparsed: [SchemaVersion]

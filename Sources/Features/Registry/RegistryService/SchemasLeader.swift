@@ -23,7 +23,7 @@ struct SchemasTerm: Equatable, Sendable {
     let address: BrokerAddress?
 }
 
-/// What a fetch from `_schemas-0` returned.
+/// The result of a fetch from `_schemas-0`.
 struct FetchedSchemas: Sendable {
     let header: FetchResponsePartition
     /// Returns the batches. It may wait for the disk.
@@ -34,7 +34,7 @@ struct FetchedSchemas: Sendable {
     }
 }
 
-/// The leader of `_schemas-0` in one term, as a consumer asks it. It refuses once it knows of a later term.
+/// The leader of `_schemas-0` in one term, as seen by a consumer. It refuses once it knows of a later term.
 protocol SchemasLeader: AnyObject {
     var term: SchemasTerm { get }
 
@@ -85,7 +85,7 @@ final class LocalSchemasLeader: SchemasLeader {
                 case .failure(let refused): reply(failed(refused.error))
                 case .success(let hosted):
                     if let error = hosted.checkLeaderEpoch(epoch) { return reply(failed(error)) }
-                    // Another broker may lead by now, and have schemas that this one has not heard of.
+                    // Another broker may lead by now, and have schemas that this one lacks.
                     if hosted.appender.isIsolated { return reply(failed(.notEnoughReplicas)) }
                     work(hosted, reply)
                 }
@@ -97,7 +97,7 @@ final class LocalSchemasLeader: SchemasLeader {
 final class RemoteSchemasLeader: SchemasLeader {
     let term: SchemasTerm
     private let loop: any ClientLoop
-    /// A broker answers one request of a connection at a time, and reads must not wait for writes.
+    /// A broker serves one request of a connection at a time, and reads must not wait for writes.
     private let reading: BrokerConnection
     private let writing: BrokerConnection
 
@@ -133,7 +133,7 @@ final class RemoteSchemasLeader: SchemasLeader {
         }
     }
 
-    /// Has the leader decide on a request. `then` gets nil if the broker does not lead any more.
+    /// Forwards a request to the leader. `then` gets nil if the broker does not lead any more.
     func forward(
         _ request: RegistryRequest, deadline: MonotonicTime,
         then: @escaping (Result<RegistryResponse?, RequestError>) -> Void

@@ -38,7 +38,7 @@ final class BatchingLinks<Request: BatchedRequest> {
         }
     }
 
-    /// A broker answers one request of a connection at a time. With several, a slow partition does not stop all others.
+    /// A broker serves one request of a connection at a time. With several, a slow partition does not stop all others.
     private static var connectionsPerBroker: Int { 4 }
     private static var rowsPerRequest: Int { 250 }
     /// Only a row that is alone in its request has more.
@@ -57,7 +57,7 @@ final class BatchingLinks<Request: BatchedRequest> {
         listeners = InterBrokerListeners(configuration)
     }
 
-    /// `then` runs once; with nil if the broker has not answered, whether or not it has got the row.
+    /// `then` runs once; with nil if the broker has not responded, whether or not it has got the row.
     func send(
         _ row: Request.Row, partitionCount: Int, to broker: NodeID, then: @escaping (Request.RowResponse?) -> Void
     ) {

@@ -51,7 +51,7 @@ final class MarkerSender {
         links = BatchingLinks(view, writer)
     }
 
-    /// The coordinator is told `markersWritten`, after this call has returned.
+    /// Sends `markersWritten` to the coordinator, never before this call has returned.
     func send(_ id: Name, _ transaction: Transaction, _ coordinator: LocalCoordinator<TransactionMachine>) {
         let (delivery, partitions) = (Delivery(id, transaction, coordinator), transaction.partitions.all)
         delivery.missing = partitions.count

@@ -13,8 +13,8 @@ struct TransactionClaim: Hashable, Sendable {
     let version: TransactionVersion
 }
 
-/// Asks coordinators, on any broker, whether partitions are part of a transaction; with version 2 the question adds them
-/// (KIP-890). The partitions of one transaction and tick share a question.
+/// Verifies with coordinators, on any broker, that partitions are part of a transaction; with version 2 the request
+/// adds them (KIP-890). The partitions of one transaction and tick share a request.
 final class PartitionVerifier {
     private typealias Waiter = (partition: TopicPartition, then: (ErrorCode) -> Void)
 
@@ -36,7 +36,7 @@ final class PartitionVerifier {
         unsent[claim, default: []].append((partition, then))
     }
 
-    /// The epoch of the coordinator that would be asked now.
+    /// The epoch of the coordinator that would receive a request now.
     func coordinatorEpoch(of claim: TransactionClaim) -> LeaderEpoch? {
         CoordinatorTopic.transactions.locate(claim.id.text, in: topics)?.route.leaderEpoch
     }

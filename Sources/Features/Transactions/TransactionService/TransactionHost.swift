@@ -13,7 +13,7 @@ import TransactionCoordinator
 final class TransactionHost {
     let coordinators: CoordinatorRegistry<TransactionMachine>
     var rules: TransactionRules
-    /// Has the markers of a prepared transaction written, and tells its coordinator when they are.
+    /// Writes the markers of a prepared transaction, then notifies its coordinator.
     var sendMarkers: (Name, Transaction, LocalCoordinator<TransactionMachine>) -> Void = { _, _, _ in }
     private(set) var counts = TransactionCounts()
     private let loop: EventLoop
@@ -95,7 +95,7 @@ final class TransactionHost {
 
     // MARK: Asking
 
-    /// Has the coordinator of the command's id handle it, whatever shard it is on. `then` runs once, on this shard.
+    /// Submits the command to the coordinator of its id, on any shard. `then` runs once, on this shard.
     func call(_ command: TransactionCommand, then: @escaping (TransactionReply) -> Void) {
         if let error = command.refusal(by: rules) { return then(.refused(error)) }
         let id = command.id.text

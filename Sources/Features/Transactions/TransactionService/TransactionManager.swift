@@ -21,7 +21,7 @@ package final class TransactionManager: ShardService {
     private let loop: EventLoop
     private let topics: TopicTable
     private let peers: Peers<TransactionManager>
-    /// Has the connections of all shards: a shard tells the others of each new one before it answers on it.
+    /// Covers the connections of all shards: a shard announces each new one to the others before it responds on it.
     private var fence = ConnectionFence()
     private var staleRequests = 0
     private var warnings = LogLimiter(interval: 10_000)
@@ -77,7 +77,7 @@ package final class TransactionManager: ShardService {
 
     /// Whether a request of transaction version 1 has come by a connection that its producer has replaced.
     ///
-    /// The caller then answers with an error after which clients try again, and closes the connection. So a client
+    /// The caller then responds with an error after which clients try again, and closes the connection. So a client
     /// that still uses the connection loses nothing: its next one is the newest.
     func isStale(_ claim: TransactionClaim, _ purpose: ConnectionFence.Purpose, on session: ClientSession) -> Bool {
         guard host.rules.fencesConnections, claim.version == .one, claim.producer.id >= 0, !claim.id.text.isEmpty else {

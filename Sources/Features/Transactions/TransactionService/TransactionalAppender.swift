@@ -13,7 +13,7 @@ import TransactionCoordinator
 
 /// Brings the batches and the offsets of transactions through the `VerificationGuard` of their partition's shard.
 final class TransactionalAppender {
-    /// What is known of a batch from its request and its header.
+    /// The fields of a batch's request and header.
     struct Batch: Sendable {
         let claim: TransactionClaim
         let sequence: Int32
@@ -46,7 +46,7 @@ final class TransactionalAppender {
 
     // MARK: Batches
 
-    /// Returns what came of the batch; nil if `ProduceOptions.report` will tell.
+    /// Returns the outcome; nil if it is delivered later through `ProduceOptions.report`.
     func append(_ records: UnsafeMutableRawBufferPointer, _ batch: Batch, to hosted: HostedPartition)
         -> ProducedPartition?
     {
@@ -57,7 +57,7 @@ final class TransactionalAppender {
         return nil
     }
 
-    /// Has another shard append the batch. `ProduceOptions.report` tells what came of it.
+    /// Appends the batch on another shard. The outcome is delivered through `ProduceOptions.report`.
     func append(_ records: UnsafeMutableRawBufferPointer, _ batch: Batch, to key: PartitionKey, on shard: ShardIndex) {
         let parcel = BufferParcel(copying: UnsafeRawBufferPointer(records))
         peers.send(shard) { appender in
@@ -103,7 +103,7 @@ final class TransactionalAppender {
         case failed(ErrorCode)
     }
 
-    /// Has a group's coordinator, on any shard, store offsets that count once the transaction commits.
+    /// Submits offsets to a group's coordinator, on any shard, that take effect once the transaction commits.
     ///
     /// - Parameter bytes: the size of the request.
     func commit(

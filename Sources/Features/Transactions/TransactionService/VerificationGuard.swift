@@ -30,11 +30,11 @@ final class VerificationGuard {
         case undecided(ErrorCode)
     }
 
-    /// A question to a coordinator that is under way.
+    /// A pending request to a coordinator.
     private final class Verification {
         let hosted: HostedPartition
         let leaderEpoch: LeaderEpoch
-        /// Of the coordinator that is asked; nil with version 2, where the producer's epoch protects.
+        /// The epoch of the coordinator that gets the request; nil with version 2, where the producer's epoch protects.
         var coordinatorEpoch: LeaderEpoch?
         /// In the order of their arrival.
         var writes: [(Admission) -> Void] = []

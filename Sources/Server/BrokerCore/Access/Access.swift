@@ -5,7 +5,7 @@ import Metadata
 import Partitions
 import Runtime
 
-/// What the client of one connection may do.
+/// The permissions of one connection's client.
 package final class Access {
     /// Topics for which an operation was allowed. A client names the same ones in request after request.
     private struct GrantedTopics {
@@ -57,7 +57,7 @@ package final class Access {
 
     // MARK: Rights
 
-    /// Whether the client may do what it asks for. A refusal is audited.
+    /// Whether the client may perform the operation. A refusal is audited.
     ///
     /// - Parameter request: the request's number, if it can change the metadata.
     func may(_ operation: AclOperation, _ resource: Resource, in api: ApiKey, request: UInt64? = nil) -> Bool {
@@ -83,7 +83,7 @@ package final class Access {
         manager.isObserving || has(operation, resource)
     }
 
-    /// Says on any thread which resources of a type the client may see now.
+    /// A predicate, usable on any thread, for the resources of a type that the client may see now.
     package func visibility(of type: ResourceType) -> @Sendable (String) -> Bool {
         guard let authorizer = manager.authorizer, !manager.isObserving else { return { _ in true } }
         return { [requester] in authorizer.decide(requester, .describe, Resource(type, $0)).isAllowed }

@@ -11,7 +11,7 @@ package final class AccessManager {
     private static let wantedPerPrincipal = 5_000
     private static let maximumWanted = 50_000
 
-    /// nil if everybody may do everything.
+    /// nil if all requests are allowed.
     package private(set) var authorizer: Authorizer?
     /// Whether requests pass that the rules refuse.
     package private(set) var isObserving = false

@@ -8,7 +8,7 @@ extension String {
     package var clippedForAudit: String { String(decoding: utf8.prefix(255), as: UTF8.self) }
 }
 
-/// Who has done something, and from where.
+/// The principal behind an event, and its address.
 package struct AuditedClient: Hashable, Sendable {
     let principal: Principal
     let host: String

@@ -1,6 +1,6 @@
 import Metadata
 
-/// Who has proved to be at the other end of a connection, and how.
+/// The authenticated identity of a connection's peer, and how it authenticated.
 package final class Login: Sendable {
     package let principal: Principal
     /// The principals `Group:NAME` that an OAuth token gives beside the user.

@@ -27,7 +27,7 @@ package struct BatchCheck: Sendable {
     /// The broker's clock, in milliseconds since 1970.
     let now: Int64
 
-    /// For a shard. Returns nil if the work is too much for that, or is not done at the deadline.
+    /// Runs on a shard. Returns nil if the check is too expensive for that, or is not done by the deadline.
     func runIfCheap(
         _ field: UnsafeRawBufferPointer, _ schemas: (any ValidationSnapshot)?, until deadline: MonotonicTime,
         _ scratch: CodecScratch
@@ -42,7 +42,7 @@ package struct BatchCheck: Sendable {
         return preparer.prepareIfCheap(field, version: version, now: now, scratch).map { .passed($0) }
     }
 
-    /// For a worker thread.
+    /// Runs on a worker thread.
     ///
     /// - Parameter validationTime: the CPU time that validating the request may still take.
     func run(

@@ -5,7 +5,7 @@ import Partitions
 import Records
 import Runtime
 
-/// Has the batches of one shard's produce requests validated, decompressed and recompressed before any is appended.
+/// Validates, decompresses and recompresses the batches of one shard's produce requests before any is appended.
 ///
 /// The shard does what is cheap. For the rest the request is postponed, which keeps the order of its connection's
 /// requests, and is served again after each turn on a worker thread.

@@ -6,7 +6,7 @@ import Runtime
 
 /// Runs the `BatchJob`s of one shard on worker threads. Users take turns, and pay for the time with their request quota.
 package final class BatchWorkers {
-    /// Clients without a login are told apart by their client ids.
+    /// Clients without a login are distinguished by their client ids.
     struct User: Hashable {
         private let principal: Principal
         private let clientID: Name?
@@ -18,7 +18,7 @@ package final class BatchWorkers {
     }
 
     private final class Entry {
-        /// nil once it has started, or nobody waits for it any more.
+        /// nil once it has started or was abandoned.
         var job: BatchJob?
         let quota: ClientQuota?
         var awaited: Awaited<BatchJob.Result?>?

@@ -13,7 +13,7 @@ package final class CheckedBatches {
     var validationTime = Interval.seconds(2)
     /// How long the request has waited for the schema registry.
     var registryWait = Interval.zero
-    /// What the last check lacked, until the registry has been asked for it.
+    /// The schemas that the last check lacked, until they are requested from the registry.
     var needs: (any ValidationNeeds)?
     private var outcomes: [Int: (topicID: UUID, outcome: BatchCheck.Outcome)] = [:]
     private var rebuiltBytes = 0

@@ -3,7 +3,7 @@ import Partitions
 import Records
 import Runtime
 
-/// Validates the records of one shard's clients against schemas. Used only for topics that ask for it.
+/// Validates the records of one shard's clients against schemas. Used only for topics that enable it.
 package protocol RecordValidator: AnyObject {
     /// - Parameter arrival: when the request was first received.
     func snapshot(arrival: MonotonicTime) -> any ValidationSnapshot
@@ -21,7 +21,7 @@ package protocol RecordValidator: AnyObject {
     func noteRefusal(_ details: ProduceErrorDetails, topic: TopicEntry, client: String)
 }
 
-/// What a validator knew of the schemas at one moment. Any thread may validate batches by it.
+/// An immutable snapshot of a validator's schemas. Any thread may validate batches against it.
 package protocol ValidationSnapshot: AnyObject, Sendable {
     /// - Parameters:
     ///   - field: the records of one partition, unchecked. What is no batch passes here, and is refused by the append.
@@ -34,7 +34,7 @@ package protocol ValidationSnapshot: AnyObject, Sendable {
     ) -> BatchCheck.Outcome?
 }
 
-/// What a validator has to load before a batch can be judged. Only the validator looks into it.
+/// The schemas that a validator must load before it can validate a batch. Opaque to all but the validator.
 package protocol ValidationNeeds: AnyObject, Sendable {}
 
 /// The settings for the batches of one topic.

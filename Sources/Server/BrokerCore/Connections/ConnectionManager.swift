@@ -24,8 +24,8 @@ package final class ConnectionManager {
     private(set) var sessions = SessionTable()
     /// Limits the broker's connections. Used only on the first shard.
     private var limits: ConnectionLimits
-    /// Clients that asked for something that is not served. Used only on the first shard, because a client that
-    /// connects again gets to another shard.
+    /// Clients that used an unsupported feature. Used only on the first shard, because a client that connects again
+    /// gets to another shard.
     private var unsupportedClients = UnsupportedClientLogger(Logger(label: "broker"))
     /// How many connections the broker has accepted. Used only on the first shard.
     private var accepted: UInt64 = 0
@@ -70,7 +70,7 @@ package final class ConnectionManager {
 
     // MARK: Accepting
 
-    /// With false, closes all connections, and from then on each new one.
+    /// With false, closes all connections and refuses new ones.
     package func admit(_ admits: Bool) {
         self.admits = admits
         if !admits { for session in sessions.all { session.connection.close(afterFlush: false) } }
@@ -117,7 +117,7 @@ package final class ConnectionManager {
             return accept(connection, listener, ordinal: accepted)
         }
         guard case .quota(let pause) = refusal else { return nil }
-        // It gets no handshake.
+        // A refused connection gets no TLS handshake.
         if listener.securityProtocol.usesTLS { connection.pauseReading(until: environment.loop.now + pause) }
         let handler = RefusedConnection()
         handler.connection = connection
@@ -173,7 +173,7 @@ package final class ConnectionManager {
         connectionEnded(session.connection.peer)
     }
 
-    /// Tells the first shard, which counts the connections, that one has ended.
+    /// Notifies the first shard, which counts the connections, that one has ended.
     private func connectionEnded(_ peer: SocketAddress) {
         if peers.index == 0 {
             limits.closed(peer)

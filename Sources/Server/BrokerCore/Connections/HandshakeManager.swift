@@ -6,8 +6,8 @@ import TLS
 final class HandshakeManager {
     /// How many handshakes may be under way, each with up to 80 KiB. Further clients wait.
     private static let mostHandshakes = 512
-    /// A handshake that is older gives way to one that waits. So stalled ones lock nobody out, and when many clients
-    /// come at once they do not push each other out.
+    /// An older handshake is evicted for a waiting one. So stalled handshakes block no client, and a burst of new ones
+    /// do not evict each other.
     private static let evictionAge = Interval.seconds(1)
     private static let retryDelay = Interval.milliseconds(200)
     private static let tooSlow = TLSFailure.other("the handshake takes too long")

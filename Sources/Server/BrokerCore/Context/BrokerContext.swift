@@ -21,7 +21,7 @@ package final class BrokerContext: Sendable {
     /// How many connections the process has file descriptors for.
     let connectionLimit: Int
     package let partitions: PartitionEnvironment
-    /// Threads that find the addresses of other brokers. A name server that does not answer keeps no thread of the disks busy.
+    /// Threads that find the addresses of other brokers. A name server that does not respond blocks no disk thread.
     package let resolvers: BlockingPool
     /// A thread for searches whose cost a client chooses, so that nothing else waits for them.
     package let searches: BlockingPool

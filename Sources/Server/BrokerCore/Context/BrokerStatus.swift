@@ -2,8 +2,8 @@ import Partitions
 import Runtime
 import Synchronization
 
-/// The phase of a broker's life, and the progress of its start. Any thread can read it at any time, also while the
-/// broker's threads are busy.
+/// A broker's lifecycle phase and startup progress. Any thread can read it at any time, also while the broker's threads
+/// are busy.
 package final class BrokerStatus: Sendable {
     package enum Phase: Int, Sendable {
         case starting, recovering, running, stopping

@@ -7,7 +7,7 @@ import Runtime
 /// Decides on changes of metadata, one after another.
 package protocol DecisionMaker: AnyObject {
     /// Makes a decision, and replies when all shards have applied it. The decision is made again if another change of
-    /// the metadata is stored first. With a limit, the decision asks its last argument before it creates or removes
+    /// the metadata is stored first. With a limit, the decision calls its last argument before it creates or removes
     /// that many partitions, and the reply tells the client how long to pause.
     func decide<Response: ChangeResponse>(
         within limit: MutationLimit?,
@@ -21,7 +21,7 @@ package protocol DecisionMaker: AnyObject {
         reply: @escaping @Sendable (Reply?, ProposedChange) -> Void)
 }
 
-/// What a decision has made of the metadata.
+/// The effect of a decision on the metadata.
 package struct ProposedChange: Sendable {
     /// The metadata before the change.
     let base: ClusterImage

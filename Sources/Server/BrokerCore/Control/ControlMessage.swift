@@ -23,9 +23,9 @@ package enum ControlMessage: Sendable {
     case beginLeaving(done: @Sendable () -> Void)
     /// Leave the cluster, until the next start.
     case leave(done: @Sendable () -> Void)
-    /// Close the metadata log. `done` is told whether the next start will find it closed cleanly.
+    /// Close the metadata log. `done` receives whether the next start will find it closed cleanly.
     case close(done: @Sendable (Bool) -> Void)
-    /// Decide on a change. The function asks for the decision and sends its reply back.
+    /// Decide on a change. The function submits the decision and sends its reply back.
     case decide(@Sendable (any DecisionMaker) -> Void)
     /// Creates topics that a client named and that do not exist, with the broker's defaults.
     case autoCreate([String], reply: @Sendable ([String: ErrorCode]) -> Void)
@@ -50,11 +50,12 @@ package enum ControlMessage: Sendable {
 package struct ShardContacts: Sendable {
     /// Replies with when each follower has fetched last, in milliseconds of the monotonic clock.
     package let followers: @Sendable (_ reply: @escaping @Sendable ([NodeID: Int64]) -> Void) -> Void
-    /// Tells the shard which followers this broker has heard from, while etcd does not answer; nil when it answers again.
+    /// Sets the followers that have recently contacted this broker, while etcd is unreachable; nil once etcd responds
+    /// again.
     package let setReachable: @Sendable (Set<NodeID>?) -> Void
-    /// Tells the shard which brokers may have died a moment ago.
+    /// Notifies the shard of brokers that may just have died.
     package let doubt: @Sendable (Set<NodeID>) -> Void
-    /// Tells the shard whether it takes connections. If not, it closes those that it has.
+    /// Sets whether the shard accepts connections. If not, it closes the open ones.
     package let admit: @Sendable (Bool) -> Void
 
     package init(

@@ -20,7 +20,7 @@ package final class ControllerChannel {
     private var producerIDs: [Range<Int64>] = []
     /// Callers that wait for the next block of producer IDs; nil if none has been requested.
     private var waitingForIDs: [(Int64?) -> Void]?
-    /// Whether `reservedIDs` are kept in reserve, so that producers can start while etcd does not answer.
+    /// Whether `reservedIDs` are kept in reserve, so that producers can start while etcd is unreachable.
     var reservesProducerIDs = false { didSet { refill() } }
     /// Topics that the control plane is creating on demand.
     private var autoCreating: Set<String> = []
@@ -30,7 +30,7 @@ package final class ControllerChannel {
         self.autoCreatesTopics = autoCreatesTopics
     }
 
-    /// Has the controller decide on a change. `then` runs when every shard has applied it.
+    /// Submits a change to the controller. `then` runs when every shard has applied it.
     ///
     /// - Parameters:
     ///   - limit: the quota on creating and removing partitions; nil if there is none.
@@ -56,12 +56,12 @@ package final class ControllerChannel {
         control?.post(.decide { $0.decide(decision) { decided(($0, $1)) } })
     }
 
-    /// Has the metadata take up changes of in-sync replicas. `then` is given the partitions for which that was refused.
+    /// Proposes changes of in-sync replicas. `then` receives the partitions whose change was refused.
     func changeInSyncReplicas(_ changes: [InSyncProposal], then: @escaping (Set<PartitionKey>) -> Void) {
         control?.post(.changeInSyncReplicas(changes, reply: loop.expect(then)))
     }
 
-    /// Takes this broker out of the in-sync replicas of partitions, where others are in sync.
+    /// Removes this broker from the in-sync replicas of partitions, where others are in sync.
     func leaveInSyncReplicas(_ partitions: [PartitionKey]) { control?.post(.leaveInSyncReplicas(partitions)) }
 
     /// Turns a broker that is alone into the first one of a cluster, or the last one of a cluster into one that is alone. `then` gets
@@ -72,14 +72,14 @@ package final class ControllerChannel {
         control?.post(.move(to: store, isTrial: isTrial, reply: loop.expect(then)))
     }
 
-    /// Has this broker's metadata stored in an etcd that has lost it. `then` gets the reason if that is not done.
+    /// Restores this broker's metadata to an etcd that has lost it. `then` receives the reason if that is not done.
     package func recoverMetadata(isTrial: Bool, then: @escaping (ControllerError?) -> Void) {
         control?.post(.recover(isTrial: isTrial, reply: loop.expect(then)))
     }
 
     // MARK: Topics that are created on demand
 
-    /// Has topics created that a client named. The client is told that they do not exist, and finds them when it asks again.
+    /// Auto-creates topics that a client named. The current response says that they do not exist; a retry finds them.
     ///
     /// - Parameter each: is given the name of each new topic.
     func create(_ names: [String], each: @escaping (String) -> Void) {
@@ -92,7 +92,7 @@ package final class ControllerChannel {
         control?.post(.autoCreate(fresh, reply: reply))
     }
 
-    /// Has an internal topic created.
+    /// Requests the creation of an internal topic.
     package func create(_ internalTopic: String) { create([internalTopic]) { _ in } }
 
     func isCreating(_ name: String) -> Bool { autoCreating.contains(name) }

@@ -52,7 +52,7 @@ package final class CoordinatorRegistry<Machine: CoordinatorMachine> {
         return running[partition].map(Found.success) ?? .failure(.loading)
     }
 
-    /// Has the coordinator of a key handle a command, on `shard(of:)`.
+    /// Submits a command to the coordinator of a key. Call it on `shard(of:)`.
     package func call(
         _ key: String, _ command: Machine.Command, then: @escaping (LocalCoordinator<Machine>.Response) -> Void
     ) {
@@ -76,7 +76,7 @@ package final class CoordinatorRegistry<Machine: CoordinatorMachine> {
     /// none has loaded.
     package func takeFinishedLoad() -> CoordinatorLoad? { host.isSettled ? load.takeFinished() : nil }
 
-    /// Ends all coordinators. Waiting requests are answered that the coordinator is not here.
+    /// Ends all coordinators. Waiting requests fail with an error that the coordinator is not here.
     package func end() {
         let ended = running
         running.removeAll()

@@ -12,8 +12,8 @@ import Runtime
 
 /// A coordinator with the partition in which its state is stored. Both belong to the same shard.
 ///
-/// States: *loading*, while the partition is read, and until all that was read is committed; *running*; *ended*, when this
-/// broker does not lead the partition any more. While it is loading, and after it has ended, commands are answered with a
+/// States: *loading*, while the partition is read, and until all that was read is committed; *running*; *ended*, when
+/// this broker does not lead the partition any more. While it is loading, and after it has ended, commands fail with a
 /// `CoordinatorFailure`.
 package final class LocalCoordinator<Machine: CoordinatorMachine> {
     package typealias Response = Result<Machine.Reply, CoordinatorFailure>
@@ -24,7 +24,7 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
         case ended
     }
 
-    /// Those who wait for a response, by the numbers of their tokens.
+    /// The pending completions, by the numbers of their reply tokens.
     private struct PendingCalls {
         var waiting: [UInt64: (Response) -> Void] = [:]
         private var newest: UInt64 = 0
@@ -83,7 +83,7 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
 
     // MARK: Questions
 
-    /// Has the state machine handle a command. `then` runs once, when the decisions that the response depends on are
+    /// Submits a command to the state machine. `then` runs once, when the decisions that the response depends on are
     /// committed.
     package func call(_ command: Machine.Command, _ then: @escaping (Response) -> Void) {
         switch phase {
@@ -95,7 +95,7 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
         }
     }
 
-    /// Has the state machine handle a command that needs no response. While the state is loading, the command waits.
+    /// Submits a command that needs no response. While the state is loading, the command waits.
     package func send(_ command: Machine.Command) {
         guard phase == .running else {
             if phase == .loading { deferredCommands.append(command) }

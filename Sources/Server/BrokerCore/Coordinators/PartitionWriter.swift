@@ -5,7 +5,7 @@ import Partitions
 import Replication
 import Runtime
 
-/// Lets the coordinators of one shard append before the writes of a tick, and tells them when their batches are
+/// Lets the coordinators of one shard append before the writes of a tick, and notifies them when their batches are
 /// committed or have failed.
 package final class PartitionWriter {
     /// The session number in acknowledgements for coordinators. Sessions of connections have numbers from 1 on.
@@ -27,7 +27,7 @@ package final class PartitionWriter {
     }
 
     /// Runs `action` before the next writes. A batch must not be staged behind the writes of a tick, where
-    /// acknowledgements are told, because its memory ends with the tick.
+    /// acknowledgements are delivered, because its memory ends with the tick.
     package func beforeWrites(_ action: @escaping () -> Void) {
         actions.append(action)
         loop.requestTick()

@@ -8,20 +8,21 @@ import Partitions
 ///
 /// A partition is *dirty* if the next response may have to include it: because the client changed its request for it,
 /// because its high watermark or log start offset moved, or because its last response was an error, had records, or had
-/// no room for them. An incremental fetch looks only at dirty partitions, so its cost depends on what has changed, not
+/// no space for them. An incremental fetch looks only at dirty partitions, so its cost depends on what has changed, not
 /// on how many partitions the session has.
 final class FetchContext {
     /// The session's ID; 0 without a session.
     let id: Int32
     let usesTopicIDs: Bool
     let isPrivileged: Bool
-    /// The registration of the follower that has the session. The leaders of its partitions have to hear of a new one.
+    /// The registration of the follower that has the session. The leaders of its partitions must be notified of a new
+    /// one.
     var replicaEpoch = BrokerEpoch.unknown {
         didSet { if replicaEpoch != oldValue { partitions.all.forEach(markDirty) } }
     }
     /// The only principal that may use the session; nil without an authorizer.
     var owner: Principal?
-    /// The generation of the rules of access. The client has to hear of a right that it has lost.
+    /// The generation of the ACLs. A change marks all partitions dirty, so that the client learns of a lost permission.
     var rights = 0 { didSet { if rights != oldValue { partitions.all.forEach(markDirty) } } }
     /// The epoch that the session's next request must have.
     var nextEpoch: Int32 = 1
@@ -30,7 +31,7 @@ final class FetchContext {
     /// The approximate memory of its partitions.
     private(set) var memoryBytes = 0
     private var dirty = Deque<FetchInterest>()
-    /// The fetch that waits until this context has enough to answer it.
+    /// The fetch that waits until this context has enough for a response.
     weak var parked: (any ParkedFetch)?
 
     init(id: Int32, usesTopicIDs: Bool, isPrivileged: Bool, now: Int64) {
@@ -40,7 +41,7 @@ final class FetchContext {
         lastUsed = now
     }
 
-    /// Whether this is a session, in which answers contain only what changed since the last one.
+    /// Whether this is a session, in which responses contain only what changed since the last one.
     var isSession: Bool { id != 0 }
 
     func update(_ targets: [FetchTarget], forgotten: [FetchKey]) {
@@ -51,7 +52,7 @@ final class FetchContext {
         }
         for target in targets {
             if let known = partitions[target.key] {
-                // In a new leader epoch a follower has forgotten what it was told.
+                // In a new leader epoch the follower has discarded the offsets that it was sent.
                 if known.target.wanted.currentLeaderEpoch != target.wanted.currentLeaderEpoch {
                     known.sentHighWatermark = -1
                 }
@@ -74,7 +75,7 @@ final class FetchContext {
     }
 
     /// Empties the list of dirty partitions and returns it. After reading, the caller marks those again that the next
-    /// answer has to include.
+    /// response has to include.
     func takeDirty() -> [FetchInterest] {
         var taken: [FetchInterest] = []
         taken.reserveCapacity(dirty.count)

@@ -1,7 +1,7 @@
 import Partitions
 import Replication
 
-/// One partition of a fetch context, with the offsets that the client was last told.
+/// One partition of a fetch context, with the offsets last sent to the client.
 final class FetchInterest: PartitionSubscriber {
     var target: FetchTarget
     unowned let context: FetchContext

@@ -25,13 +25,13 @@ package final class FetchManager {
             capacity: sessionSlots, shard: host.peers.index.rawValue, shardCount: host.environment.shardCount)
     }
 
-    /// Has a parked fetch read again at the end of this tick, after its disk work.
+    /// Schedules a parked fetch to read again at the end of this tick, after the disk work.
     func wake(_ fetch: any ParkedFetch) {
         woken.append(fetch)
         loop.requestTick()
     }
 
-    /// Has the woken fetches read. A response may wake further fetches, so this repeats until there are none.
+    /// Runs the woken fetches. A response may wake further fetches, so this repeats until there are none.
     func finishTick() {
         while !woken.isEmpty {
             let fetches = woken

@@ -10,8 +10,8 @@ import Runtime
 /// One fetch request from its arrival to its response.
 ///
 /// States: *reading*, until all partitions are read, which may take other shards or the disk; *parked*, while there are
-/// fewer bytes than the client asked for and its waiting time has not passed; *answered*. A parked fetch reads again
-/// when enough bytes have arrived or the waiting time is over. After the waiting time it answers with whatever it
+/// fewer bytes than the client asked for and its waiting time has not passed; *completed*. A parked fetch reads again
+/// when enough bytes have arrived or the waiting time is over. After the waiting time it responds with whatever it
 /// finds.
 final class FetchOperation: ParkedFetch {
     enum State { case reading, parked, completed }
@@ -81,7 +81,7 @@ final class FetchOperation: ParkedFetch {
         case .nobody(let error): read.fetched = FetchedPartition(index: wanted.index, unread: error)
         case .here(let hosted):
             read.source = .here(hosted)
-            // The partition is read even if there is no room left for records: the response needs its offsets and errors.
+            // The partition is read even if the byte budget is used up: the response needs its offsets and errors.
             var reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: atLeastOneBatch)
             if let fetched = reader.redirected(to: rack) ?? reader.read() {
                 read.fetched = fetched
@@ -248,7 +248,7 @@ final class FetchOperation: ParkedFetch {
         return key.isByID ? topics[key.topicID] : topics[key.name.text]
     }
 
-    /// Notes in the session what the client was told, and which partitions the next response has to include.
+    /// Records in the session the offsets sent to the client, and which partitions the next response has to include.
     private func remember() {
         // Partitions whose records did not fit come first in the next response.
         for read in reads where read.fetched.wasLeftOut { context.markDirty(read.interest) }
@@ -263,8 +263,8 @@ final class FetchOperation: ParkedFetch {
         }
     }
 
-    /// Answers a client that is over its quota: without partitions, all of which remain for the next response. If the
-    /// request was to open a session, none is opened, and the client asks for one again.
+    /// Responds to a client that is over its quota: without partitions, all of which remain for the next response. If
+    /// the request was to open a session, none is opened, and the client asks for one again.
     private func respondThrottled(_ throttleMs: Int32) {
         let sessionID = request.isFull ? 0 : request.sessionID
         FetchResponseBuilder(reply: request.reply, sessionID: sessionID, throttleMs: throttleMs, reads: []).write(

@@ -3,7 +3,7 @@ import KafkaProtocol
 import Partitions
 import Runtime
 
-/// What one fetch request asks for, besides its partitions.
+/// The parameters of one fetch request, apart from its partitions.
 struct FetchRequest {
     let reply: Reply
     let options: FetchOptions
@@ -48,7 +48,7 @@ final class PartitionRead {
         return header.errorCode != .none || header.divergingEpoch != nil || header.preferredReadReplica >= 0
     }
 
-    /// Whether an incremental answer has to include the partition.
+    /// Whether an incremental response has to include the partition.
     var hasChanges: Bool {
         mustSpeakNow || fetched.records != nil || fetched.header.highWatermark != interest.sentHighWatermark
             || fetched.header.logStartOffset != interest.sentLogStartOffset

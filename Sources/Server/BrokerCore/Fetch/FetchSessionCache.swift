@@ -3,7 +3,7 @@ import Metadata
 import Partitions
 
 /// The incremental fetch sessions of one shard (KIP-227). Their number and memory are limited. If the cache is full, a
-/// new session replaces one that has been idle for two minutes; if there is none, the client is answered without a
+/// new session replaces one that has been idle for two minutes; if there is none, the client is served without a
 /// session.
 struct FetchSessionCache {
     /// Approximate limit of the memory of all sessions. Without it a client could fill the memory, as it may name
@@ -11,7 +11,7 @@ struct FetchSessionCache {
     static let maximumMemoryBytes = 24 << 20
 
     private var sessions: [Int32: FetchContext] = [:]
-    /// How many sessions were removed to make room for others.
+    /// How many sessions were evicted for new ones.
     private(set) var evictions = 0
     /// The approximate memory of all sessions.
     private(set) var memoryBytes = 0
@@ -36,13 +36,13 @@ struct FetchSessionCache {
     func owner(of id: Int32) -> Principal? { sessions[id]?.owner }
 
     enum Resolution {
-        /// Answer with this error and no partitions.
+        /// Respond with this error and no partitions.
         case rejected(ErrorCode)
-        /// Answer all partitions of the request without a session.
+        /// Respond with all partitions of the request without a session.
         case sessionless
-        /// Answer all partitions of the request and open a session.
+        /// Respond with all partitions of the request and open a session.
         case new
-        /// Answer the partitions of this session that changed.
+        /// Respond with the partitions of this session that changed.
         case incremental(FetchContext)
     }
 

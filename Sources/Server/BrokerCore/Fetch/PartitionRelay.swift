@@ -6,9 +6,9 @@ import Replication
 import Runtime
 
 // A fetch that waits for a partition of another shard subscribes to a stand-in for the partition on its own shard. The
-// shard that owns the partition sends one message for each change, however many fetches wait, until it is told that
-// none waits any more. So a fetch that ends leaves nothing behind on the other shard, and between two shards there is
-// at most one relay for a partition.
+// shard that owns the partition sends one message for each change, however many fetches wait, until the last of them
+// unsubscribes. So a fetch that ends leaves nothing behind on the other shard, and between two shards there is at most
+// one relay for a partition.
 
 /// Something that fetches subscribe to: a partition, or its stand-in on another shard.
 protocol PartitionPublisher: AnyObject {
@@ -34,7 +34,7 @@ struct RelayKey: Hashable, Sendable {
     }
 }
 
-/// What one kind of readers could see of a partition at some moment.
+/// The offsets of a partition that one kind of reader could see at some moment.
 struct PartitionMarks: Equatable, Sendable {
     /// The first offset that they did not see.
     let end: Int64
@@ -43,7 +43,7 @@ struct PartitionMarks: Equatable, Sendable {
 
 /// A stand-in for a partition of another shard.
 final class RelayedPartition: PartitionPublisher {
-    /// Unique on this shard, so that messages for an earlier stand-in of the same partition can be told apart.
+    /// Unique on this shard, so that messages for an earlier stand-in of the same partition can be recognized.
     let number: UInt64
     /// The partition's bounds according to the last message of its shard.
     private(set) var marks: PartitionMarks
@@ -93,7 +93,7 @@ struct RelayedPartitions {
     fileprivate mutating func end(_ key: RelayKey) { all[key] = nil }
 }
 
-/// Tells another shard when a partition changes.
+/// Notifies another shard when a partition changes.
 final class PartitionRelay: PartitionSubscriber {
     let home: ShardIndex
     var subscriberPlace = 0
@@ -137,7 +137,7 @@ final class PartitionRelays {
     private let peers: Peers<PartitionRelays>
     /// The stand-ins for partitions of other shards.
     private var relayed = RelayedPartitions()
-    /// The relays that tell other shards about partitions of this one.
+    /// The relays that notify other shards of changes to partitions of this one.
     private var relays: [RelayKey: [PartitionRelay]] = [:]
 
     init(_ host: PartitionHost, _ peers: Peers<PartitionRelays>) {
@@ -147,8 +147,8 @@ final class PartitionRelays {
 
     // MARK: The shard that waits
 
-    /// Returns the stand-in for a partition of another shard. Its subscribers are told when the partition has changed
-    /// since `seen`.
+    /// Returns the stand-in for a partition of another shard. Its subscribers are notified when the partition has
+    /// changed since `seen`.
     func publisher(
         of key: RelayKey, on shard: ShardIndex, seen: PartitionMarks
     ) -> any PartitionPublisher {

@@ -70,8 +70,8 @@ enum FetchHandler {
         FetchOperation(manager, context.session, request, fetchContext).start()
     }
 
-    /// Answers a request that may not be served at all, and returns false then. The right to read a topic is checked each
-    /// time that the topic is read.
+    /// Responds with an error and returns false if the whole request is refused. The right to read a topic is checked
+    /// each time that the topic is read.
     private static func admit(_ view: FetchRequestView, _ context: RequestContext) -> Bool {
         if view.parameters.replicaId >= 0, !context.may(.clusterAction, .cluster) {
             refusePartitions(context, view, .topicAuthorizationFailed, whole: .none)
@@ -112,7 +112,7 @@ enum FetchHandler {
             maximumWait: .milliseconds(Int64(max(parameters.maxWaitMs, 0))))
     }
 
-    /// The partitions that the request names. nil if an argument is invalid: then every partition is answered with
+    /// The partitions that the request names. nil if an argument is invalid: then every partition gets
     /// UNKNOWN_SERVER_ERROR, as in Kafka.
     private static func targets(_ view: FetchRequestView) -> [FetchTarget]? {
         guard (0...1).contains(view.parameters.isolationLevel) else { return nil }

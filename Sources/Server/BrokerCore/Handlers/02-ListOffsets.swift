@@ -65,7 +65,7 @@ enum ListOffsetsHandler {
         let readsCommitted: Bool
 
         var isConsumer: Bool { replicaID == -1 }
-        /// Tools that compare replicas name the replica -2, which followers answer too.
+        /// Tools that compare replicas name the replica -2, which followers serve too.
         var mustQueryLeader: Bool { replicaID != -2 }
 
         func end(of local: HostedPartition) -> Int64 {

@@ -14,7 +14,7 @@ enum SaslHandshakeHandler {
 }
 
 extension RequestContext {
-    /// The gate of the connection. On a listener without SASL there is none, which is logged.
+    /// The connection's authenticator. A listener without SASL has none, which is logged.
     func authenticator() -> SaslAuthenticator? {
         let authenticator = session.server as? SaslAuthenticator
         if authenticator == nil { warn(of: .sasl) }

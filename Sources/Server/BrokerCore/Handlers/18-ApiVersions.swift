@@ -22,8 +22,8 @@ enum ApiVersionsHandler {
         context.respond(response)
     }
 
-    /// Answers a request of a version that is not served. The response has version 0, which every client can read, and
-    /// names the versions that are served.
+    /// Responds to a request of a version that is not served. The response has version 0, which every client can read,
+    /// and names the versions that are served.
     static func refuse(_ head: RequestHead, _ session: ClientSession, _ dispatch: DispatchTable) {
         var response = ApiVersionsResponse()
         response.errorCode = ErrorCode.unsupportedVersion.rawValue

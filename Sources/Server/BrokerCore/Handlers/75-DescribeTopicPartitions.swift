@@ -88,7 +88,7 @@ enum DescribeTopicPartitionsHandler {
         row.replicaNodes = state.replicas.map(\.rawValue)
         row.isrNodes = state.inSyncReplicas.map(\.rawValue)
         row.eligibleLeaderReplicas = state.eligibleLeaderReplicas.map(\.rawValue)
-        // As in Kafka, the field has the last leader while nobody leads.
+        // As in Kafka, the field has the last leader while there is none.
         row.lastKnownElr = state.lastKnownLeader == .none ? [] : [state.lastKnownLeader.rawValue]
         row.offlineReplicas = view.offlineReplicas(of: state)
         return row

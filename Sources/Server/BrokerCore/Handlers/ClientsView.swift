@@ -2,7 +2,7 @@ import Bytes
 import KafkaProtocol
 import Metadata
 
-/// What the clients of one listener see of brokers and leaders.
+/// The brokers and leaders as advertised on one listener.
 package struct ClientsView {
     let brokers: [AdvertisedBroker]
     private let reachable: Set<NodeID>

@@ -6,7 +6,7 @@ import Metadata
 import SASL
 import TextFormats
 
-/// Who may log in at one place and one moment. A value, so that any thread can check with it.
+/// A snapshot of the credentials that one listener accepts. A value, so that any thread can use it.
 struct LoginAuthority: SaslAuthority, Sendable {
     let accounts: Accounts
     let realm: SaslSettings.Realm
@@ -17,7 +17,8 @@ struct LoginAuthority: SaslAuthority, Sendable {
 
     func salting(for claim: ScramClaim) -> ScramSalting {
         guard claim.isDelegationToken else { return credential(for: claim).salting }
-        // Not from the secret key, at which the salt would let everybody guess. The password is too long to need a salt.
+        // Not derived from the secret key, which the salt would expose to offline guessing. The password is too long to
+        // need a salt.
         return ScramSalting(randomBytes: claim.mechanism.hash.digest(of: Array(claim.name.utf8)))
     }
 

@@ -56,7 +56,7 @@ struct MetricsHistory {
     }
 }
 
-/// What happened in the last minutes.
+/// The metrics of the last few minutes.
 struct RecentMetrics: Sendable {
     var durations: [ApiKey: RequestDurations]
     var syncs: LatencyHistogram

@@ -8,7 +8,7 @@ struct RequestTimes: Equatable {
     /// The beginning of the tick in which the request was received completely.
     var arrived: MonotonicTime
     /// The beginning of the tick in which its handler ran. Later than `arrived` if earlier requests of the connection
-    /// had to be answered first.
+    /// had to be completed first.
     var served: MonotonicTime
 }
 
@@ -31,7 +31,7 @@ struct RequestDurations: Sendable {
         local.record(nanoseconds: length.nanoseconds, count: count)
     }
 
-    /// Counts requests that were answered in a tick that lasted from `beginning` to `now`.
+    /// Counts requests that were completed in a tick that lasted from `beginning` to `now`.
     mutating func ended(_ times: RequestTimes, count: Int64, workedFrom beginning: MonotonicTime, to now: MonotonicTime)
     {
         total.record(nanoseconds: (now - times.arrived).nanoseconds, count: count)
@@ -85,9 +85,9 @@ struct ApiCounts: Sendable {
     }
 }
 
-/// Counts the requests of one shard. The clock is read only once for each tick: answers are sent at the end of a tick,
-/// so that is when a request ends. Successive requests with the same API and times, as most of a tick are, are counted
-/// as one run, so that each costs only a comparison with the one before.
+/// Counts the requests of one shard. The clock is read only once for each tick: responses are sent at the end of a
+/// tick, so that is when a request ends. Successive requests with the same API and times, as most of a tick are, are
+/// counted as one run, so that each costs only a comparison with the one before.
 final class RequestMetrics {
     /// Successive requests with the same API, version and times.
     private struct Run {
@@ -114,7 +114,7 @@ final class RequestMetrics {
         RequestMetrics.add(key, version, times, to: &beganRuns)
     }
 
-    /// Takes back the last call of `began`, for a request that will begin again.
+    /// Undoes the last call of `began`, for a request that will begin again.
     func forgetLastBegun() {
         guard var run = beganRuns.popLast(), run.count > 1 else { return }
         run.count -= 1

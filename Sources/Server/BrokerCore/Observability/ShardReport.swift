@@ -27,7 +27,7 @@ struct ShardReport: Sendable {
     var fetchSessionEvictions = 0
     var parkedFetches = 0
     var pendingProduces = 0
-    /// What the clients of the whole broker use of their quotas, as this shard knows it.
+    /// The broker-wide usage of quotas, as known to this shard.
     var quotas: [QuotaUsage<QuotaKey>.Measure] = []
     var partitionCount = 0
     /// Partitions that accept no writes after one failed.

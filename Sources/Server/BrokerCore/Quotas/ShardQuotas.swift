@@ -54,7 +54,7 @@ package final class ShardQuotas {
         min(record(percentSeconds, of: quota), usage.window.sampleMs)
     }
 
-    /// Counts a pause that a client was told to make.
+    /// Counts a throttle time sent to a client.
     func throttled(_ key: QuotaKey, ms: Int64) { usage.throttled(key, ms: ms, now: now) }
 
     /// The most bytes that one fetch may return. With more, the client would exceed its quota even after the longest

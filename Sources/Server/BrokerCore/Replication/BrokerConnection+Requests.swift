@@ -4,7 +4,7 @@ import KafkaProtocol
 import Partitions
 import Runtime
 
-/// A place in a log that a broker asks another one for. The raw values are the timestamps of ListOffsets.
+/// A position in a log that a broker requests from another. The raw values are the timestamps of ListOffsets.
 package enum OffsetSpec: Int64 {
     case end = -1
     case start = -2

@@ -3,16 +3,16 @@ import KafkaProtocol
 import Partitions
 import Runtime
 
-/// Decides what a follower asks one leader, and what the responses mean. It does no I/O, and is given the time.
+/// Decides a follower's requests to one leader, and interprets the responses. It does no I/O, and is given the time.
 ///
 /// States of a partition: *fetching* → *storing* (its records are not durable yet) → *fetching*; *fetching* → *aligning* (its log is
 /// cut, or compared with the leader's) → *fetching*; each of them → *waiting*, after an error or because of a throttle, →
 /// *fetching*. The leader compares the epochs of both logs with each request, so nothing has to be agreed before the first one.
 ///
-/// The offset in a request says what the follower has durably. So the next request waits until the records of the last response are
-/// durable, for all partitions together: they usually share a disk and a sync. After `maximumStoreWait` it is sent without those that are
-/// still being stored, so that a slow disk does not hold up the others. When they are ready, the request that is in flight may
-/// wait at the leader for records: it is hurried.
+/// The offset in a request says what the follower has durably. So the next request waits until the records of the last
+/// response are durable, for all partitions together: they usually share a disk and a sync. After `maximumStoreWait` it
+/// is sent without those that are still being stored, so that a slow disk does not hold up the others. When they are
+/// ready, the request that is in flight may wait at the leader for records: it is cut short.
 struct FetchPlan {
     struct Settings: Sendable {
         var maximumWait = Interval.milliseconds(500)
@@ -25,7 +25,7 @@ struct FetchPlan {
 
     enum Step: Equatable {
         case fetch(FetchQuery)
-        /// The leader should answer the request in flight now, although it may have no records.
+        /// The leader should complete the request in flight now, although it may have no records.
         case hurry
         /// There is nothing to do before this time, unless something happens.
         case wait(until: MonotonicTime)
@@ -34,13 +34,13 @@ struct FetchPlan {
     /// What to do with a partition after a response.
     enum Instruction: Equatable {
         case nothing
-        /// Append the records, and take up the leader's offsets.
+        /// Append the records, and apply the leader's offsets.
         case append
-        /// Take up the leader's offsets.
+        /// Apply the leader's offsets.
         case advance
         case truncate(to: Int64)
         case restart(at: Int64)
-        /// Ask the leader where its log starts and ends, and call `compared`.
+        /// Request the leader's start and end offsets, and call `compared`.
         case compareOffsets
         /// - Parameter failures: how often in a row.
         case wait(failures: Int)
@@ -56,7 +56,7 @@ struct FetchPlan {
 
     private struct Followed {
         var state: State
-        /// The first request that asks for the partition as it is now. What earlier ones bring is ignored.
+        /// The first request that includes the partition in its current state. Responses to earlier ones are ignored.
         var firstRequest: Int
         var failures = 0
     }
@@ -77,7 +77,7 @@ struct FetchPlan {
     private var respondedAt = MonotonicTime(nanoseconds: 0)
 
     private var fetching = 0
-    /// How many partitions store records of the newest answer.
+    /// How many partitions store records of the newest response.
     private var storing = 0
     private var retries: [PartitionKey: MonotonicTime] = [:]
     private var nextRetry = MonotonicTime.distantFuture
@@ -135,7 +135,7 @@ struct FetchPlan {
         }
     }
 
-    /// The leader is not asked for the partition for a while.
+    /// Backs off from fetching the partition.
     mutating func failed(_ key: PartitionKey, at now: MonotonicTime) -> Instruction {
         guard let known = partitions[key] else { return .nothing }
         pause(key, until: now + backoff(after: known.failures))
@@ -143,7 +143,7 @@ struct FetchPlan {
         return .wait(failures: known.failures + 1)
     }
 
-    /// The leader is not asked for the partition before this time.
+    /// The partition is not fetched before this time.
     mutating func pause(_ key: PartitionKey, until: MonotonicTime) {
         guard partitions[key] != nil else { return }
         enter(.waiting, key)
@@ -222,7 +222,7 @@ extension FetchPlan {
         failures += 1
     }
 
-    /// Takes up a response without an error as a whole. `judge` follows for each partition in it.
+    /// Handles a response without a top-level error. Call `judge` next for each of its partitions.
     mutating func handleResponse(sessionID: Int32, at now: MonotonicTime) {
         isInFlight = false
         respondedAt = now

@@ -4,7 +4,7 @@ import KafkaProtocol
 import Partitions
 import Runtime
 
-/// What a follower asks its leader in one Fetch request.
+/// The contents of one Fetch request from a follower to its leader.
 package struct FetchQuery: Equatable {
     /// Every broker of a cluster knows these.
     package static let versions: ClosedRange<Int16> = 17...FetchRequestView.versions.upperBound
@@ -20,7 +20,7 @@ package struct FetchQuery: Equatable {
             && left.partitions.elementsEqual(right.partitions) { $0.key == $1.key && $0.wanted == $1.wanted }
     }
 
-    /// Outside of any session and without partitions, so that it is answered at once.
+    /// Outside of any session and without partitions, so that the leader responds at once.
     static var empty: FetchQuery { FetchQuery() }
 
     func request(

@@ -12,7 +12,8 @@ struct FetchSession {
     /// Whether the next request has to name every partition.
     var isNew: Bool { epoch == 0 }
 
-    /// Takes up a response without an error. A leader that has no room for sessions gives none, and has to be told everything again.
+    /// Handles a response without an error. A leader whose session cache is full creates no session, so the next
+    /// request is a full one again.
     mutating func handleResponse(id: Int32) {
         guard id != 0 else {
             self = FetchSession()

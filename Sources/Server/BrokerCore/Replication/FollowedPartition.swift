@@ -5,9 +5,9 @@ import KafkaProtocol
 import Partitions
 import Runtime
 
-/// A replica that copies the log of its leader, as the fetcher needs it.
+/// A follower replica, as the fetcher sees it.
 protocol FollowedPartition {
-    /// Tells this replica from an earlier or later one of the same partition.
+    /// Distinguishes this replica from an earlier or later one of the same partition.
     var identity: ObjectIdentifier { get }
     var id: TopicPartition { get }
     var topicID: UUID { get }
@@ -17,7 +17,7 @@ protocol FollowedPartition {
     /// Appends whole batches as the leader has them. The bytes stay valid until the end of the tick. `then` is called once, unless
     /// this throws: with true when all that the log has is durable, with false if the batches could not be stored.
     func follow(records: UnsafeMutableRawBufferPointer, then: @escaping (Bool) -> Void) throws(FollowRefusal)
-    /// How long a throttle has the follower wait before it asks for more.
+    /// How long a throttle delays the follower's next fetch.
     var followerPause: Interval { get }
     func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64)
     /// Cuts the log so that it ends at `offset`. `then` is called with false if that failed.
@@ -56,15 +56,15 @@ final class FollowedReplica {
         }
     }
 
-    /// Before the leader is asked, the log stores what it took in an earlier role. Else the offset in the request would say nothing of
-    /// these records, which may differ from the leader's.
+    /// Before the next fetch, the log stores what it accepted in an earlier role. Otherwise the fetch offset would not
+    /// cover these records, which may differ from the leader's.
     func settle() {
         guard !isChanging else { return }
         let position = partition.followPosition
         if PlantedBug.truncatedToHighWatermark.isOn, position.highWatermark < position.offset {
             return truncate(to: position.highWatermark)
         }
-        // A log that cannot store anything is asked for all the same: its refusal is told then.
+        // A log that cannot store anything is fetched for anyway, so that its failure is reported.
         try? follow(UnsafeMutableRawBufferPointer(start: nil, count: 0))
     }
 

@@ -4,7 +4,7 @@ import MartletLogging
 import Partitions
 import Runtime
 
-/// Logs what keeps this broker from copying the records of one leader.
+/// Logs what keeps this broker from replicating from one leader.
 struct FollowerLog {
     /// How often a partition may fail in a row before that is logged. For some milliseconds after an election leader and follower
     /// may know different metadata.

@@ -9,12 +9,12 @@ import Partitions
 import Replication
 import Runtime
 
-/// Asks other replicas for the records that are damaged in the logs of one shard, for one partition at a time.
+/// Fetches from other replicas the records that are corrupt in the logs of one shard, for one partition at a time.
 ///
-/// It asks as a consumer does, which followers answer too: so a leader is repaired like any replica, and gets only committed
-/// records. In a *round* each other replica is asked once.
+/// It fetches as a consumer, which followers serve too: so a leader is repaired like any replica, and gets only
+/// committed records. A *round* tries each other replica once.
 final class RepairManager {
-    /// After so many rounds in vain, readers are told that the records are corrupt. The rounds go on, less often.
+    /// After this many failed rounds, readers get an error for the corrupt records. The rounds continue, less often.
     private static let hopefulRounds = 10
     private static let pauses = (hopeful: Interval.seconds(1), later: Interval.seconds(10))
     private static let timeout = Interval.seconds(5)
@@ -96,7 +96,7 @@ final class RepairManager {
 
     // MARK: Copying
 
-    /// Asks one broker after the other for the first damaged range, until the log has it.
+    /// Tries one broker after the other for the first corrupt range, until the log has it.
     private func requestRepair(
         _ brokers: ArraySlice<BrokerAddress>, for partition: HostedPartition, then: @escaping (Bool) -> Void
     ) {

@@ -3,7 +3,8 @@ import KafkaProtocol
 import Partitions
 import Runtime
 
-/// A follower that was away for long may have nothing in common with its leader's log. It asks where that starts and ends.
+/// A follower that was away for long may have nothing in common with its leader's log. It requests that log's start and
+/// end offsets.
 extension ReplicaFetcher {
     func compareOffsets(_ replica: FollowedReplica) {
         let epoch = replica.partition.followPosition.leaderEpoch

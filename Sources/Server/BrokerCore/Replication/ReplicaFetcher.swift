@@ -5,11 +5,10 @@ import MartletLogging
 import Partitions
 import Runtime
 
-/// Copies the records of all partitions of one shard that another broker leads. `FetchPlan` decides; this sends the requests and
+/// Replicates all partitions of one shard that another broker leads. `FetchPlan` decides; this sends the requests and
 /// hands the responses to the logs.
 final class ReplicaFetcher {
-    /// Where the leader is reached. If one of the two brokers has joined the cluster again, a connection from before may be dead
-    /// without anybody having noticed.
+    /// The leader's address. If either broker has registered again, an earlier connection may be dead unnoticed.
     struct Destination: Equatable {
         var address: BrokerAddress
         var epoch: BrokerEpoch
@@ -17,12 +16,12 @@ final class ReplicaFetcher {
         var ownEpoch: BrokerEpoch
     }
 
-    /// What all fetchers of a shard are given.
+    /// The dependencies shared by all fetchers of a shard.
     struct Environment {
         let loop: any ClientLoop
         let node: NodeID
         let plan: FetchPlan.Settings
-        /// How long the leader may take to answer, besides the time that a fetch waits for records.
+        /// How long the leader may take to respond, besides the time that a fetch waits for records.
         let requestTimeout: Interval
     }
 
@@ -49,7 +48,7 @@ final class ReplicaFetcher {
 
     // MARK: Partitions
 
-    /// Copies the leader's records into the replica from now on, or goes on to do so in a newer leader epoch.
+    /// Starts to replicate from the leader, or continues in a newer leader epoch.
     func add(_ replica: FollowedReplica) {
         replica.fetcher = self
         replicas[replica.key] = replica
@@ -157,13 +156,12 @@ final class ReplicaFetcher {
 
     private var fetchDeadline: MonotonicTime { now + environment.plan.maximumWait + environment.requestTimeout }
 
-    /// Sends a request that has a response at once. A leader does not let it wait behind a fetch that has no records yet: it answers
-    /// that first.
+    /// Sends a request that needs no waiting. The leader then completes a parked fetch on the same connection first.
     private func hurry(_ connection: BrokerConnection) {
         connection.send(FetchQuery.empty.request(deadline: fetchDeadline) { _ in })
     }
 
-    /// Asks the leader something else than for records; nil if there is no response.
+    /// Sends the leader a request other than a fetch; nil if there is no response.
     func send<Request: KafkaRequest>(_ request: Request, then: @escaping (Request.Response?) -> Void) {
         guard let connection else { return then(nil) }
         connection.send(request, deadline: now + environment.requestTimeout) { then(try? $0.get()) }

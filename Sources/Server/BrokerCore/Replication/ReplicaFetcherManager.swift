@@ -5,7 +5,7 @@ import Metadata
 import Partitions
 import Runtime
 
-/// The partitions of one shard that other brokers lead: each is copied by the fetcher of its leader.
+/// The partitions of one shard that other brokers lead: each is replicated by the fetcher of its leader.
 final class ReplicaFetcherManager {
     private let environment: ReplicaFetcher.Environment
     private let listeners: InterBrokerListeners
@@ -93,7 +93,7 @@ final class ReplicaFetcherManager {
         fetchers[fetcher.leader] = nil
     }
 
-    /// Takes up where brokers are reached, and with which epochs. To be called before the partitions take their roles from the image.
+    /// Updates the brokers' addresses and epochs. Call it before the partitions take their roles from the image.
     func update(_ image: ClusterImage) {
         self.image = image
         for fetcher in fetchers.values { connect(fetcher) }

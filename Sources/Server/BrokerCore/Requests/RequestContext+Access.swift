@@ -6,7 +6,7 @@ import Metadata
 extension RequestContext {
     package var access: Access { session.identity.access }
 
-    /// Whether the client may do what it asks for. A refusal is audited.
+    /// Whether the client may perform the operation. A refusal is audited.
     package func may(_ operation: AclOperation, _ resource: Resource) -> Bool {
         access.may(operation, resource, in: request.key, request: request.number)
     }
@@ -19,7 +19,7 @@ extension RequestContext {
     /// Whether a list may show something that the client has not asked for by name.
     package func sees(_ operation: AclOperation, _ resource: Resource) -> Bool { access.sees(operation, resource) }
 
-    /// nil if the client may do what it asks for.
+    /// nil if the client may perform the operation.
     package func denial(_ operation: AclOperation, _ resource: Resource) -> ControllerError? {
         may(operation, resource) ? nil : .denied(operation, resource)
     }

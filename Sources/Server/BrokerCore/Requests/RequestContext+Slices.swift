@@ -11,7 +11,7 @@ extension RequestContext {
         let sliceEnd = MonotonicTime.current() + EventLoop.timeSlice
         for place in first..<rows.count {
             guard place == first || MonotonicTime.current() < sliceEnd else {
-                // What `perform` is given during input would still run in this tick.
+                // Work passed to `perform` during input would still run in this tick.
                 shard.loop.schedule(after: .nanoseconds(1)) {
                     guard !session.isClosed else { return }
                     session.usage.run()
@@ -36,7 +36,7 @@ extension RequestContext {
         forEachInSlices(rows) { gathered.put(refusal($1), at: $0) }
     }
 
-    /// Answers with a row for each of `rows`, which are made as by `forEachInSlices`.
+    /// Responds with a row for each of `rows`, which are made as by `forEachInSlices`.
     package func respondInSlices<Row, RowResponse, Response: KafkaResponse>(
         _ rows: [Row], row: @escaping (Row) -> RowResponse, response: @escaping ([RowResponse]) -> Response
     ) {

@@ -4,7 +4,7 @@ import Metadata
 import Partitions
 import Runtime
 
-/// What a handler is given: one request, the connection that it came by, and the parts of the shard that can serve it.
+/// A handler's input: one request, its connection, and the parts of the shard that can serve it.
 package struct RequestContext {
     package let request: Request
     package let session: ClientSession
@@ -42,7 +42,7 @@ package struct RequestContext {
 
     package func respond(_ response: some KafkaResponse) { session.respond(reply, response) }
 
-    /// Logs that this client asked for something that is not served, and what can be done about it.
+    /// Logs that this client used an unsupported feature, and how to fix that.
     func warn(of feature: UnsupportedFeature) { session.warn(of: feature, clientID: request.clientID) }
 
     /// Returns a function that sends the response. No further request of the connection is served before it is called.

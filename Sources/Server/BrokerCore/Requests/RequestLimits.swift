@@ -17,7 +17,7 @@ package struct RequestLimits {
     /// For the topics, groups and brokers whose settings one request changes.
     package var alteredResources: Int { partitions + 3_000 }
 
-    /// For all requests without records: room for every topic and partition there is, and several megabytes more.
+    /// For all requests without records: enough for every topic and partition there is, and several megabytes more.
     package var bytes: Int { (8 << 20) + 256 * partitions }
 
     /// For the requests in which another broker collects the partitions of many transactions.

@@ -44,7 +44,7 @@ final class ResponseCollector<Row: Sendable> {
 
     fileprivate func beginTopic() { topics.append([]) }
 
-    /// Called when all rows are added or asked for.
+    /// Called when all rows are added or requested.
     fileprivate func finish() {
         isFinished = true
         goOnWhenComplete()
@@ -74,7 +74,7 @@ final class ResponseCollector<Row: Sendable> {
 }
 
 extension RequestContext {
-    /// Answers with a row per partition of the topics that a request names.
+    /// Responds with a row per partition of the topics that a request names.
     ///
     /// - Parameters:
     ///   - ask: adds the rows of one topic to the gathering, or asks for them.

@@ -33,7 +33,7 @@ final class SaslAuthenticator: RequestServer {
     private var state = State.greeting(requests: 0)
     /// The last login, which a new one must agree with.
     private var login: Login?
-    /// What the client has said about itself, for the audit.
+    /// The identity that the client claims, for the audit.
     private var attempt: (user: String?, mechanism: String) = (nil, "SASL")
     private var hasRefused = false
     private var timer: DeadlineToken?
@@ -65,7 +65,7 @@ final class SaslAuthenticator: RequestServer {
 
     // MARK: Requests
 
-    /// Takes a frame that has no header. Nil if the frame is a request.
+    /// Handles a frame that has no header. Nil if the frame is a request.
     func handleBareToken(_ frame: UnsafeMutableRawBufferPointer, _ session: ClientSession) -> FrameDisposition? {
         guard case .exchanging(_, isBare: true) = state else { return nil }
         _ = authenticate(Array(frame), nil, session)
@@ -88,7 +88,7 @@ final class SaslAuthenticator: RequestServer {
         default:
             return refuse("\(key?.name ?? "an unknown request") before the login; the listener needs SASL", session)
         }
-        // Whoever has not logged in must not use up the quota of somebody else.
+        // An unauthenticated client must not consume another's quota.
         dispatcher.serve(head, &cursor, frame, session, isMeasured: false)
     }
 
@@ -174,7 +174,7 @@ final class SaslAuthenticator: RequestServer {
         refuse(reason, session) { if let reply { session.respond(reply, response) } }
     }
 
-    /// Reads nothing more; answers and closes after `connection.failed.authentication.delay.ms`.
+    /// Reads nothing more; responds and closes after `connection.failed.authentication.delay.ms`.
     private func refuse(_ reason: String, _ session: ClientSession, respond: @escaping () -> Void = {}) {
         audit(reason, session)
         enter(.shut, session)
@@ -195,7 +195,7 @@ final class SaslAuthenticator: RequestServer {
     }
 }
 
-/// The handler of a connection with a gate, so that other connections pay nothing for SASL.
+/// The handler of a connection with an authenticator, so that other connections pay nothing for SASL.
 final class SaslConnection: ConnectionHandler {
     private let authenticator: SaslAuthenticator
     private let session: ClientSession

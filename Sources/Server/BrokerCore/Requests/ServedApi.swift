@@ -7,7 +7,7 @@ package final class ServedApi {
     let versions: ClosedRange<Int16>
     let advertised: ClosedRange<Int16>
     let handle: (RequestContext) throws -> Void
-    /// Answers requests of versions that are not served. If nil, the connection is closed instead.
+    /// Responds to requests of versions that are not served. If nil, the connection is closed instead.
     let refuse: ((RequestHead, ClientSession, DispatchTable) -> Void)?
 
     /// Serves all versions that Apache Kafka 4.3 serves.

@@ -30,7 +30,7 @@ package final class SessionEnvironment {
     package let log = Logger(label: "broker")
     /// For requests that were postponed to try TLS settings, by the numbers of their sessions: the problem, if any.
     package var tlsTrials: [UInt64: TLSError?] = [:]
-    /// Logs that a client asked for something that this broker does not serve.
+    /// Logs that a client used an unsupported feature.
     var warn: (UnsupportedClientLogger.Client) -> Void = { _ in }
     /// Finds the address by which clients of a listener reach a broker.
     var endpoint: (NodeID, ListenerInfo) -> NodeEndpoint? = { _, _ in nil }
@@ -52,7 +52,7 @@ package final class SessionEnvironment {
 struct BusyRequest {
     /// Called if the connection closes: cancels what the request waits for.
     var cancel: (() -> Void)?
-    /// Called if another request arrives, where this one may be answered before its time.
+    /// Called if another request arrives, so that this one can complete early.
     var hurry: (() -> Void)?
 }
 
@@ -98,7 +98,7 @@ package final class ClientSession: ConnectionHandler {
                 self?.goOn()
             }
         }
-        // A request that cannot be served waits for its turn too: the requests before it are answered first.
+        // A request that cannot be served waits for its turn too: the requests before it are completed first.
         let isProduce = head?.apiKey == ApiKey.produce.rawValue
         switch order.judge(
             isProduce: isProduce, isPremature: isPremature, waitingProduces: produces.count, now: now)
@@ -166,7 +166,7 @@ package final class ClientSession: ConnectionHandler {
                 frame.end(in: &writer)
             }
         } catch {
-            // Answers go out in the order of the requests, so without this one no later response can be sent.
+            // Responses go out in the order of the requests, so without this one no later response can be sent.
             finish("the response to \(reply.key) version \(reply.version): \(error)")
         }
         if reply.key != .produce { requests.completed(reply.key, usage.times) }
@@ -218,7 +218,7 @@ package final class ClientSession: ConnectionHandler {
         pending.end()
     }
 
-    /// Answers a produce request if the outcome of every batch is known, and queues it until then otherwise.
+    /// Responds to a produce request if the outcome of every batch is known, and queues it until then otherwise.
     func enqueue(_ pending: PendingProduce) {
         if pending.unfinished == 0, produces.isEmpty || PlantedBug.answerOvertakesAnother.isOn { return write(pending) }
         produces.append()
@@ -278,7 +278,7 @@ package final class ClientSession: ConnectionHandler {
         goOn()
     }
 
-    /// Takes no more requests, and closes the connection once the earlier produce requests are answered.
+    /// Stops reading requests, and closes the connection once the earlier produce requests have their responses.
     package func close(_ reason: String) {
         guard !produces.isEmpty else { return finish(reason) }
         environment.log.debug(

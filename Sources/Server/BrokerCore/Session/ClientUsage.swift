@@ -51,8 +51,8 @@ struct ClientUsage {
         return throttle
     }
 
-    /// Counts the records that a fetch is about to be answered with. If the result is a pause, the records must not be
-    /// sent, and they are not counted.
+    /// Counts the records that a fetch is about to return. If the result is a pause, the records must not be sent, and
+    /// they are not counted.
     mutating func countFetch(bytes: Int, _ quotas: ShardQuotas) -> Throttle {
         var throttle = Throttle()
         countTime(&throttle, quotas)

@@ -2,8 +2,8 @@ import Bytes
 import KafkaProtocol
 import Partitions
 
-/// Tells a client in the response itself which broker leads a partition that this one does not lead, so that the client need not ask for
-/// the metadata (KIP-951).
+/// Names in the response the leader of a partition that this broker does not lead, which saves the client a Metadata
+/// request (KIP-951).
 struct LeaderHints {
     private let endpoint: (NodeID) -> NodeEndpoint?
     /// Where the brokers are reached that were named.

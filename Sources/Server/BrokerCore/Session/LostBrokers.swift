@@ -3,12 +3,12 @@ import KafkaProtocol
 import Metadata
 import Runtime
 
-/// What clients are told while other brokers die.
+/// Delays Metadata responses while another broker may just have died.
 ///
-/// A client asks for the leaders as soon as its connection to one of them has ended. If it heard of the dead broker again, it would come
-/// back only after a pause: librdkafka after a second. So its request waits as long as a broker is *in doubt*, because that broker's
-/// connections have just ended here, too. That may be noticed a moment after the client has asked; so whoever asks on a
-/// connection that is not new waits a little in any case.
+/// A client requests metadata as soon as its connection to a leader closes. If the response still named the dead
+/// broker, the client would back off: librdkafka for a second. So the request waits while a broker is *in doubt*,
+/// because its connections to this one have just closed too. That may be noticed just after the request arrives, so a
+/// request on a connection that is not new always waits briefly.
 ///
 /// A broker that was fenced is still among the brokers for some seconds, though it leads nothing. librdkafka ends its part for a
 /// broker that is missing, and can lose for a second the partitions that it is about to move from there to their new leader.
@@ -55,7 +55,7 @@ package final class LostBrokers {
         }
     }
 
-    /// Whether the request asks where the leaders are, and there are others that could have died.
+    /// Whether the request is for the partitions' leaders, and there are other brokers that could have died.
     func concern(_ head: RequestHead) -> Bool {
         hasOthers && (head.apiKey == ApiKey.metadata.rawValue || head.apiKey == ApiKey.findCoordinator.rawValue)
     }

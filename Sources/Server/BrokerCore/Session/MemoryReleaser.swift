@@ -7,7 +7,7 @@ final class MemoryReleaser {
     /// A request without records, or the response to it, is large from these sizes on.
     static let largeRequestBytes = 256 << 10
     static let largeResponseBytes = 1 << 20
-    /// What is kept, because allocating it again would cost more.
+    /// Free memory that is kept, because allocating it again would cost more.
     private static let slack = 4 << 20
 
     private let loop: EventLoop

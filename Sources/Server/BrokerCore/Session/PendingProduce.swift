@@ -29,7 +29,7 @@ final class PendingProduce {
     private(set) var number: UInt64 = 0
     private(set) var reply = Reply(key: .produce, version: 0, correlationID: 0)
     private(set) var times: RequestTimes
-    /// When the request times out. Partitions whose outcome is unknown by then are answered with REQUEST_TIMED_OUT.
+    /// When the request times out. Partitions whose outcome is unknown by then get REQUEST_TIMED_OUT.
     private(set) var deadline: MonotonicTime
     private var topics: [ProducedTopic] = []
     /// The partitions of all topics, in the order of the response.
@@ -223,7 +223,7 @@ final class PendingProduce {
 
     // MARK: The response
 
-    /// Whether the client can be told the leader of a partition that this broker does not lead.
+    /// Whether the response can name the leader of a partition that this broker does not lead.
     var canNameLeaders: Bool {
         version >= 10 && slots.indices.contains { LeaderHints.areDue(after: slots[$0].outcome.error) }
     }

@@ -12,7 +12,7 @@ struct ProduceQueue {
     private(set) var count = 0
     /// The timer that ends requests whose time is up.
     var timer: DeadlineToken?
-    /// A ring with more objects is not kept once all requests are answered, to save memory.
+    /// A ring with more objects is not kept once all requests are completed, to save memory.
     private static let maximumSpares = 8
 
     var isEmpty: Bool { count == 0 }

@@ -3,12 +3,12 @@ import Runtime
 /// Decides whether the next request of a connection may be served now.
 ///
 /// States: *idle*; *producing*, when produce requests wait for their batches to be committed and further ones are
-/// taken; *busy*, when one other request is being answered. Kafka serves one request of a connection at a time. Here
+/// accepted; *busy*, when one other request is being served. Kafka serves one request of a connection at a time. Here
 /// only produce requests are served while earlier produce requests wait for the disk, so that clients see every effect
 /// in the order of their requests.
 struct RequestOrder {
     /// How many produce requests of a connection may wait at a time. At that limit nothing more is read from the
-    /// connection until one is answered.
+    /// connection until one completes.
     static let maximumPendingProduces = 1_024
 
     private(set) var isBusy = false
@@ -19,7 +19,7 @@ struct RequestOrder {
     private var heldSince: MonotonicTime?
     /// When the present request was first postponed; nil if it was not.
     private(set) var postponedSince: MonotonicTime?
-    /// What is known of the batches of the present request, if that was postponed for their checks.
+    /// The results of the batch checks for which the current request was postponed.
     private var checkedBatches: CheckedBatches?
     private var nextNumber: UInt64 = 0
     /// Until when the present request for leaders waits.

@@ -1,6 +1,6 @@
 import Metadata
 
-/// What the broker knows about a connection.
+/// The identity of a connection and its client.
 package struct SessionIdentity {
     /// The session's number on its shard. Numbers are not reused.
     package let number: UInt64

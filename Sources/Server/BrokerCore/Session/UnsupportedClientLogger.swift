@@ -1,8 +1,8 @@
 import MartletLogging
 import Runtime
 
-/// Logs a warning when a client asks for something that this broker does not serve. Such clients retry again and again,
-/// so the same line about the same client is logged only once in `interval`.
+/// Logs a warning when a client uses an unsupported feature. Such clients retry again and again, so the same line about
+/// the same client is logged only once in `interval`.
 struct UnsupportedClientLogger {
     struct Client: Sendable {
         let feature: UnsupportedFeature
@@ -59,7 +59,7 @@ extension ClientSession {
     /// How many characters of a client ID are logged. A client ID may be as long as a request.
     private static let longestClientID = 100
 
-    /// Logs that this client asked for something that is not served, and what can be done about it.
+    /// Logs that this client used an unsupported feature, and how to fix that.
     func warn(of feature: UnsupportedFeature, clientID: String = "") {
         let client = UnsupportedClientLogger.Client(
             feature: feature, host: connection.peer.hostText,

@@ -2,7 +2,7 @@ import KafkaProtocol
 import MartletLogging
 import TLS
 
-/// Something that a client asked for and that this broker does not serve.
+/// A feature that a client tried to use and that this broker does not support.
 enum UnsupportedFeature: Sendable, Equatable {
     case sasl
     case tls
@@ -20,8 +20,8 @@ enum UnsupportedFeature: Sendable, Equatable {
     /// Bytes that are not a request of Kafka's protocol, or a malformed request; with the reason.
     case unreadable(String)
 
-    /// Tells from an impossible frame length what the client really sent: the four bytes may begin a message of another
-    /// protocol.
+    /// Infers from an impossible frame length what the client really sent: the four bytes may begin a message of
+    /// another protocol.
     init(frameLength: Int32, isLoggingIn: Bool = false) {
         let bytes = withUnsafeBytes(of: frameLength.bigEndian) { Array($0) }
         if bytes.starts(with: [0x16, 0x03]) {
@@ -55,7 +55,7 @@ enum UnsupportedFeature: Sendable, Equatable {
         }
     }
 
-    /// What the user can do about it.
+    /// How the user can fix it.
     var advice: String {
         switch self {
         case .sasl, .tls: "set security.protocol=PLAINTEXT at the client"

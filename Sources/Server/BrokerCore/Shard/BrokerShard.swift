@@ -112,7 +112,7 @@ package final class BrokerShard {
 
     // MARK: Metadata
 
-    /// Applies new metadata, and tells the control plane when the partitions are in line with it.
+    /// Applies new metadata, and notifies the control plane when the partitions reflect it.
     private func apply(_ update: MetadataUpdate) {
         let delta = update.delta
         environment.lostBrokers.update(from: view.image, to: delta.image, changed: delta.changedBrokers)

@@ -8,7 +8,7 @@ import Runtime
 /// Services are created and notified in the order of the broker's list, and stopped in the reverse order. No service is called
 /// in every tick: one that has to append in a tick uses `PartitionWriter.beforeWrites`.
 package protocol ShardService: AnyObject, SendableMetatype {
-    /// What the instances of all shards share, such as worker threads.
+    /// State shared by the instances of all shards, such as worker threads.
     associatedtype Shared: Sendable = Void
 
     /// Called once, before the shards start.

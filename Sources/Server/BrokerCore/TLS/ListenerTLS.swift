@@ -2,7 +2,7 @@ import MartletConfiguration
 import SASL
 import TLS
 
-/// What a listener with TLS needs for new connections. Making one reads files.
+/// A listener's TLS state for new connections. Creating it reads files.
 package struct ListenerTLS: Sendable {
     package private(set) var settings: TLSSettings
     package private(set) var context: TLSContext

@@ -18,7 +18,7 @@ final class Compactor {
     private let home: Peers<TopicTable>
     private var running: [DirectoryIndex: RunningCompaction] = [:]
     private var uncleanable: Set<PartitionKey> = []
-    /// What waits for the end of a partition's compaction.
+    /// The callbacks that wait for the end of a partition's compaction.
     private var waiting: [PartitionKey: [() -> Void]] = [:]
     private var isStopped = false
     private var statistics = CompactionReport()

@@ -24,7 +24,7 @@ final class RunningCompaction: CompactionHost, Sendable {
         self.bytesPerSecond = bytesPerSecond
     }
 
-    /// Has the compaction end soon.
+    /// Signals the compaction to stop.
     func stop() { isStopped.store(true, ordering: .relaxed) }
 
     var duration: Interval { MonotonicTime.current() - start }

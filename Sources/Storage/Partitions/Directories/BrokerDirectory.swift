@@ -13,7 +13,7 @@ public struct BrokerDirectory: Sendable {
     let logStartOffsets: [TopicPartition: Int64]
     /// Whether there was a log start checkpoint that could be read.
     let areLogStartsKnown: Bool
-    /// What the last run knew to be committed.
+    /// The high watermarks that the last run checkpointed.
     let highWatermarks: [TopicPartition: Int64]
     /// Below these offsets the logs were compacted.
     let cleanedOffsets: [TopicPartition: Int64]

@@ -10,7 +10,7 @@ struct CheckpointFiles {
     private var logStartOffsets: [TopicPartition: Int64]
     private var highWatermarks: [TopicPartition: Int64]
     private var cleanedOffsets: [TopicPartition: Int64]
-    /// What each file says durably, where that is known.
+    /// The durable contents of each file, where known.
     private var durable: [OffsetCheckpoint: [TopicPartition: Int64]] = [:]
     private let path: String
     private let fileSystem: any FileSystem
@@ -54,7 +54,8 @@ struct CheckpointFiles {
 
     /// Writes the files if they do not say all that was noted; what cannot be written is still to be written afterwards.
     ///
-    /// They are always synced. Without its recovery point, a start would take old damage for a torn end, and cut the log there.
+    /// The files are always synced. Without its recovery point, a start would mistake old damage for a torn write, and
+    /// truncate the log there.
     mutating func write() {
         guard isDirty else { return }
         do throws(FileError) {

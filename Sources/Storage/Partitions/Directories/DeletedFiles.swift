@@ -1,7 +1,7 @@
 import Files
 import Runtime
 
-/// The deleted files of one log directory, which stay for `file.delete.delay.ms` as long as there is room.
+/// The deleted files of one log directory, which stay for `file.delete.delay.ms` as long as the disk has space.
 struct DeletedFiles {
     /// Removes some files; the error says why they are left. Runs on the blocking pool.
     typealias Removal = @Sendable () -> FileError?

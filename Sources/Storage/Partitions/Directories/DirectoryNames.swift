@@ -23,14 +23,14 @@ struct DirectoryNames {
     var isReleasing: Bool { !released.isEmpty }
     var waitingClaims: [Claim] { waiting.values.flatMap { $0 } }
 
-    /// Takes the name for a partition of the topic. False if another one still has it: the claim waits then.
+    /// Claims the name for a partition of the topic. False if another one still has it: the claim waits then.
     mutating func acquire(_ claim: Claim) -> Bool {
         if takeNow(claim.name) { return true }
         waiting[claim.name.id, default: []].append(claim)
         return false
     }
 
-    /// Takes the name if it is free. False if it is not; nothing waits then.
+    /// Claims the name if it is free. False if it is not; nothing waits then.
     mutating func takeNow(_ name: NameClaim) -> Bool {
         let holder = holders[name.id]
         guard holder == name.topicID || holder == nil && !released.contains(name.id) else { return false }
@@ -49,7 +49,7 @@ struct DirectoryNames {
     /// A line of the checkpoint files that belongs to no partition is to go before its name is used.
     mutating func release(stray id: TopicPartition) { released.insert(id) }
 
-    /// The checkpoint files on the disk have forgotten all that was released. Answers the claims that have their names now.
+    /// The checkpoint files on the disk no longer list the released names. Returns the claims that are granted now.
     mutating func forgotten() -> [Claim] {
         var granted: [Claim] = []
         for id in released {

@@ -8,7 +8,7 @@ public struct NameClaim: Sendable {
     public let topicID: UUID
 }
 
-/// What became of claims. One that is delayed is granted later.
+/// The outcome of claims. One that is delayed is granted later.
 enum ClaimResult: Sendable {
     /// The names are free: directories can be made.
     case granted([NameClaim])
@@ -39,7 +39,7 @@ public struct LogDirectoryManager: Sendable {
     let mailbox: Mailbox<LogDirectoryMessage>
     private let handle: EventLoopHandle
 
-    /// Starts the thread. Before anything else the manager has to be told what the directory holds.
+    /// Starts the thread. Before anything else the manager must be given the directory's contents.
     ///
     /// - Throws: if the thread or its event loop cannot be created.
     public init(
@@ -55,7 +55,7 @@ public struct LogDirectoryManager: Sendable {
     /// - Parameter holders: the partitions that have a directory there, by the topics that they belong to.
     public func hold(_ holders: [TopicPartition: UUID]) { mailbox.post(.hold(holders)) }
 
-    /// Writes what the next start has to find, durably. Nothing may be asked of the manager afterwards.
+    /// Writes what the next start has to find, durably. The manager must not be used afterwards.
     public func close(_ then: @escaping @Sendable () -> Void) { mailbox.post(.close(reply: then)) }
 
     public func stop() {

@@ -4,7 +4,7 @@ import MartletCollections
 import MartletLogging
 import Runtime
 
-/// What a log directory's manager does, on its thread.
+/// The part of a log directory's manager that runs on its thread.
 final class LogDirectoryWorker {
     /// While something moves the checkpoint files are written so often.
     private static let writeInterval = Interval.seconds(1)
@@ -90,7 +90,7 @@ final class LogDirectoryWorker {
         loop.schedule(after: LogDirectoryWorker.writeInterval) { [unowned self] in
             isWriteScheduled = false
             checkpoints.write()
-            // What could not be written is tried again.
+            // A failed write is retried.
             if checkpoints.isDirty { writeSoon() }
         }
     }
@@ -158,7 +158,7 @@ final class LogDirectoryWorker {
 }
 
 extension FileSystem {
-    /// Whether a log directory has so little room left that writing to it may fail at any time.
+    /// Whether a log directory has so little space left that writing to it may fail at any time.
     func isShortOfSpace(_ path: String) -> Bool {
         guard let space = try? space(path) else { return false }
         return space.usable < min(space.total / 100, 64 << 20)

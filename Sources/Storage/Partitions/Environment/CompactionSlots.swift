@@ -1,7 +1,7 @@
 import Synchronization
 
-/// What the shards share so that the broker compacts one log of a directory at a time, and no more logs than it has threads
-/// for.
+/// Shared by the shards, so that the broker compacts one log of a directory at a time, and no more logs than it has
+/// threads for.
 public final class CompactionSlots: Sendable {
     /// A bit for each directory of which a log is compacted; directories past the 64th share them.
     private let taken = Atomic<UInt64>(0)

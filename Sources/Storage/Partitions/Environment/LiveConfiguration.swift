@@ -2,7 +2,7 @@ import Bytes
 public import MartletConfiguration
 public import Metadata
 
-/// What one shard runs by: the configuration of the start with the settings that were made at run time.
+/// One shard's effective configuration: that of the start, overridden by the dynamic settings.
 public final class LiveConfiguration {
     public let atStart: BrokerConfiguration
     public private(set) var current: BrokerConfiguration

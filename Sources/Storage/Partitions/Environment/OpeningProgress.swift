@@ -28,7 +28,7 @@ public final class OpeningProgress: Sendable {
         public var found: Int
         /// Opened since the start.
         public var open: Int
-        /// That cannot be opened now.
+        /// The logs that cannot be opened now.
         public var failed: Int
     }
 

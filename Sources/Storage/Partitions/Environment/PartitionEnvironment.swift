@@ -3,7 +3,7 @@ public import DiskScheduler
 public import Files
 public import Runtime
 
-/// What the partitions of all shards of a broker share; nothing in here changes.
+/// The immutable dependencies shared by the partitions of all shards.
 public struct PartitionEnvironment: Sendable {
     public let nodeID: NodeID
     /// A new id for each start of the broker. The registration of the broker has it while this process is registered.

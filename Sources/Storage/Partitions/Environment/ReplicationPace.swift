@@ -1,9 +1,9 @@
 import Runtime
 import Synchronization
 
-/// What the shards share so that together they copy no more bytes in a second than a limit allows.
+/// A rate limiter, shared by the shards, for the bytes that are replicated or moved.
 public final class ReplicationPace: Sendable {
-    /// When what was copied so far is paid for: nanoseconds of the monotonic clock.
+    /// When the bytes transferred so far are paid for, in nanoseconds of the monotonic clock.
     private let paid = Atomic<Int64>(0)
     private let credit: Interval
     private let maximumPause: Interval
@@ -16,7 +16,7 @@ public final class ReplicationPace: Sendable {
         self.maximumPause = maximumPause
     }
 
-    /// Notes that so much was copied.
+    /// Counts transferred bytes.
     ///
     /// - Returns: how long to wait before more is.
     @discardableResult
@@ -32,7 +32,7 @@ public final class ReplicationPace: Sendable {
         }
     }
 
-    /// How long to wait before more is copied.
+    /// How long to wait before more is transferred.
     func pause(at now: MonotonicTime) -> Interval {
         .nanoseconds(max(paid.load(ordering: .relaxed) - now.nanoseconds, 0))
     }
@@ -40,8 +40,8 @@ public final class ReplicationPace: Sendable {
 
 /// The paces of replicas under a throttle (KIP-73): `leader.replication.throttled.rate` and `follower.replication.throttled.rate`.
 public struct ReplicationPaces: Sendable {
-    /// What this broker sends as a leader.
+    /// Limits what this broker sends as a leader.
     let leader = ReplicationPace(credit: .seconds(1), maximumPause: .seconds(10))
-    /// What this broker fetches as a follower.
+    /// Limits what this broker fetches as a follower.
     let follower = ReplicationPace(credit: .seconds(1), maximumPause: .seconds(10))
 }

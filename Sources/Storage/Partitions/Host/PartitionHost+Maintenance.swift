@@ -78,7 +78,7 @@ extension PartitionHost {
         }
         opener.stop()
         let hosted = Array(topics.hosted)
-        // What could not be opened was not recovered, if it had to be.
+        // A log that could not be opened may still need recovery.
         let isWhole =
             hosted.allSatisfy { $0.log.failure == nil } && roster.all.values.allSatisfy { $0.state != .offline }
         resources.disk.close(hosted) { [self] areSynced in

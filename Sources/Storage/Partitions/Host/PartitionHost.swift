@@ -99,7 +99,7 @@ public final class PartitionHost {
 
     // MARK: Partitions of other shards
 
-    /// Has another shard append the batch; the outcome is reported to `events`.
+    /// Appends the batch on another shard; the outcome is reported to `events`.
     public func append(
         _ records: UnsafeMutableRawBufferPointer, to partition: Int32, of topicID: UUID,
         on shard: ShardIndex,

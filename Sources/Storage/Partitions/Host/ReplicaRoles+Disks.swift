@@ -6,7 +6,7 @@ import Metadata
 import Replication
 import Runtime
 
-/// Leaves partitions to other brokers while their log directory has failed, is full, or does not answer.
+/// Leaves partitions to other brokers while their log directory has failed, is full, or hangs.
 extension ReplicaRoles {
     func lookAtDisks() {
         let timeout = Interval.milliseconds(resources.configuration.atStart.replication.diskTimeout)

@@ -16,9 +16,9 @@ public final class ReplicaRoles {
     let resources: PartitionResources
     let topics: TopicTable
     weak var events: (any PartitionEvents)?
-    /// Log directories that have failed, are full, or do not answer now.
+    /// Log directories that have failed, are full, or hang.
     var unusable: Set<DirectoryIndex> = []
-    /// Those whose writes or syncs took too long when they were last looked at.
+    /// The directories whose writes or syncs were too slow at the last check.
     var late: Set<DirectoryIndex> = []
 
     init(_ resources: PartitionResources, _ topics: TopicTable) {
@@ -26,7 +26,7 @@ public final class ReplicaRoles {
         self.topics = topics
     }
 
-    /// Has the replica do what the metadata says.
+    /// Applies the role that the metadata gives the replica.
     func assign(to hosted: HostedPartition) {
         guard let route = topics[hosted.topicID]?.route(hosted.id.partition) else { return }
         let assignment = resources.members.assignment(route.state)
@@ -39,7 +39,7 @@ public final class ReplicaRoles {
         if assignment.role != .none, !hosted.log.corruptOffsets.isEmpty { events?.foundDamage(in: hosted) }
     }
 
-    /// Has a partition that this broker does not lead copied from its leader, as long as its disk can be used.
+    /// Replicates a partition that this broker does not lead, as long as its disk is usable.
     func follow(_ hosted: HostedPartition) {
         guard case .follower(let leader) = hosted.replica.role, !unusable.contains(hosted.directory),
             hosted.interruptions.repair != .replacing, !hosted.interruptions.isBeingEmptied
@@ -52,9 +52,9 @@ public final class ReplicaRoles {
         events?.becameFollower(hosted, of: leader)
     }
 
-    /// Compaction keeps tombstones and transaction markers only while a replica is assigned and out of sync. So a replica that is being
-    /// added cannot trust what it copied in an earlier leader epoch: it may have been unassigned in between, and another leader may
-    /// have removed more than the one that it copied from.
+    /// Compaction keeps tombstones and transaction markers only while a replica is assigned and out of sync. So a
+    /// replica that is being added cannot trust what it replicated in an earlier leader epoch: it may have been
+    /// unassigned in between, and another leader may have removed more than the one that it fetched from.
     ///
     /// The response is true only before the first fetch of an epoch, when no leader can have proposed the replica as in sync.
     private func mayHaveMissedDeletions(_ hosted: HostedPartition) -> Bool {

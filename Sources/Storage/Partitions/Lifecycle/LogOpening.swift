@@ -7,9 +7,9 @@ struct LogOpening: Sendable {
     enum Knowledge: Sendable {
         /// The partition is new on this broker, or has come back to it.
         case nothing
-        /// What the log directory had when the broker started, if the partition was there.
+        /// The state in the log directory when the broker started, if the partition was there.
         case fromStart
-        /// What this shard knew when it closed the log for a move.
+        /// The state when this shard closed the log for a move.
         case fromMove(isClean: Bool, recoveryPoint: Int64, logStartOffset: Int64, highWatermark: Int64)
     }
 
@@ -50,7 +50,7 @@ struct LogOpening: Sendable {
     }
 }
 
-/// What came of a `LogOpening`.
+/// The result of a `LogOpening`.
 struct OpenedLog: Sendable {
     let key: PartitionKey
     let outcome: Result<RecoveredLog, FileError>

@@ -3,7 +3,8 @@ import Bytes
 /// A partition that this shard has, from its assignment to the end of its files.
 final class PartitionLifecycle {
     enum State: Equatable {
-        /// Its log directory is asked for the name, which a deleted topic may still have. Can become: queued, gone.
+        /// It waits for its log directory to grant the name, which a deleted topic may still have. Can become: queued,
+        /// gone.
         case claiming
         /// Waits for its turn to be opened. Can become: opening, deleting.
         case queued

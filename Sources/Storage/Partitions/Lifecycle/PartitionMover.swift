@@ -106,8 +106,8 @@ final class PartitionMover {
         }
     }
 
-    /// What is copied at a time within a limit: a quarter of a second's worth, so that the pace is even and a change of the
-    /// limit soon takes effect.
+    /// The bytes copied per step under a rate limit: a quarter of a second's worth, so that the pace is even and a
+    /// change of the limit soon takes effect.
     private static func chunk(_ bytesPerSecond: Int64) -> Int64 { min(max(bytesPerSecond / 4, 1), smallPass) }
 
     private func copied(_ bytes: Int64, by move: PartitionMove, _ limit: Int64?) {
@@ -172,7 +172,7 @@ final class PartitionMover {
         resources.directoryManager(of: move.target).mailbox.post(.claimNow(partition.name, reply: reply))
     }
 
-    /// What the copy has to be opened by is durable before the copy counts.
+    /// The checkpoint needed to open the future log must be durable before that log replaces the current one.
     private func storeCheckpoint(_ move: PartitionMove) {
         let (source, log) = (move.source.checkpoint, move.source.log)
         let checkpoint = LogCheckpoint(
@@ -282,7 +282,7 @@ extension FutureLog {
     fileprivate func finished(after sync: LogSync?) -> Result<FutureLog, FileError> {
         var copy = self
         do throws(FileError) {
-            // Without room for the small files the log could not be opened as it is.
+            // Without space for the small files the log could not be opened as it is.
             if try sync?.perform() ?? .none != .none { throw FileError("write", copy.directory, code: 28) }
             try copy.finish()
             return .success(copy)

@@ -139,7 +139,7 @@ final class PartitionOpener {
         let (environment, now) = (resources.environment, resources.loop.wallClockMs)
         resources.runOnPool({ opening.run(environment, now: now) }) { [self] log in
             if case .failure(let error) = log.outcome, error.isTransient, roster[log.key]?.isDeleted == false {
-                // What was copied is whole, so that the log must not be recovered as the start knew it.
+                // The moved log is complete, so the recovery state from the broker's start no longer applies.
                 topics[log.key.topicID]?.partitions[Int(log.key.partition)].isOffline = true
                 resources.loop.schedule(after: PartitionOpener.retryInterval) { [weak self] in
                     self?.open(opening, then: then)
@@ -190,7 +190,7 @@ final class PartitionOpener {
     // MARK: Failures
 
     private func failed(_ partition: PartitionLifecycle, _ error: FileError) {
-        // It is tried every few seconds, which is logged once.
+        // Opening is retried every few seconds, but the failure is logged once.
         if topics[partition.topicID]?.route(partition.id.partition)?.isOffline == false {
             resources.log.error(
                 "a partition cannot be opened",

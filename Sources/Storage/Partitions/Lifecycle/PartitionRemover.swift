@@ -121,7 +121,7 @@ final class PartitionRemover {
 }
 
 extension LogDirectory {
-    /// Gives the directories of partitions names by which they can be removed later. Where there is no room for a name, removes the
+    /// Renames the directories of partitions for later removal. If the disk is too full for a rename, removes the
     /// directory.
     ///
     /// - Returns: for each partition that name; nil if there is nothing left.

@@ -4,7 +4,7 @@ import Bytes
 struct DirectoryHealth {
     private enum Space {
         case enough
-        /// It was logged a moment ago that there is none.
+        /// A lack of space was logged recently.
         case lacking(hasWrittenSince: Bool)
         /// Some time has passed since then: the next write shows whether there is space again.
         case doubtful

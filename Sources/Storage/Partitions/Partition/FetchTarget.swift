@@ -21,10 +21,10 @@ public struct FetchKey: Hashable, Sendable {
     }
 }
 
-/// What a client wants of one partition.
+/// One partition of a fetch request.
 public struct FetchTarget: Sendable {
     public var key: FetchKey
-    /// As the request says it.
+    /// As given in the request.
     public var wanted: FetchPartition
 
     public init(key: FetchKey, wanted: FetchPartition) {

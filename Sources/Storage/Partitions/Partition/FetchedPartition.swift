@@ -4,14 +4,14 @@ public import KafkaProtocol
 public import LogStorage
 public import Replication
 
-/// What a fetch says about one partition. Its records stay where they are until the response is written.
+/// The result of a fetch for one partition. Its records stay where they are until the response is written.
 public struct FetchedPartition: Sendable {
     /// An error, or the partition's offsets.
     public var header: FetchResponsePartition
     public private(set) var records: FetchedRecords?
     /// The size of the records.
     public private(set) var byteCount = 0
-    /// Whether there was something to read, but no room for it in the response.
+    /// Whether there was something to read, but no space for it in the response.
     public private(set) var wasLeftOut = false
     /// Where the reader's feed ended; -1 with an error.
     public private(set) var readableEnd: Int64 = -1
@@ -35,7 +35,7 @@ public struct FetchedPartition: Sendable {
         header = FetchResponsePartition(index: index, errorCode: error, abortedTransactions: [])
     }
 
-    /// Drops the records, because the response has no room for them.
+    /// Drops the records, because the response has no space for them.
     public mutating func leaveOut() {
         records = nil
         byteCount = 0

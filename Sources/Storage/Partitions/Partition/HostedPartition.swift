@@ -16,7 +16,7 @@ public final class HostedPartition {
     public let log: Log
     public let directory: DirectoryIndex
     public let metrics: TopicMetrics
-    /// Not counted: it is read for every batch, and the host, which owns both, outlives the partition.
+    /// Not reference-counted: it is read for every batch, and the host, which owns both, outlives the partition.
     unowned(unsafe) let resources: PartitionResources
     let tail: TailCache.Tail
     private(set) var rules: PartitionRules
@@ -25,7 +25,7 @@ public final class HostedPartition {
     private var hasFlushTimer = false
     /// Batches that a follower has taken from its leader, and that are not durable yet.
     let following = FollowedBatches()
-    /// What was let go of the log's beginning.
+    /// The deleted prefix of the log.
     var beginning: LogBeginning
     var interruptions = PartitionStatus()
 
@@ -180,7 +180,7 @@ extension StorageFailure {
 }
 
 extension LogConfiguration {
-    /// Whether retention may let go now what it had to keep before.
+    /// Whether retention may now delete what it had to keep before.
     fileprivate func keepsLess(than before: LogConfiguration) -> Bool {
         func limit(_ value: Int64) -> Int64 { value < 0 ? .max : value }
         return cleanupPolicy.contains(.delete)

@@ -1,6 +1,6 @@
 import LogStorage
 
-/// What was let go of a log's beginning, and how much of that a restart would find.
+/// The deleted prefix of a log, and how much of it a restart would still find.
 struct LogBeginning {
     /// The first segments of deletions whose files still have their names: a restart would find them.
     private var deletedSegments: [Int64] = []

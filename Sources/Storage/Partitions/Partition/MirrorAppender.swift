@@ -11,7 +11,7 @@ import Runtime
 extension HostedPartition {
     public var mirrorAppender: MirrorAppender { MirrorAppender(hosted: self) }
 
-    /// Whether this is a copy from another cluster that takes no records of this one yet.
+    /// Whether this is a mirrored partition that accepts no local writes yet.
     public var isReadOnly: Bool { interruptions.mirrorFence.map { log.logEndOffset < $0.firstOwnOffset } ?? false }
 }
 
@@ -31,7 +31,7 @@ public struct MirrorAppender {
     /// Why nothing can be appended now.
     public var obstacle: ErrorCode? { hosted.appender.refusal ?? (log.isTruncating ? .notLeaderOrFollower : nil) }
 
-    /// Takes over from the metadata where the copy ends; nil for a partition that was never a copy.
+    /// Applies the metadata's end of the mirrored records; nil for a partition that was never mirrored.
     func apply(_ terms: MirrorWriteFence.Terms?) {
         guard let terms else { return }
         if hosted.interruptions.mirrorFence == nil { hosted.interruptions.mirrorFence = MirrorWriteFence(terms) }

@@ -1,12 +1,12 @@
-/// Keeps this cluster's producers out of a partition until the copy from another cluster has ended, and lets them in in order.
+/// Refuses local producers until mirroring of a partition has ended, and then admits their batches in order.
 struct MirrorWriteFence {
     /// For how long after a refusal a producer is expected to send the batch again. Clients wait for a second at most.
     private static let timeoutMs: Int64 = 10_000
     private static let capacity = 10_000
 
-    /// What the metadata says about the copy.
+    /// The partition's mirroring state in the metadata.
     struct Terms {
-        /// From which offset on it takes this cluster's records; `max` while the partition is being copied.
+        /// The offset from which it accepts local writes; `max` while the partition is mirrored.
         let firstOwnOffset: Int64
         /// The error for producers until then.
         let refusal: ProduceErrorDetails

@@ -16,8 +16,8 @@ public struct ProduceOptions: Sendable {
     public var acks: Int16
     /// Acknowledged when the batch is committed, unless `acks` is 0.
     public var token: AcknowledgementToken
-    /// What the topic's `BatchPreparer` made of these very bytes. If nil, the partition's shard does that work, so a
-    /// batch that is compressed, or has to be, should come prepared.
+    /// The result of the topic's `BatchPreparer` for exactly these bytes. If nil, the partition's shard does that work,
+    /// so a batch that is compressed, or has to be, should come prepared.
     public var prepared: PreparedBatch?
 
     public init(version: Int16, acks: Int16, token: AcknowledgementToken, prepared: PreparedBatch? = nil) {

@@ -88,8 +88,8 @@ public struct PartitionFollower {
         resources.loop.requestTick()
     }
 
-    /// The leader has deleted the first records of a batch, and the log begins inside that batch: it has to begin with it. As
-    /// in Kafka the same bytes are appended then, since the leader does not answer a fetch from before its log's start.
+    /// The leader has deleted the first records of a batch, and the log begins inside that batch: it has to begin with
+    /// it. As in Kafka the same bytes are appended then, since the leader refuses a fetch from before its log's start.
     private func followAnew(from offset: Int64, _ records: [UInt8], _ then: @escaping (Bool) -> Void) {
         restart(at: offset) { isDone in
             guard isDone else { return then(false) }
@@ -105,7 +105,7 @@ public struct PartitionFollower {
 
     /// Applies the leader's log start offset and high watermark.
     public func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64) {
-        // Answers still arrive while the log is closed for the end of a move.
+        // Responses still arrive while the log is closed for the end of a move.
         guard !replica.isClosed else { return }
         replica.leaderReported(
             highWatermark: highWatermark, logStartOffset: logStartOffset, into: &resources.outcomes.acknowledgements)

@@ -58,7 +58,7 @@ public struct PartitionReader {
     /// Consumers may read from followers from version 11 on (KIP-392).
     private var mayReadFollower: Bool { follower == nil && options.version >= 11 }
 
-    /// Why a replica does not answer a request that reads; nil if it does. As in Kafka the epoch is checked before the role, so a
+    /// Why a replica refuses a read; nil if it does not. As in Kafka the epoch is checked before the role, so a
     /// follower too tells a client whose metadata is the older one (KIP-320).
     ///
     /// - Parameter epoch: the leader epoch that the client knows; negative if it knows none.
@@ -169,7 +169,7 @@ public struct PartitionReader {
         return (try? read.isCached()) ?? false
     }
 
-    /// Has the pool read what the page cache has lost, so that writing the response does not wait for the disk.
+    /// Reads uncached records on the blocking pool, so that writing the response does not wait for the disk.
     private func load(_ outcome: LogReadOutcome, then: @escaping (FetchedPartition) -> Void) {
         guard case .bytes(let read) = outcome else { return then(fetched(outcome, marks)) }
         // The segment may be deleted meanwhile, and with it the list of its aborted transactions.

@@ -35,8 +35,8 @@ public struct PartitionRepair {
     /// Sets whether readers of damaged records get a retriable error.
     public func setExpected(_ isExpected: Bool) { hosted.interruptions.repair = isExpected ? .copying : .none }
 
-    /// Stores what another replica has answered to a fetch from `repair.nextOffset`. If that was the last part, the log has the
-    /// records when `then` runs.
+    /// Stores another replica's response to a fetch from `repair.nextOffset`. If that was the last part, the log has
+    /// the records when `then` runs.
     ///
     /// - Parameter then: gets how far the repair is now; nil if it has failed, and its file is gone.
     public func append(_ records: [UInt8], into repair: SegmentRepair, then: @escaping (SegmentRepair?) -> Void) {

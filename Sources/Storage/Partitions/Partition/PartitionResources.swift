@@ -8,8 +8,7 @@ import Records
 import Replication
 import Runtime
 
-/// What the partitions of one shard share: the disk scheduler, the buffers of a tick, and the receivers of their
-/// events.
+/// Shared by the partitions of one shard: the disk scheduler, the buffers of a tick, and the receivers of their events.
 final class PartitionResources {
     let loop: EventLoop
     let environment: PartitionEnvironment
@@ -67,15 +66,15 @@ final class PartitionResources {
     func freeSpace(in directory: DirectoryIndex) { directoryManager(of: directory).mailbox.post(.freeSpace) }
 }
 
-/// What partitions have their host do. The host sets these before there are partitions.
+/// Callbacks from partitions to their host, which sets them before there are partitions.
 struct HostActions {
-    /// Looks at once at what retention lets go in a directory.
+    /// Enforces retention in a directory at once.
     var enforceRetention: (DirectoryIndex) -> Void = { _ in }
     /// Ends the compaction of a partition's log, then runs the action.
     var endCompaction: (HostedPartition, @escaping () -> Void) -> Void = { _, action in action() }
     /// Called when records at the beginning of a log were deleted, and that survives a restart.
     var keptStartMoved: (HostedPartition) -> Void = { _ in }
-    /// Has other replicas asked for records that are damaged here.
+    /// Requests corrupt records from other replicas.
     var foundDamage: (HostedPartition) -> Void = { _ in }
     /// Leaves a partition to other brokers while its log is being repaired, or follows them again.
     var repairChanged: (HostedPartition) -> Void = { _ in }

@@ -7,7 +7,7 @@ import MartletLogging
 import Replication
 public import Runtime
 
-/// What lets go of a partition's oldest records: retention, and DeleteRecords.
+/// Deletes a partition's oldest records, for retention and DeleteRecords.
 public struct PartitionRetention {
     /// The delay before an operation that failed for lack of space is retried.
     private static let retryInterval = Interval.seconds(1)
@@ -107,7 +107,7 @@ public struct PartitionRetention {
         }
     }
 
-    /// Has a follower delete what its leader has deleted, as far as its own high watermark allows now.
+    /// Deletes on a follower what its leader has deleted, up to the follower's high watermark.
     func followLeaderStart() {
         let start = hosted.replica.followedLogStartOffset
         guard start > hosted.beginning.keptStart, !hosted.beginning.isStoringLeaderStart, !log.isTruncating,
@@ -169,7 +169,7 @@ public struct PartitionRetention {
 }
 
 extension PartitionResources {
-    /// Has a checkpoint stored at once; `then` gets whether a restart would find it.
+    /// Stores a checkpoint at once; `then` receives whether it is durable.
     func keep(_ checkpoint: LogCheckpoint, then: @escaping (Bool) -> Void) {
         let reply = loop.expect(then)
         directoryManager(of: checkpoint.directory).mailbox.post(.keep(checkpoint, reply: reply))

@@ -1,4 +1,4 @@
-/// What keeps a partition from its ordinary work for a while.
+/// The operations that temporarily interrupt a partition's normal work.
 struct PartitionStatus {
     var move = MovePhase.none
     var repair = RepairPhase.none
@@ -19,11 +19,11 @@ struct PartitionStatus {
 
 /// How far a partition is on its way to another log directory.
 enum MovePhase {
-    /// It stays where it is.
+    /// No move is in progress.
     case none
     /// Its segments are copied while it serves as ever; none of them is compacted.
     case copying
-    /// It takes no more batches, until all that it has is durable and copied.
+    /// It accepts no more batches until all that it has is durable and copied.
     case draining
 }
 
@@ -31,7 +31,7 @@ enum MovePhase {
 enum RepairPhase {
     /// No damage is known, or no other replica is expected to have the records.
     case none
-    /// Other replicas are asked for the records, while the partition serves all others.
+    /// The records are fetched from other replicas, while the partition serves all others.
     case copying
     /// The log takes no batches until the repaired segment is a part of it.
     case replacing

@@ -1,6 +1,6 @@
 public import KafkaProtocol
 
-/// What became of one partition of a produce request.
+/// The outcome for one partition of a produce request.
 public struct ProducedPartition: Sendable {
     public var index: Int32
     public var error: ErrorCode
@@ -25,7 +25,7 @@ public struct ProducedPartition: Sendable {
     }
 }
 
-/// What else is said about a rejected batch. A class, so that the many answers without it stay small.
+/// Details of a rejected batch. A class, so that the many responses without it stay small.
 public final class ProduceErrorDetails: Sendable {
     public let message: String?
     public let recordErrors: [ProduceResponsePartition.RecordError]

@@ -3,8 +3,8 @@ import MartletConfiguration
 import Replication
 import Runtime
 
-/// Limits how fast replicas are copied that the topic names (KIP-73). All records that they take or send count, but only replicas
-/// that are not in sync wait: others would fall out of sync.
+/// Throttles the replicas that the topic's settings name (KIP-73). All their traffic counts, but only out-of-sync
+/// replicas are delayed: the others would fall out of sync.
 struct ReplicationThrottle {
     let hosted: HostedPartition
 

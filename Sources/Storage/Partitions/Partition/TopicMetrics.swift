@@ -1,6 +1,6 @@
 public import KafkaProtocol
 
-/// What one shard has counted for one topic, or for several together.
+/// One shard's counters for one topic, or for several together.
 public struct TopicCounts: Sendable {
     public init() {}
 
@@ -63,8 +63,8 @@ public final class TopicMetrics {
     }
 }
 
-/// Which topics and partitions have series of their own, so that the number of series is bounded: as many as there is room
-/// for, at the start in the order of their names, then as they are created. A topic keeps what it was given while it
+/// Which topics and partitions have series of their own, so that the number of series is bounded: as many as the limit
+/// allows, at the start in the order of their names, then as they are created. A topic keeps what it was given while it
 /// exists, so that no counter ever goes back. Every shard sees the same topics in the same order and comes to the same
 /// result.
 public struct TopicSeries {

@@ -77,7 +77,7 @@ public struct PartitionRoute {
     var followedEpoch = LeaderEpoch.unknown
     /// nil unless the partition is, or was, a copy from another cluster.
     var mirrorTerms: MirrorWriteFence.Terms? { didSet { hosted?.mirrorAppender.apply(mirrorTerms) } }
-    /// What the metadata has of the partition.
+    /// The partition's state in the metadata.
     public internal(set) var state: PartitionState
     public var leader: NodeID { state.leader }
     public var leaderEpoch: LeaderEpoch { state.leaderEpoch }

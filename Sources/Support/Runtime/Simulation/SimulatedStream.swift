@@ -63,7 +63,7 @@ struct SimulatedStream {
 
     // MARK: The reader's side
 
-    /// Takes over what has arrived by now. Returns whether that was something.
+    /// Receives what has arrived by now. Returns whether that was something.
     mutating func arrive(by now: MonotonicTime) -> Bool {
         guard nextArrival <= now else { return false }
         while !underWay.isEmpty, underWay[0].due <= now, let piece = underWay.popFirst()?.piece {

@@ -8,7 +8,7 @@ package struct SecurityFacts {
     /// Why listeners cannot have TLS.
     var problems: [TLSError] = []
     var weakCipherSuites: [(listener: String, suites: [String])] = []
-    /// Those that the broker shows.
+    /// The certificates that the broker presents.
     var certificates: [Certificate] = []
     var authorities: [Certificate] = []
     /// A member of etcd that answers without a login.

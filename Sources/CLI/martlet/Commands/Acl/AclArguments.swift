@@ -7,6 +7,7 @@ import PlainText
 import Runtime
 
 extension Principal: ExpressibleByArgument {
+    /// - Throws: `InvalidArgument` if the name is empty, or its type is neither `User` nor `Group`.
     public init(argument: String) throws(InvalidArgument) {
         self = Principal(argument) ?? .user(argument)
         guard type == "User" || type == "Group", !name.isEmpty else {
@@ -20,6 +21,7 @@ extension Principal: ExpressibleByArgument {
 }
 
 extension AclOperation: ExpressibleByArgument {
+    /// - Throws: `InvalidArgument` if the text names no operation.
     public init(argument: String) throws(InvalidArgument) {
         guard let operation = AclOperation.allCases.first(where: { $0.name == argument }) else {
             throw InvalidArgument("must be one of \(AclOperation.allCases.map(\.name).joined(separator: ", "))")

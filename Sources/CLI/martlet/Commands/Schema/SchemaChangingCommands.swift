@@ -123,6 +123,7 @@ struct SchemaCompatibilityCommand: ParsableCommand {
 }
 
 extension CompatibilityLevel: ExpressibleByArgument {
+    /// - Throws: `InvalidArgument` if the text names no compatibility level.
     public init(argument: String) throws(InvalidArgument) {
         guard let level = CompatibilityLevel(rawValue: argument.uppercased()) else {
             throw InvalidArgument("must be one of \(Self.allCases.map(\.rawValue).joined(separator: ", "))")

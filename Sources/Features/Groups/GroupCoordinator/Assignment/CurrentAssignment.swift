@@ -120,7 +120,7 @@ extension CurrentAssignment {
             state: waits ? .unreleased : .stable, epoch: goal.epoch, previousEpoch: self.epoch, assigned: result)
     }
 
-    /// Takes away the partitions of topics that the member has unsubscribed from, without waiting for a new target.
+    /// Revokes the partitions of topics that the member has unsubscribed from, without waiting for a new target.
     private func unsubscribed(_ goal: ReconciliationGoal) -> CurrentAssignment {
         let given = assigned.filter { !goal.reads($0.key) }
         guard !given.isEmpty else { return self }

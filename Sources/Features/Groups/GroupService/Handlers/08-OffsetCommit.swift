@@ -60,7 +60,7 @@ extension OffsetCommitResponse {
         return response
     }
 
-    /// Returns this answer with the rows of another one. Partitions of the same topic are put together.
+    /// Returns this response with the rows of another one. Partitions of the same topic are put together.
     package func adding(_ other: OffsetCommitResponse) -> OffsetCommitResponse {
         guard !topics.isEmpty else { return other }
         var response = self

@@ -8,9 +8,8 @@ import Metadata
 import Partitions
 
 /// OffsetFetch, versions 1 to 10. Version 2 added requests for all topics of a group, and an error for the whole
-/// answer; 3 the throttle time; 5 leader epochs; 6 flexible encoding; 7 requests for stable offsets only
-/// (KIP-447); 8 several groups; 9 member epochs (KIP-848). Version 10 replaced topic names
-/// by IDs.
+/// response; 3 the throttle time; 5 leader epochs; 6 flexible encoding; 7 requests for stable offsets only (KIP-447); 8
+/// several groups; 9 member epochs (KIP-848). Version 10 replaced topic names by IDs.
 enum OffsetFetchHandler {
     private typealias Group = OffsetFetchRequest.OffsetFetchRequestGroup
     private typealias Row = OffsetFetchResponse.OffsetFetchResponseGroup
@@ -59,7 +58,7 @@ enum OffsetFetchHandler {
         return result
     }
 
-    /// Takes out the topics that the client may not describe, and unknown IDs, and returns their rows. Topics that are
+    /// Removes the topics that the client may not describe, and unknown IDs, and returns their rows. Topics that are
     /// given by ID get their names.
     private static func screen(_ group: inout Group, _ context: RequestContext) -> [OffsetFetchResponse
         .OffsetFetchResponseTopics]

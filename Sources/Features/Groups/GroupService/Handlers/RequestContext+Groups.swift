@@ -18,7 +18,7 @@ extension RequestContext {
             seesTopic: access.visibility(of: .topic))
     }
 
-    /// Has a group's coordinator handle a command, and answers with what it replies.
+    /// Submits a command to a group's coordinator, and responds with its result.
     ///
     /// - Parameters:
     ///   - response: makes the response from the coordinator's reply; nil if that is the reply to another command.
@@ -32,7 +32,7 @@ extension RequestContext {
         manager.call(group, command) { respond($0.settled(response, failed)) }
     }
 
-    /// Has the coordinators of several groups handle a command each, and answers when all have replied.
+    /// Submits a command to the coordinator of each of several groups, and responds when all have finished.
     ///
     /// - Parameters:
     ///   - row: makes a group's row of the response from the coordinator's reply; nil if that is the reply to another

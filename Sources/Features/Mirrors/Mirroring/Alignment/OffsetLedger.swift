@@ -2,8 +2,8 @@ import Bytes
 
 /// Remembers which offsets a mirror has committed for one group, and decides which of the source's it commits next.
 ///
-/// An offset that somebody has committed in this cluster is only ever moved forward, and only when the group has moved on at
-/// the source. The mirror's own offsets follow the source both ways.
+/// An offset that a consumer has committed in this cluster is only ever moved forward, and only when the group has
+/// moved on at the source. The mirror's own offsets follow the source both ways.
 public struct OffsetLedger {
     private var written: [TopicPartition: (offset: Int64, atMs: Int64)] = [:]
 

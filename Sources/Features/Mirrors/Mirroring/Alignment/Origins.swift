@@ -1,9 +1,9 @@
 import Metadata
 
-/// The ids of the clusters that a copied topic, rule or registry has come through, the first one first. Nothing is copied back to one
-/// of them, or two clusters that mirror each other would undo each other's changes.
+/// The ids of the clusters that a mirrored topic, rule or registry has come through, oldest first. Nothing is mirrored
+/// back to one of them, or two clusters that mirror each other would undo each other's changes.
 public struct Origins: Sendable, Equatable {
-    /// A source tells them, so they are bounded. Kafka's ids have 22 bytes.
+    /// They come from the source, so they are bounded. Kafka's ids have 22 bytes.
     private static let limit = (count: 32, bytes: 64)
 
     private var ids: [String] = []
@@ -20,7 +20,7 @@ public struct Origins: Sendable, Equatable {
 
     public func contains(_ cluster: String) -> Bool { Origins(cluster).ids.contains(where: ids.contains) }
 
-    /// The origins of a copy that is made from this cluster.
+    /// The origins of something that is mirrored from this cluster.
     public func adding(_ cluster: String) -> Origins { Origins(text + "," + cluster) }
 
     /// Of two ways by which the same thing has come, the shorter one counts.
@@ -30,7 +30,8 @@ public struct Origins: Sendable, Equatable {
 }
 
 extension MirrorsImage {
-    /// The clusters whose schemas are copied into this cluster's registry as they are, by mirrors that are not promoted.
+    /// The clusters whose schemas are mirrored unchanged into this cluster's registry, by mirrors that are not
+    /// promoted.
     public var registryOrigins: Origins {
         let mirroring = schemaOrigins.filter { mirror, _ in
             let texts = settings[mirror] ?? [:]

@@ -1,8 +1,8 @@
 import Bytes
 import Metadata
 
-/// Brings ACLs and quotas in line with those of a mirror's source. A rule that this cluster had by itself is never changed,
-/// and one that the source has from this cluster is not copied back.
+/// Brings ACLs and quotas in line with those of a mirror's source. A rule that this cluster had by itself is never
+/// changed, and one that the source has from this cluster is not mirrored back.
 public struct RuleAlignment {
     private let mirror: String
     private let settings: MirrorSettings
@@ -21,7 +21,7 @@ public struct RuleAlignment {
         (survey.acls.map(aclChanges) ?? []) + (survey.quotas.map(quotaChanges) ?? [])
     }
 
-    /// The origins that the copy of a source's rule has.
+    /// The origins that a source's rule has once it is mirrored.
     private func origins(of rule: MirroredRule) -> Origins {
         (survey.origins[rule] ?? Origins(nil)).adding(survey.sourceCluster)
     }
@@ -57,7 +57,7 @@ public struct RuleAlignment {
         var gone: [AclBinding] = []
         for case .acl(let rule) in held where wanted[rule] == nil { gone.append(rule) }
         let new = Set(wanted.keys.filter { !image.acls.contains($0) })
-        // If the changes take several rounds, nobody has more rights meanwhile than before or afterwards.
+        // If the changes take several rounds, no principal has more rights meanwhile than before or afterwards.
         let restrictions =
             new.filter { $0.permission == .deny }.sorted() + gone.filter { $0.permission == .allow }.sorted()
         let permissions =
@@ -90,7 +90,8 @@ public struct RuleAlignment {
         // A rule for a group that is named `*` would be one for all groups.
         for (type, name, mirrored) in resources where mirrored != "*" {
             for rule in index.patterns(covering: type, Name(name)).flatMap({ byPattern[$0] ?? [] }) {
-                // Whoever may use any group at the source could else choose a group of this cluster, by committing under its name.
+                // Otherwise a principal that may use any group at the source could overwrite a group of this cluster by
+                // committing under its name.
                 if type == .group, rule.pattern.isWildcard, rule.permission == .allow,
                     settings.groups.description == "*"
                 {

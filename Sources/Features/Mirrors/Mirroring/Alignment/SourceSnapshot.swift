@@ -2,19 +2,19 @@ import Bytes
 import MartletConfiguration
 import Metadata
 
-/// What a mirror has found at its source in one round.
+/// The state of a mirror's source, as read in one round.
 public struct SourceSnapshot: Sendable {
     public var sourceCluster: String
     public var targetCluster: String
     /// The selected topics.
     public var topics: [SourceTopic] = []
-    /// The groups whose offsets are copied.
+    /// The groups whose offsets are mirrored.
     public var groups: [String] = []
-    /// nil if they are not known: those that were copied stay then.
+    /// nil if unknown; the mirrored ACLs are then kept.
     public var acls: [AclBinding]?
     /// nil if they are not known.
     public var quotas: [ClientQuotaEntity: [String: Double]]?
-    /// For the ACLs and quotas that are copies at the source too.
+    /// For the ACLs and quotas that the source has itself mirrored.
     public var origins: [MirroredRule: Origins] = [:]
 
     public init(sourceCluster: String, targetCluster: String) {
@@ -23,20 +23,21 @@ public struct SourceSnapshot: Sendable {
 }
 
 public struct SourceTopic: Sendable {
-    /// Settings about how records are stored and replicated. They belong to a cluster's machines, and are not copied.
+    /// Settings about how records are stored and replicated. They belong to a cluster's machines, and are not mirrored.
     private static let ofMachines: Set<TopicKey> = [
         .flushMessages, .flushMs, .preallocate, .fileDeleteDelayMs, .uncleanLeaderElectionEnable,
         .leaderReplicationThrottledReplicas, .followerReplicationThrottledReplicas, .localRetentionBytes,
         .localRetentionMs, .remoteStorageEnable, .remoteLogCopyDisable, .remoteLogDeleteOnDisable, .mirrorOrigins,
     ]
 
-    /// The settings that decide which records are kept and accepted. A copy has the source's values also where these are defaults.
+    /// The settings that decide which records are kept and accepted. A mirrored topic has the source's values also
+    /// where these are defaults.
     private static let ofRecords: Set<TopicKey> = [
         .cleanupPolicy, .retentionMs, .retentionBytes, .deleteRetentionMs, .minCompactionLagMs, .maxCompactionLagMs,
         .messageTimestampType, .compressionType, .maxMessageBytes, .minInSyncReplicas,
     ]
 
-    /// The keys that a mirror sets and unsets in its copies.
+    /// The keys that a mirror sets and unsets in its topics.
     public static let mirroredKeys = TopicKey.allCases.filter { !ofMachines.contains($0) }
 
     public let name: String
@@ -54,14 +55,14 @@ public struct SourceTopic: Sendable {
         (self.partitionCount, self.replicationFactor) = (partitionCount, replicationFactor)
     }
 
-    /// The settings of its own that a copy needs in order to behave as this topic.
+    /// The overrides that a mirrored topic needs in order to behave like this one.
     ///
     /// - Parameter defaults: gives the value that a topic of the target has without a setting of its own; nil if that is not known.
     public func mirroredSettings(replicationFactor: Int16, defaults: (TopicKey) -> String?) -> [String: String] {
         var mirrored: [String: String] = [:]
         for key in SourceTopic.mirroredKeys {
             guard let value = settings[key.name] else { continue }
-            // With fewer replicas than the source has, its minimum could keep the copy from taking anything.
+            // With fewer replicas than the source has, its minimum could make the mirrored topic refuse every write.
             if key == .minInSyncReplicas, replicationFactor < self.replicationFactor { continue }
             let differs = SourceTopic.ofRecords.contains(key) && value != defaults(key)
             let isWeaker = key == .minInSyncReplicas && Int(value) ?? 0 < defaults(key).flatMap { Int($0) } ?? 0

@@ -1,27 +1,27 @@
 import KafkaMessages
 
-/// What the commands ask a broker about mirrors, and brokers each other.
+/// A request about mirrors, from the command line or from another broker.
 public typealias MirrorCommand = ManageMirrorsRequest
 public typealias MirrorStatus = ManageMirrorsResponse.MirrorStatus
 public typealias MirroredTopicStatus = ManageMirrorsResponse.MirroredTopicStatus
 public typealias MirroredPartitionStatus = ManageMirrorsResponse.MirroredPartitionStatus
 
 public enum MirrorAction: Int8, Sendable {
-    /// Asks for the status of a mirror, or of all, in the whole cluster.
+    /// Requests the status of a mirror, or of all, in the whole cluster.
     case describe
     case create
     /// Changes the given settings.
     case alter
     case delete
-    /// Ends the copying of the given topics, or of the whole mirror, at once.
+    /// Stops mirroring the given topics, or all of the mirror's, at once.
     case promote
-    /// Deletes the copies of the given topics, so that they are made anew.
+    /// Deletes the given mirrored topics, so that they are mirrored again from the start.
     case recopy
-    /// Compares topics, rules, schemas and groups now, and then answers as `describe`.
+    /// Compares topics, rules, schemas and groups now, and then responds as `describe`.
     case synchronize
-    /// Says that the command that runs the mirror is still there, and answers as `describe`.
+    /// A heartbeat of the command that runs the mirror. The response is that of `describe`.
     case attend
-    /// Between brokers: asks for the status of what the other one does itself.
+    /// Between brokers: requests the other broker's own part of the status.
     case report
     /// Between brokers: has the other one commit the source's offsets for groups that it coordinates.
     case storeOffsets
@@ -30,13 +30,13 @@ public enum MirrorAction: Int8, Sendable {
 }
 
 public enum MirroringState: Int8, Sendable {
-    /// The partition's leader has not told.
+    /// The partition's leader has not reported.
     case unknown
     case copying
     case paused
     /// Something that may pass is in the way.
     case waiting
-    /// The source does not have what was copied any more.
+    /// The source no longer has the records that were mirrored.
     case halted
     case promoting
     case promoted
@@ -93,8 +93,8 @@ extension MirroredPartitionStatus {
 }
 
 extension MirroredTopicStatus {
-    /// What a group commits here for its offset at the source: the same, but at most the end of the copy. nil if the partition has
-    /// ended or halted, or its copy has not begun.
+    /// The offset to commit here for a group's offset at the source: the same, but at most the end of the mirrored
+    /// partition. nil if mirroring of the partition has ended, halted or not begun.
     public func offset(_ offset: Int64, of group: String, in index: Int32, metadata: String) -> ManageMirrorsRequest
         .SourceOffset?
     {

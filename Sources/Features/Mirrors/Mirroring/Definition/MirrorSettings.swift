@@ -1,7 +1,7 @@
 import MartletConfiguration
 import Metadata
 
-/// What a mirror copies, from where, and whether it runs. The metadata has these settings as texts.
+/// A mirror's source, selection and state. The metadata stores these settings as strings.
 public struct MirrorSettings: Sendable, Equatable {
     /// The keys, apart from those of Kafka's clients for security (`isOfSecurity`), and those with `topicPrefix`.
     public enum Key: String, CaseIterable, Sendable {
@@ -19,14 +19,14 @@ public struct MirrorSettings: Sendable, Equatable {
 
     public enum State: String, Sendable {
         case running, paused
-        /// All topics were promoted: the mirror copies nothing any more.
+        /// All topics were promoted: nothing is mirrored any more.
         case promoted
     }
 
-    /// Which ACLs and quotas are copied.
+    /// Which ACLs and quotas are mirrored.
     public enum Rules: String, Sendable, CaseIterable {
         case none
-        /// ACLs, as far as they cover what is copied: each becomes one for exactly that topic or group.
+        /// ACLs, as far as they cover what is mirrored: each becomes one for exactly that topic or group.
         case covering
         /// All ACLs and all quotas, as they are.
         case all
@@ -39,7 +39,7 @@ public struct MirrorSettings: Sendable, Equatable {
         case registry(url: String)
     }
 
-    /// Stands in front of a topic's key whose value the copies have instead of the source's.
+    /// The prefix of topic keys whose values override the source's in mirrored topics.
     public static let topicPrefix = "topic."
 
     public let texts: [String: String]
@@ -49,8 +49,8 @@ public struct MirrorSettings: Sendable, Equatable {
     public let groups: NamePatterns
     public let rules: Rules
     public let schemas: SchemaSource
-    /// The context that stands for the source's default one: `.` if the schemas are copied as they are. Unless it is given, the
-    /// mirror sets it when it finds the first schema.
+    /// The context that stands for the source's default one: `.` if the schemas are mirrored unchanged. Unless it is
+    /// given, the mirror sets it when it finds the first schema.
     public let schemaContext: String?
     public let state: State
     /// The limit for all brokers together; nil if there is none.
@@ -60,6 +60,7 @@ public struct MirrorSettings: Sendable, Equatable {
     /// Whether the mirror is paused when the command that runs it is gone.
     public let isAttended: Bool
 
+    /// - Throws: `InvalidMirror` if a key or value is invalid, a required setting is missing, or settings conflict.
     public init(_ texts: [String: String]) throws(InvalidMirror) {
         func choice<Value>(_ key: Key, _ standard: String, _ parse: (String) -> Value?) throws(InvalidMirror) -> Value {
             let text = texts[key.rawValue] ?? standard
@@ -106,7 +107,8 @@ public struct MirrorSettings: Sendable, Equatable {
             }
             do { _ = try known.definition.parse(value) } catch { throw InvalidMirror(error.message) }
         } else if isOfSecurity(key) {
-            // Else whoever may create a mirror could have any file of a broker's machine sent to a server of their own.
+            // Otherwise a principal that may create a mirror could send any file of a broker's machine to its own
+            // server.
             guard !key.hasSuffix(".location"), !(key.hasSuffix(".url") && !value.hasPrefix("http")) else {
                 throw InvalidMirror("\(key) names a file, and brokers read no files for a mirror")
             }
@@ -128,7 +130,7 @@ public struct MirrorSettings: Sendable, Equatable {
     /// The properties for the connections to the source.
     public var security: [String: String] { texts.filter { MirrorSettings.isOfSecurity($0.key) } }
 
-    /// The settings that all copies have, whatever the source's are.
+    /// The settings of all mirrored topics that override the source's.
     public var topicOverrides: [String: String] {
         let own = texts.filter { $0.key.hasPrefix(MirrorSettings.topicPrefix) }
         return Dictionary(

@@ -3,6 +3,8 @@ public struct NamePatterns: Sendable, Equatable, CustomStringConvertible {
     private var patterns: [String]
 
     /// Patterns with commas between them; none if the text is empty.
+    ///
+    /// - Throws: `InvalidMirror` if a pattern is neither a name nor a prefix followed by `*`.
     public init(_ text: String) throws(InvalidMirror) {
         patterns = text.split(separator: ",").map(String.init)
         if let wrong = patterns.first(where: { $0.dropLast().contains("*") }) {
@@ -17,7 +19,7 @@ public struct NamePatterns: Sendable, Equatable, CustomStringConvertible {
         patterns.contains { $0.hasSuffix("*") ? name.utf8.starts(with: $0.utf8.dropLast()) : $0 == name }
     }
 
-    /// Those of the patterns that have this prefix.
+    /// The patterns that have this prefix.
     func beginning(with prefix: String) -> NamePatterns {
         var some = self
         some.patterns.removeAll { !$0.hasPrefix(prefix) }
@@ -28,7 +30,7 @@ public struct NamePatterns: Sendable, Equatable, CustomStringConvertible {
     func names(_ name: String) -> Bool { patterns.contains(name) }
 }
 
-/// What is wrong with the settings of a mirror.
+/// An error in the settings of a mirror.
 public struct InvalidMirror: Error, Sendable, Equatable, CustomStringConvertible {
     public let description: String
 

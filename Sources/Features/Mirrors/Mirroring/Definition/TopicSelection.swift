@@ -1,9 +1,9 @@
 import MartletConfiguration
 import Metadata
 
-/// Which topics of the source are copied, and how their copies are named.
+/// Which topics of the source are mirrored, and their names in the target.
 public struct TopicSelection: Sendable, Equatable {
-    /// The topic of schemas is never copied as a topic: its records would replace those of the target's own registry.
+    /// The topic of schemas is never mirrored as a topic: its records would replace those of the target's own registry.
     public static let schemasTopic = "_schemas"
 
     /// The beginnings of the names under which brokers and Martlet's commands keep their own state.
@@ -11,10 +11,12 @@ public struct TopicSelection: Sendable, Equatable {
 
     public let included: NamePatterns
     public let excluded: NamePatterns
-    /// Stands in front of each copy's name.
+    /// The prefix of each mirrored topic's name.
     public let prefix: String
 
     /// The patterns have commas between them.
+    ///
+    /// - Throws: `InvalidMirror` if a pattern or the prefix is invalid, or `included` is empty.
     public init(included: String, excluded: String = "", prefix: String = "") throws(InvalidMirror) {
         (self.included, self.excluded, self.prefix) = try (NamePatterns(included), NamePatterns(excluded), prefix)
         if self.included.isEmpty { throw InvalidMirror("name a topic, or '*' for all") }
@@ -23,15 +25,15 @@ public struct TopicSelection: Sendable, Equatable {
         }
     }
 
-    /// Whether the source's topic with this name is copied. A name that begins with `__` needs a pattern that does too, and a
-    /// reserved one has to be named exactly.
+    /// Whether the source's topic with this name is mirrored. A name that begins with `__` needs a pattern that does
+    /// too, and a reserved one has to be named exactly.
     public func selects(_ name: String) -> Bool {
         guard isMatched(name) else { return false }
         if TopicSelection.isReserved(name) { return included.names(name) }
         return !name.hasPrefix("__") || included.beginning(with: "__").matches(name)
     }
 
-    /// A line for each of the source's topics that the patterns seem to select, and that is not copied.
+    /// A line for each of the source's topics that the patterns seem to select, and that is not mirrored.
     public func remarks(on names: some Sequence<String>) -> [String] {
         names.filter { isMatched($0) && !selects($0) }.sorted().map { name in
             let reason =
@@ -44,7 +46,7 @@ public struct TopicSelection: Sendable, Equatable {
 
     private static func isReserved(_ name: String) -> Bool { reservedPrefixes.contains(where: name.hasPrefix) }
 
-    /// The topics of groups, transactions and schemas are never meant: what they have is copied in other ways.
+    /// The topics of groups, transactions and schemas never match: their contents are mirrored in other ways.
     private func isMatched(_ name: String) -> Bool {
         !TopicName.isInternal(name) && name != TopicSelection.schemasTopic && included.matches(name)
             && !excluded.matches(name)
@@ -57,10 +59,10 @@ public struct TopicSelection: Sendable, Equatable {
         selects(name) && !closesLoop(name, settings: [:], targetCluster: "") ? targetName(of: name) : name
     }
 
-    /// Whether a copy would bring a topic back to the cluster that it has come from.
+    /// Whether mirroring would bring a topic back to the cluster that it came from.
     ///
-    /// Martlet's mirrors note that in the settings of their copies. Other programs leave only the name: there a prefix that ends
-    /// with a dot, as MirrorMaker's do, shows that the topic has passed this mirror before.
+    /// Martlet's mirrors note that in the settings of their topics. Other programs leave only the name: there a prefix
+    /// that ends with a dot, as MirrorMaker's do, shows that the topic has passed this mirror before.
     public func closesLoop(_ name: String, settings: [String: String], targetCluster: String) -> Bool {
         let origins = Origins(settings[TopicKey.mirrorOrigins.name])
         let hasPassed = prefix.hasSuffix(".") && name.split(separator: ".").dropLast().contains(prefix.dropLast())

@@ -2,9 +2,9 @@ import Bytes
 
 /// The tables of a mirror as the records of a compacted topic at the target.
 ///
-/// The key `TOPIC/PARTITION` has the head of a copy's table, with its position and its newest ranges. `TOPIC/PARTITION/NUMBER` has a
-/// page of older ranges, which never changes. A page is written before the head that names it and deleted after the head that does
-/// not, so the tables are whole wherever a reader stops.
+/// The key `TOPIC/PARTITION` has the head of a target partition's table, with its position and its newest ranges.
+/// `TOPIC/PARTITION/NUMBER` has a page of older ranges, which never changes. A page is written before the head that
+/// names it and deleted after the head that does not, so the tables are whole wherever a reader stops.
 public struct ExportJournal {
     public typealias Entry = (key: String, value: [UInt8]?)
 
@@ -17,10 +17,12 @@ public struct ExportJournal {
     /// The name of the topic, and the transactional id. Patterns do not select a name that begins so.
     public static func name(of mirror: String) -> String { "__martlet-mirror-\(mirror)" }
 
-    /// Takes the topic's next committed record.
+    /// Applies the topic's next committed record.
     public mutating func apply(_ entry: Entry) { values[entry.key] = entry.value }
 
-    /// The tables by the partitions of the copies.
+    /// The tables by target partition.
+    ///
+    /// - Throws: `InvalidMirror` if a record is corrupt or has a later version.
     public func tables() throws(InvalidMirror) -> [TopicPartition: OffsetTable] {
         var tables: [TopicPartition: OffsetTable] = [:]
         for (key, value) in values {

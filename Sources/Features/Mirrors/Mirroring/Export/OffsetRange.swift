@@ -1,13 +1,13 @@
 import Bytes
 
-/// Records that follow one another without a hole, both at the source and in the copy.
+/// Consecutive records without a gap, both at the source and in the target.
 public struct OffsetRange: Equatable {
     /// No offset of a table is larger, so that sums cannot overflow.
     public static let largestOffset = Int64.max / 4
 
     /// The first record's offset at the source.
     public let source: Int64
-    /// The first record's offset in the copy.
+    /// The first record's offset in the target.
     public let target: Int64
     public internal(set) var count: Int64
 

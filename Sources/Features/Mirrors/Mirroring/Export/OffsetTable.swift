@@ -1,6 +1,6 @@
 import Bytes
 
-/// Where the records of a source's partition are in a copy that has offsets of its own, and how far the source was read.
+/// Maps a source partition's offsets to those of a target that has its own, and records how far the source was read.
 public struct OffsetTable {
     public static let rangesPerPage = 128
     /// Beyond so many pages, of some hundred bytes each, the oldest are forgotten. A compacted source never moves its start.
@@ -10,9 +10,9 @@ public struct OffsetTable {
     /// Zero if the cluster has no ids of topics; so is `targetId`.
     public let sourceId: UUID
     public let targetId: UUID
-    /// The source's offset at which copying goes on.
+    /// The source offset at which mirroring continues.
     public internal(set) var position: Int64
-    /// The copy's offset behind the last copied record.
+    /// The target offset after the last mirrored record.
     public internal(set) var targetEnd: Int64
     /// The ranges below this offset of the source were forgotten.
     public internal(set) var knownFrom: Int64 = 0
@@ -24,7 +24,7 @@ public struct OffsetTable {
     /// The numbers of the pages that the journal has.
     var storedPages: Range<Int64> = 0..<0
 
-    /// The table of a copy without records.
+    /// The table of an empty target.
     ///
     /// - Parameter former: the table of an earlier copy with the same name, which is to leave the journal.
     public init(
@@ -36,7 +36,7 @@ public struct OffsetTable {
         if let former { (firstPage, storedPages) = (former.storedPages.upperBound, former.storedPages) }
     }
 
-    /// Notes a copied record.
+    /// Adds a mirrored record.
     ///
     /// - Returns: false, and nothing changes, if the offsets do not lie behind those of the record before.
     public mutating func append(source: Int64, target: Int64) -> Bool {
@@ -57,7 +57,7 @@ public struct OffsetTable {
         return true
     }
 
-    /// Notes that the source has nothing more to copy before this offset.
+    /// Notes that the source has nothing more to mirror before this offset.
     public mutating func advance(to offset: Int64) { position = max(position, min(offset, OffsetRange.largestOffset)) }
 
     /// Forgets the pages of which the source has no record any more.
@@ -72,14 +72,14 @@ public struct OffsetTable {
         firstPage += Int64(count)
     }
 
-    /// The copy's offset of the first record that a reader at this offset of the source gets; the copy's end if that record is not
-    /// copied yet. nil if it was forgotten.
+    /// The target offset of the first record that a reader at this source offset gets; the target's end if that record
+    /// is not mirrored yet. nil if the range was discarded.
     public func translate(_ offset: Int64) -> Int64? {
         guard offset >= knownFrom else { return nil }
         return firstRange { $0.sourceEnd > offset }.map { $0.target + max(offset - $0.source, 0) } ?? targetEnd
     }
 
-    /// The range that has this offset of the copy, or else the next one.
+    /// The range that has this target offset, or else the next one.
     public func range(fromTarget offset: Int64) -> OffsetRange? { firstRange { $0.targetEnd > offset } }
 
     private func firstRange(where isReached: (OffsetRange) -> Bool) -> OffsetRange? {

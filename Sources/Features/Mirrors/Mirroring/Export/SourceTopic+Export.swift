@@ -1,14 +1,14 @@
 import MartletConfiguration
 
 extension SourceTopic {
-    /// A copy that is written by Produce keeps the records' timestamps only with these settings.
+    /// A target topic that is written by Produce keeps the records' timestamps only with these settings.
     private static let keepingTimestamps: [TopicKey: String] = [
         .messageTimestampType: "CreateTime", .messageTimestampBeforeMaxMs: "\(Int64.max)",
         .messageTimestampAfterMaxMs: "\(Int64.max)",
     ]
 
-    /// What has to change in the settings of this topic's copy in Apache Kafka, where nil unsets; and what users should know of that.
-    /// Keys that the target does not describe, as those with `martlet.`, are left out.
+    /// The changes to the settings of this topic's target in Apache Kafka, where nil unsets, and remarks for the user.
+    /// Keys that the target does not describe, such as those with `martlet.`, are left out.
     public func changes(ofExported target: SourceTopic, overrides: [String: String]) -> (
         changes: [String: String?], remarks: [String]
     ) {

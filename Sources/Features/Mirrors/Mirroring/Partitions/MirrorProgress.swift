@@ -1,19 +1,19 @@
 import KafkaMessages
 
-/// How far the copy of a partition is behind its source. Times are milliseconds of a monotonic clock.
+/// How far a mirrored partition is behind its source. Times are milliseconds of a monotonic clock.
 public struct MirrorProgress {
-    /// nil until the source has answered.
+    /// nil until the source has responded.
     public private(set) var sourceEnd: Int64?
     /// The batches before this offset were read back from the disk; nil until it is known where to begin with that.
     public private(set) var verified: Int64?
-    /// The time of the newest copied record, in milliseconds since 1970.
+    /// The time of the newest mirrored record, in milliseconds since 1970.
     public var newestTimestamp: Int64 = -1
     public var copiedBytes: Int64 = 0
     private var respondedAt: Int64?
     private var movedAt: Int64?
     /// When the source last had nothing that is not verified by now.
     private var completeAt: Int64?
-    /// An end of the source that the copy has not reached yet.
+    /// An end of the source that the mirror has not reached yet.
     private var goal: (offset: Int64, at: Int64)?
 
     public init() {}
@@ -44,7 +44,7 @@ public struct MirrorProgress {
         status.copiedBytes = copiedBytes
         status.answerAgeMs = respondedAt.map { now - $0 } ?? -1
         status.quietMs = respondedAt.flatMap { responded in movedAt.map { responded - $0 } } ?? -1
-        // While a backlog is copied, the records' own times show the progress.
+        // While a backlog is mirrored, the records' own times show the progress.
         let byRecords = newestTimestamp < 0 ? nil : max(wallClockMs - newestTimestamp, 0)
         status.behindMs = [completeAt.map { now - $0 }, byRecords].compactMap { $0 }.min() ?? -1
     }

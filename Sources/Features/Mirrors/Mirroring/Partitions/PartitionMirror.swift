@@ -2,33 +2,34 @@ import KafkaProtocol
 import Metadata
 import Records
 
-/// Decides what the leader of a copied partition asks the source, and what the responses mean.
+/// Decides which requests the leader of a mirrored partition sends to the source, and interprets the responses.
 ///
-/// It trusts the source only while it reads from one leader epoch without an error. After anything else it asks where the source's
-/// log starts and ends, fetches the copy's last batch once more, and compares. So it needs nothing but the log to go on after a
-/// crash, and works with sources that know neither topic ids nor diverging epochs.
+/// It trusts the source only while it reads from one leader epoch without an error. After anything else it requests the
+/// source's start and end offsets, fetches the local log's last batch once more, and compares. So it needs nothing but
+/// the log to go on after a crash, and works with sources that know neither topic ids nor diverging epochs.
 ///
 ///     unchecked → reading → comparing → following      the source has the copy's last offset
 ///     unchecked → skipping → following                 the source starts behind the copy's end
 ///     unchecked → following                            nothing can be compared
 ///     following → probing → following                  a response has a gap while an old transaction is open
 ///
-/// Compaction keeps a marker only while its transaction has a batch, and then for `delete.retention.ms`. Without that marker the
-/// producer's next one would decide the transaction in the copy. So before a gap is copied, *probing* asks for the first batch of each
-/// old transaction that is open there. If the source has that batch after it has shown the gap, the marker was not in the gap.
+/// Compaction keeps a marker only while its transaction has a batch, and then for `delete.retention.ms`. Without that
+/// marker the producer's next one would decide the transaction in the local log. So before a gap is mirrored, *probing*
+/// fetches the first batch of each old transaction that is open there. If the source has that batch after it has shown
+/// the gap, the marker was not in the gap.
 public struct PartitionMirror {
-    /// What the copy needs next.
+    /// The next input that the mirror needs.
     public enum Need: Equatable {
         /// The offsets at which the source's log starts and ends.
         case bounds
-        /// The last batch of the copy.
+        /// The last batch of the local log.
         case lastBatch
         case records(from: Int64)
     }
 
     public enum Verdict: Equatable {
         case goOn
-        /// Append the batches of the response that lie behind the copy's end.
+        /// Append the batches of the response that lie behind the local log's end.
         case append
         /// Let the empty log begin at this offset.
         case begin(at: Int64)
@@ -38,7 +39,7 @@ public struct PartitionMirror {
         case halt(String)
     }
 
-    /// A transaction that is open at the end of the copy.
+    /// A transaction that is open at the end of the local log.
     public struct OpenTransaction {
         let producerID: Int64
         let firstOffset: Int64
@@ -56,7 +57,7 @@ public struct PartitionMirror {
         }
     }
 
-    /// The copy's log.
+    /// The state of the local log.
     public struct Position {
         let start: Int64
         let end: Int64
@@ -77,12 +78,12 @@ public struct PartitionMirror {
         case following
     }
 
-    /// Before Kafka 2.2 a new leader may tell an old end for a moment (KIP-207).
+    /// Before Kafka 2.2 a new leader may report an old end for a moment (KIP-207).
     private static let shortnessMs: Int64 = 3_000
 
     private var phase = Phase.unchecked
     private var shortSinceMs: Int64?
-    /// The gaps behind the copy's end for which the source is probed, or was.
+    /// The gaps behind the local log's end for which the source is probed, or was.
     private var probedGaps: Set<Range<Int64>> = []
 
     public init() {}
@@ -100,7 +101,7 @@ public struct PartitionMirror {
         }
     }
 
-    /// The source's log, or the copy's, may have changed unseen.
+    /// The source's log, or the local one, may have changed unnoticed.
     public mutating func distrust() { (phase, probedGaps) = (.unchecked, []) }
 
     /// - Parameter now: milliseconds of a monotonic clock.
@@ -158,7 +159,7 @@ public struct PartitionMirror {
             guard header.attributes.isControl, batch.isChecksumValid,
                 let ended = open.firstIndex(where: { $0.producerID == header.producerId })
             else { continue }
-            // Compaction leaves the header of a producer's last marker, which does not tell the outcome.
+            // Compaction leaves the header of a producer's last marker, which does not show the outcome.
             guard header.recordCount > 0 else {
                 return PartitionMirror.lostEnd(ofTransactionAt: open[ended].firstOffset)
             }
@@ -206,7 +207,7 @@ public struct PartitionMirror {
         }
     }
 
-    /// The source's log may start inside a batch, which is copied whole.
+    /// The source's log may start inside a batch, which is mirrored whole.
     private mutating func skip(
         to start: Int64, _ first: RecordBatchHeader?, _ response: FetchResponsePartition, _ log: Position
     ) -> Verdict {
@@ -223,7 +224,7 @@ public struct PartitionMirror {
 
     private func follow(_ first: RecordBatchHeader?, _ response: FetchResponsePartition, _ log: Position) -> Verdict {
         if let first { return first.baseOffset < log.end ? PartitionMirror.diverged(before: log.end) : .append }
-        // The source has ended a transaction, and everything was copied without a marker for it.
+        // The source has ended a transaction, and everything was mirrored without a marker for it.
         if let open = log.open.first?.firstOffset, response.highWatermark == log.end,
             response.lastStableOffset > max(open, response.logStartOffset)
         {

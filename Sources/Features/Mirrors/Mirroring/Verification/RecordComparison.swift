@@ -1,6 +1,6 @@
 import Records
 
-/// What is compared of a record. Its hashes have 64 bits, and are comparable within one process.
+/// The compared fields of a record. Its hashes have 64 bits, and are comparable within one process.
 public struct RecordDigest {
     let timestamp: Int64
     let key: Int
@@ -46,16 +46,17 @@ extension Hasher {
     }
 }
 
-/// Compares a partition with its copy, record by record, while both are read in their order. All offsets are the source's.
+/// Compares a partition with its mirror, record by record, while both are read in their order. All offsets are the
+/// source's.
 ///
 /// It keeps only the digests by which one side is ahead of the other; the caller bounds them by `backlog`.
 ///
-/// Compaction explains a record that only the copy has if a later record has the same key. Otherwise the copy has missed the key's
-/// tombstone or the record's abort marker, which the source has removed since.
+/// Compaction explains a record that only the target has if a later record has the same key. Otherwise the target has
+/// missed the key's tombstone or the record's abort marker, which the source has removed since.
 public struct RecordComparison {
-    /// So many differences are kept; all are counted.
+    /// This many differences are kept; all are counted.
     public static let maximumExamples = 10
-    /// So many keys may wait for a later record, at about 30 bytes each.
+    /// This many keys may wait for a later record, at about 30 bytes each.
     private static let maximumUnexplainedKeys = 1_000_000
 
     public enum Side: CaseIterable, Sendable {
@@ -64,7 +65,7 @@ public struct RecordComparison {
         var other: Side { self == .source ? .target : .source }
     }
 
-    /// What explains why a side lacks a record.
+    /// The properties of a log that can explain a missing record.
     public struct Log {
         var deleted: [Range<Int64>]
         var start: Int64
@@ -95,7 +96,7 @@ public struct RecordComparison {
     public private(set) var outcome = Outcome()
     private var source: Log
     private var target: Log
-    /// By key: the offset of a value that only the copy has, and that no later record has replaced yet.
+    /// By key: the offset of a value that only the target has, and that no later record has replaced yet.
     private var unexplained: [Int: Int64] = [:]
 
     public init(source: Log, target: Log) { (self.source, self.target) = (source, target) }
@@ -128,7 +129,7 @@ public struct RecordComparison {
     /// Whether the source's records behind the compared ones are needed, for `addLater`.
     public var hasUnexplainedKeys: Bool { !unexplained.isEmpty }
 
-    /// Takes a record behind all that were compared so far. If it is committed, it replaces its key's value.
+    /// Adds a record after all that were compared so far. If it is committed, it replaces its key's value.
     public mutating func addLater(_ digest: RecordDigest) {
         if !digest.isAborted, !unexplained.isEmpty { unexplained[digest.key] = nil }
     }

@@ -7,7 +7,7 @@ import TextFormats
 /// Nothing is taken back: what the source has deleted permanently stays, because copied records may name it.
 public struct RegistryMirror {
     private let source: RegistryImage
-    /// Takes the place of the source's default context.
+    /// Replaces the source's default context.
     private let context: Name
     private let topicName: (String) -> String
 

@@ -51,7 +51,9 @@ public struct RegistrySurvey: Sendable {
     /// What to GET next, behind the registry's URL; nothing when the reading is complete.
     public var paths: [String] { queries.prefix(RegistrySurvey.queriesAtOnce).map(path) }
 
-    /// Takes the responses to `paths`. After an error this value is of no use any more.
+    /// Handles the responses to `paths`. After an error this value must be discarded.
+    ///
+    /// - Throws: `RegistryError` if a response is an error or malformed, or all together exceed `maximumBytes`.
     public mutating func receive(_ responses: [Response]) throws(RegistryError) {
         for response in responses {
             guard let query = queries.popFirst() else { break }

@@ -57,6 +57,8 @@ public struct FramedPayload {
     }
 
     /// The rest, which only the type of the schema tells how to read.
+    ///
+    /// - Throws: `PayloadError` if the message indexes of a Protobuf payload are malformed.
     public func contents(
         as type: SchemaType
     ) throws(PayloadError) -> (payload: UnsafeRawBufferPointer, messageIndexes: [Int]) {

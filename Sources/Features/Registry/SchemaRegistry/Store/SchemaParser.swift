@@ -43,6 +43,8 @@ public final class SchemaParser: Sendable {
     public init() {}
 
     /// Parses a version of `image`.
+    ///
+    /// - Throws: `SchemaError` if the schema is invalid, or a reference cannot be resolved.
     public func parse(_ version: SchemaVersion, of image: RegistryImage) throws(SchemaError) -> any ParsedSchema {
         try parse(version.content, in: version.id.context, of: image)
     }

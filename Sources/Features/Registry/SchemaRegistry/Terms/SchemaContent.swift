@@ -15,6 +15,7 @@ public enum SchemaType: String, Sendable, CaseIterable {
     /// Parses a schema. For Protobuf this waits for another process, so it is not for an event loop that serves clients.
     ///
     /// - Parameter dependencies: all that the schema refers to, directly or not, each after those that it needs.
+    /// - Throws: `SchemaError` if the text is not a valid schema of this type.
     public func parse(_ text: String, dependencies: [SchemaDependency]) throws(SchemaError) -> any ParsedSchema {
         switch self {
         case .avro: try AvroSchema(text, dependencies: dependencies)
@@ -59,6 +60,9 @@ public struct SchemaContent: Equatable, Sendable {
     var contract: DataContract
 
     /// Reads the members that requests, answers and the records of `_schemas` have in common. A missing text is empty.
+    ///
+    /// - Throws: `RegistryError` if the schema type is unknown, a member has the wrong type, or a reference is
+    ///   incomplete.
     public init(_ json: JSON) throws(RegistryError) {
         let name = try json.member("schemaType", \.stringValue) ?? ""
         guard let type = name.isEmpty ? .avro : SchemaType(rawValue: name) else {

@@ -31,7 +31,7 @@ enum AddOffsetsToTxnHandler {
 
     private static func response(_ reply: TransactionReply) -> AddOffsetsToTxnResponse {
         var response = AddOffsetsToTxnResponse()
-        // The coordinator's shard may hear of the new topic a moment after this one.
+        // The coordinator's shard may learn of the new topic a moment after this one.
         response.errorCode =
             (reply.error == .unknownTopicOrPartition ? .coordinatorLoadInProgress : reply.error).rawValue
         return response

@@ -5,7 +5,7 @@ import KafkaProtocol
 import TransactionCoordinator
 
 extension RequestContext {
-    /// Has a transaction's coordinator handle a command, and answers with what it replies.
+    /// Submits a command to a transaction's coordinator, and responds with its result.
     ///
     /// - Parameters:
     ///   - sender: the producer, for a request of transaction version 1, whose connection must not be stale.
@@ -25,7 +25,7 @@ extension RequestContext {
         }
     }
 
-    /// Answers a request for which `TransactionManager.isStale`.
+    /// Responds to a request for which `TransactionManager.isStale`.
     func respondStale(_ response: some KafkaResponse) {
         respond(response)
         session.close("the producer has a newer connection")

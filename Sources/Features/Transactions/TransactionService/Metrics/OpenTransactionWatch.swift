@@ -12,8 +12,8 @@ struct HeldPartition: Sendable {
     let milliseconds: Int64
 }
 
-/// Measures for how long the partitions of a shard have had their oldest open transaction. The timestamps in a log
-/// cannot tell: producers choose them.
+/// Measures for how long the partitions of a shard have had their oldest open transaction. The timestamps in a log are
+/// unreliable for that: producers choose them.
 final class OpenTransactionWatch {
     private let loop: EventLoop
     private let topics: TopicTable

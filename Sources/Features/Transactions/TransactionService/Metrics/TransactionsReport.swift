@@ -11,7 +11,7 @@ struct TransactionCounts: Sendable {
     var timeouts = 0
 }
 
-/// What one shard knows of transactions.
+/// One shard's transaction metrics.
 struct TransactionsReport: Sendable {
     /// How many of the oldest transactions, and of the partitions that are held back longest, have series of their own.
     static let seriesLimit = 20
