@@ -9,7 +9,7 @@ public protocol MetadataLog: AnyObject {
     /// proposal.
     ///
     /// - Parameters:
-    ///   - deliver: usually `MetadataFollower.take`.
+    ///   - deliver: usually `MetadataFollower.receive`.
     ///   - caughtUp: runs when all entries have been delivered that the log held at the time of the call.
     func follow(_ deliver: @escaping (MetadataDelivery) -> Void, caughtUp: @escaping () -> Void)
 

@@ -60,7 +60,7 @@ struct PartitionQueue {
     /// broker may have that one, and would forget it if others were written meanwhile.
     private func goesAlone(_ batch: ProducerBatch) -> Bool { batch.lastFailure != nil || !isKnownToBroker }
 
-    /// The size of the batch that `take` would give.
+    /// The size of the batch that `nextToSend` would return.
     var nextSize: Int? { waiting.isEmpty ? nil : waiting[0].bytes.count }
 
     /// The next batch, stamped and in flight from now on.
