@@ -4,7 +4,7 @@ import KafkaMessages
 import KafkaProtocol
 import Runtime
 
-/// Takes what a member of a group is given to read.
+/// Receives the assignments and records of a group member.
 public protocol GroupConsumerDelegate: AnyObject {
     /// These partitions are this member's now, perhaps none; records of them follow.
     func groupConsumer(_ consumer: GroupConsumer, assigned partitions: [TopicPartition])
@@ -13,18 +13,18 @@ public protocol GroupConsumerDelegate: AnyObject {
     /// The position is known, or has moved; `end` is where readers of this isolation level have to wait.
     func groupConsumer(
         _ consumer: GroupConsumer, reached position: Int64, end: Int64, of partition: TopicPartition)
-    /// What the group had stored, or where this member stood, is not in the log any more; it goes on where
-    /// `GroupConsumerConfiguration.start` says.
+    /// The committed offset, or this member's position, is no longer in the log; reading continues at
+    /// `GroupConsumerConfiguration.start`.
     func groupConsumer(_ consumer: GroupConsumer, lost position: Int64, of partition: TopicPartition)
     /// The partitions are given up: the last moment to say what was processed.
     func groupConsumerWillRevoke(_ consumer: GroupConsumer)
-    /// It is over: it cannot be a member, or a partition cannot be read.
+    /// A fatal error: the consumer cannot be a member, or a partition cannot be read.
     func groupConsumer(_ consumer: GroupConsumer, failed error: ClientError)
 }
 
-/// Reads topics together with the other members of a classic group, and stores what it is told was processed.
+/// Reads topics together with the other members of a classic group, and commits the offsets marked as processed.
 ///
-/// It belongs to its client's event loop. Once started it goes on until it is told to leave, whatever becomes of brokers.
+/// It belongs to its client's event loop. Once started it runs until it leaves the group, across broker failures.
 public final class GroupConsumer {
     public let configuration: GroupConsumerConfiguration
     public weak var delegate: (any GroupConsumerDelegate)?
@@ -35,10 +35,10 @@ public final class GroupConsumer {
     private var isClosed = false
     private var heartbeat: ClientTimer?
     private var isHeartbeatUnderWay = false
-    private var lastAnswer: MonotonicTime
+    private var lastResponse: MonotonicTime
     private var commits: GroupCommits
-    /// Partitions of which nothing is stored, or what is gone: where reading begins in them is to be stored, so that the next
-    /// one who reads them begins there too.
+    /// Partitions without a valid committed offset. The position where reading begins is committed, so that their next
+    /// owner begins there too.
     private var unsettled: Set<TopicPartition> = []
     private var joinBackoff: Backoff
 
@@ -48,7 +48,7 @@ public final class GroupConsumer {
         var fetching = configuration.fetching
         fetching.offsetReset = configuration.start
         consumer = Consumer(client: client, configuration: fetching)
-        lastAnswer = client.loop.now
+        lastResponse = client.loop.now
         commits = GroupCommits()
         joinBackoff = Backoff(
             initial: client.configuration.retryBackoff, maximum: client.configuration.retryBackoffMaximum)
@@ -86,8 +86,8 @@ public final class GroupConsumer {
         identity.memberId = member
         identity.reason = "the consumer is closed"
         let group = configuration.group
-        // It may be waiting for a rebalance, which would hold up what comes behind.
-        ask(
+        // The group's connection may be blocked by a rebalance, which would delay later requests.
+        sendToCoordinator(
             LeaveGroupRequest(), timeout: .seconds(5), purpose: .general,
             adapt: { (request, version) in
                 request.groupId = group
@@ -140,12 +140,12 @@ extension GroupConsumer {
     }
 
     /// Sends a request to the coordinator once; by default on a connection where nothing else waits behind a rebalance.
-    private func ask<Request: KafkaRequest>(
+    private func sendToCoordinator<Request: KafkaRequest>(
         _ request: Request, timeout: Interval, versions: ClosedRange<Int16> = Request.versions,
         purpose: Client.Purpose = .group, adapt: @escaping (inout Request, Int16) -> Void = { (_, _) in },
         completion: @escaping (Result<Request.Response, ClientError>) -> Void
     ) {
-        client.askCoordinator(
+        client.callCoordinator(
             of: .group(configuration.group), request, timeout: timeout, versions: versions, purpose: purpose,
             adapt: adapt,
             completion: completion)
@@ -168,13 +168,13 @@ extension GroupConsumer {
         request.memberId = membership.memberId
         request.protocolType = ConsumerProtocolBytes.protocolType
         request.protocols = [offered]
-        // The coordinator answers when all members have joined, or their time is up.
-        ask(request, timeout: configuration.rebalanceTimeout + .seconds(5)) { [weak self] result in
+        // The coordinator responds when all members have joined, or their time is up.
+        sendToCoordinator(request, timeout: configuration.rebalanceTimeout + .seconds(5)) { [weak self] result in
             guard let self, !isClosed else { return }
             switch result {
             case .success(let response):
                 if response.errorCode == 0 { joinBackoff.reset() }
-                perform(membership.joinAnswered(response))
+                perform(membership.handleJoinResponse(response))
             case .failure(let error): unreachable(error)
             }
         }
@@ -207,10 +207,10 @@ extension GroupConsumer {
             (row.memberId, row.assignment) = (member.text, bytes)
             return row
         }
-        ask(request, timeout: configuration.rebalanceTimeout + .seconds(5)) { [weak self] result in
+        sendToCoordinator(request, timeout: configuration.rebalanceTimeout + .seconds(5)) { [weak self] result in
             guard let self, !isClosed else { return }
             switch result {
-            case .success(let response): perform(membership.syncAnswered(response))
+            case .success(let response): perform(membership.handleSyncResponse(response))
             case .failure(let error): unreachable(error)
             }
         }
@@ -219,7 +219,7 @@ extension GroupConsumer {
     // MARK: Partitions
 
     private func adopt(_ partitions: [TopicPartition]) {
-        lastAnswer = client.loop.now
+        lastResponse = client.loop.now
         scheduleHeartbeat()
         delegate?.groupConsumer(self, assigned: partitions)
         guard !partitions.isEmpty, !isClosed else { return }
@@ -263,7 +263,7 @@ extension GroupConsumer {
     }
 
     private func beat() {
-        guard client.loop.now - lastAnswer < configuration.sessionTimeout else {
+        guard client.loop.now - lastResponse < configuration.sessionTimeout else {
             return perform(membership.sessionEnded())
         }
         guard !isHeartbeatUnderWay else { return }
@@ -273,12 +273,12 @@ extension GroupConsumer {
         request.generationId = membership.generation
         request.memberId = membership.memberId
         let generation = membership.generation
-        ask(request, timeout: configuration.sessionTimeout) { [weak self] result in
+        sendToCoordinator(request, timeout: configuration.sessionTimeout) { [weak self] result in
             guard let self else { return }
             isHeartbeatUnderWay = false
             guard !isClosed, membership.generation == generation, case .success(let response) = result else { return }
-            if response.errorCode == 0 { lastAnswer = client.loop.now }
-            perform(membership.answered(ErrorCode(rawValue: response.errorCode)))
+            if response.errorCode == 0 { lastResponse = client.loop.now }
+            perform(membership.handleResponse(ErrorCode(rawValue: response.errorCode)))
         }
     }
 
@@ -305,13 +305,13 @@ extension GroupConsumer {
         request.generationIdOrMemberEpoch = membership.generation
         request.memberId = membership.memberId
         let generation = membership.generation
-        ask(request, timeout: .seconds(10), versions: OffsetCommitRequest.byName) { [weak self] result in
+        sendToCoordinator(request, timeout: .seconds(10), versions: OffsetCommitRequest.byName) { [weak self] result in
             guard let self else { return }
             let response = try? result.get()
             let errors = response?.topics.flatMap(\.partitions).map { ErrorCode(rawValue: $0.errorCode) }
             let error = errors?.first { $0 != .none }
             let (goOn, isWantedAgain) = commits.end(offsets, isStored: response != nil && error == nil)
-            if !isClosed, membership.generation == generation, let error { perform(membership.answered(error)) }
+            if !isClosed, membership.generation == generation, let error { perform(membership.handleResponse(error)) }
             if isWantedAgain, !isClosed { commit {} }
             for then in goOn { then() }
         }

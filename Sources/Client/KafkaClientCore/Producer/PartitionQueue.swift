@@ -60,11 +60,11 @@ struct PartitionQueue {
     /// broker may have that one, and would forget it if others were written meanwhile.
     private func goesAlone(_ batch: ProducerBatch) -> Bool { batch.lastFailure != nil || !isKnownToBroker }
 
-    /// The size of the batch that `take` would give.
+    /// The size of the batch that `nextToSend` would return.
     var nextSize: Int? { waiting.isEmpty ? nil : waiting[0].bytes.count }
 
     /// The next batch, stamped and in flight from now on.
-    mutating func take(_ now: MonotonicTime) -> ProducerBatch? {
+    mutating func nextToSend(_ now: MonotonicTime) -> ProducerBatch? {
         guard canTake(now), var batch = waiting.popFirst() else { return nil }
         retryAt = nil
         if let identity, batch.sequence == nil {
@@ -80,7 +80,7 @@ struct PartitionQueue {
     mutating func delivered(_ id: Int) -> ProducerBatch? {
         guard let batch = remove(id) else { return nil }
         isKnownToBroker = true
-        resumeIfAnswered(retryAt: nil)
+        resumeIfResponded(retryAt: nil)
         return batch
     }
 
@@ -92,7 +92,7 @@ struct PartitionQueue {
         batch.lastFailure = error
         if isInDoubt { batch.isInDoubt = true }
         retry(batch)
-        resumeIfAnswered(retryAt: retryAt)
+        resumeIfResponded(retryAt: retryAt)
     }
 
     /// The broker refused the batch for its size or for one of its records: its halves go instead, one after the other.
@@ -103,7 +103,7 @@ struct PartitionQueue {
         second.lastFailure = error
         retry(first)
         retry(second)
-        resumeIfAnswered(retryAt: nil)
+        resumeIfResponded(retryAt: nil)
     }
 
     private mutating func retry(_ batch: ProducerBatch) {
@@ -116,12 +116,12 @@ struct PartitionQueue {
     /// The batch failed for good.
     mutating func rejected(_ id: Int) -> ProducerBatch? {
         guard let batch = remove(id) else { return nil }
-        resumeIfAnswered(retryAt: nil)
+        resumeIfResponded(retryAt: nil)
         return batch
     }
 
-    /// Takes out the batches made until `time` that are not in flight. What is still to come keeps its sequences: whether
-    /// the broker has what was taken out, its response to the next batch tells.
+    /// Removes the batches created until `time` that are not in flight. Later batches keep their sequences: the
+    /// response to the next one shows whether the broker has the removed ones.
     mutating func takeExpired(createdUntil time: MonotonicTime) -> [ProducerBatch] {
         var expired: [ProducerBatch] = []
         while !waiting.isEmpty, waiting[0].createdAt <= time {
@@ -130,7 +130,7 @@ struct PartitionQueue {
         return expired
     }
 
-    /// Takes out the records accepted after `ordinal` that are not in flight. A batch that has earlier records as well is
+    /// Removes the records accepted after `ordinal` that are not in flight. A batch that has earlier records as well is
     /// cut, unless the broker may have written it: it recognises only the whole batch.
     mutating func takeRecords(after ordinal: Int, _ packing: BatchPacking) -> [ProducerBatch] {
         var taken: [ProducerBatch] = []
@@ -154,7 +154,7 @@ struct PartitionQueue {
     /// When the oldest batch was created that is not in flight.
     var oldestWaiting: MonotonicTime? { waiting.isEmpty ? nil : waiting[0].createdAt }
 
-    /// Takes out everything.
+    /// Removes and returns all batches.
     mutating func removeAll() -> [ProducerBatch] {
         for index in inFlight.indices { inFlight[index].isInDoubt = true }
         var all = inFlight + retrying
@@ -169,7 +169,7 @@ struct PartitionQueue {
     }
 
     /// Puts failed batches in front again once every response is there.
-    private mutating func resumeIfAnswered(retryAt: MonotonicTime?) {
+    private mutating func resumeIfResponded(retryAt: MonotonicTime?) {
         if let retryAt { self.retryAt = retryAt }
         guard inFlight.isEmpty, let first = retrying.first else { return }
         for batch in retrying.reversed() { waiting.prepend(batch) }

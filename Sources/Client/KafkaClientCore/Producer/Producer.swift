@@ -4,14 +4,14 @@ import KafkaProtocol
 import Records
 import Runtime
 
-/// Writes records: gathers them into batches by partition, sends those to the partitions' leaders, and reports of each
-/// record where it is or why it is not.
+/// Writes records: gathers them into batches by partition, sends those to the partitions' leaders, and reports each
+/// record's offset or error.
 ///
 /// It belongs to its client's event loop. Handlers are called there.
 public final class Producer {
     public let configuration: ProducerConfiguration
-    /// Called when the producer was full and has room again.
-    public var onRoom: (() -> Void)?
+    /// Called when a full producer has buffer space again.
+    public var onSpaceAvailable: (() -> Void)?
     /// Called with the reason whenever a partition's records could not be written, and are tried again. For people to read.
     public var onRetry: ((TopicPartition, ClientError) -> Void)?
     /// Records that were accepted and not yet reported.
@@ -36,7 +36,7 @@ public final class Producer {
     var isIdentityRequested = false
     /// Nil until transactions are initialized.
     var transaction: ProducerTransactionState?
-    /// Who waits for a commit or an abort.
+    /// The completion of the pending commit or abort.
     var onTransactionEnd: ((Result<Void, ClientError>) -> Void)?
     var isClosed = false
     private var isDrainScheduled = false
@@ -74,10 +74,10 @@ public final class Producer {
         client.observeMetadata { [weak self] in self?.metadataArrived() }
     }
 
-    /// Whether so much waits for delivery that no more should be sent until `onRoom`.
+    /// Whether so much waits for delivery that no more should be sent until `onSpaceAvailable`.
     public var isFull: Bool { bufferedBytes >= configuration.bufferMemory }
 
-    /// Takes a record. Every record is reported, sooner or later; a full producer takes them too.
+    /// Queues a record, even if the producer is full. The outcome of every record is eventually reported.
     public func send(_ record: ProducerRecord, delivery: DeliveryHandler? = nil) {
         let size = record.sizeEstimate
         guard !isClosed else {
@@ -197,7 +197,7 @@ extension Producer {
     private func madeProgress() {
         if wasFull, bufferedBytes <= configuration.bufferMemory / 2 {
             wasFull = false
-            onRoom?()
+            onSpaceAvailable?()
         }
         finishFlushes()
     }

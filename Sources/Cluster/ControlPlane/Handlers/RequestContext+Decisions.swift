@@ -7,7 +7,7 @@ import Quotas
 import Runtime
 
 extension RequestContext {
-    /// Has the controller decide on a change, and sends its reply when every shard has applied the change.
+    /// Submits a change to the controller, and responds when every shard has applied the change.
     ///
     /// - Parameter amend: adds the rows that were refused before the decision.
     func decide<Response: ChangeResponse>(
@@ -33,7 +33,7 @@ extension RequestContext {
         let (session, reply) = (session, reply)
         session.beginBusy()
         let audit = access.changeAuditor(request.key, request: request.number)
-        shard.proposals.decide(within: limit, decision) { response, change in
+        shard.controllerChannel.decide(within: limit, decision) { response, change in
             audit({ change.auditTexts }, change.isConfirmed)
             var response = response
             amend(&response)

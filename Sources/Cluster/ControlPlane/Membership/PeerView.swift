@@ -3,7 +3,7 @@ import KafkaMessages
 import KafkaProtocol
 import Metadata
 
-/// What another broker knows of the cluster, from its response to DescribeQuorum.
+/// Another broker's view of the cluster, from its response to DescribeQuorum.
 struct PeerView {
     private static let version: Int16 = 0
 
@@ -13,7 +13,7 @@ struct PeerView {
     let unfenced: [NodeID]
 
     /// Writes the request, with its length.
-    static func ask(clientID: String, into writer: inout ByteWriter) {
+    static func writeRequest(clientID: String, into writer: inout ByteWriter) {
         var topic = DescribeQuorumRequest.TopicData()
         topic.topicName = TopicName.clusterMetadata
         topic.partitions = [DescribeQuorumRequest.PartitionData()]

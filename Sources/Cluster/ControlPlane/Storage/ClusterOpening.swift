@@ -9,14 +9,14 @@ import Metadata
 import Partitions
 import Runtime
 
-/// Opens the metadata of a cluster, which is in etcd. As long as etcd does not answer, the start waits for it.
+/// Opens the metadata of a cluster, which is in etcd. As long as etcd is unreachable, the start waits for it.
 struct ClusterOpening {
     typealias Completion = (Result<ClusterStore, StartupError>) -> Void
 
     private let context: BrokerContext
     private let settings: ClusterSettings
     private let store: ClusterStore
-    /// Then an etcd without this cluster refuses the start, which must leave nothing there.
+    /// If true, an etcd without this cluster fails the start, which must write nothing there.
     private let hasFollowedBefore: Bool
 
     init(
@@ -40,7 +40,7 @@ struct ClusterOpening {
         var random = ProcessRandomNumberGenerator()
         let known = context.formattedClusterID
         let candidate = known ?? UUID.random(using: &random).description
-        store.metadataLog.takeClusterID(candidate, mayStore: !hasFollowedBefore) { id in
+        store.metadataLog.resolveClusterID(candidate, mayStore: !hasFollowedBefore) { id in
             if let known, known != id { return then(.failure(otherCluster(known, id))) }
             context.identity.id = id
             store.isFounded = known == nil && id == candidate
@@ -63,7 +63,7 @@ struct ClusterOpening {
     }
 
     private func follow(_ then: @escaping Completion) {
-        // Until the log has been read or has stopped, nobody else holds the store.
+        // Until the log has been read or has stopped, nothing else retains the store.
         store.onStop = { [store] problem in
             store.onStop = nil
             guard case .otherHistory = problem, store.metadataLog.newestEntry == .none else {
@@ -71,7 +71,7 @@ struct ClusterOpening {
             }
             ClusterNames.read(under: EtcdAddress.root, store.etcd) { then(.failure(noLog(problem, among: $0))) }
         }
-        store.metadataLog.follow(store.follower.take) {
+        store.metadataLog.follow(store.follower.receive) {
             store.onStop = nil
             if let failure = store.follower.failure {
                 return then(.failure(StartupError(.environment, "the metadata in etcd cannot be used: \(failure)")))

@@ -57,7 +57,7 @@ final class ClusterStore {
     }
 }
 
-/// Tells the operator what the metadata log in etcd reports.
+/// Logs the events of the metadata log in etcd for the operator.
 final class ClusterNotices {
     var onStop: (EtcdLogProblem) -> Void = { _ in }
     private let status: BrokerStatus
@@ -84,7 +84,7 @@ final class ClusterNotices {
             log.error(
                 "etcd is nearly full: only the changes are stored that keep the cluster running",
                 metadata: ["MiB": .init(usage.size >> 20), "quota-MiB": .init(usage.quota >> 20)])
-        case .hasRoomAgain:
+        case .hasSpaceAgain:
             status.set(.metadataNearlyFull, false)
             log.info("etcd has room again")
         case .full:

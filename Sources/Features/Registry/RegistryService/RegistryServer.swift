@@ -3,7 +3,7 @@ import SchemaRegistry
 
 /// The schema registry of a broker. It belongs to shard 0, and exists from its first use on.
 package final class RegistryServer {
-    /// Requests are refused while those without a response hold more.
+    /// New requests are refused while the pending ones hold more bytes than this.
     private static let maximumPendingBytes = 64 << 20
 
     package let reader: RegistryReader
@@ -11,7 +11,7 @@ package final class RegistryServer {
     private let loop: EventLoop
     private let workers: RegistryWorkers
     private var pendingBytes = 0
-    /// Whether the last regular catching up failed. Requests that the old image answers do not wait for another then.
+    /// Whether the last periodic catch-up failed. Requests that the old image can serve then do not wait for another.
     private(set) var isBehind = false
 
     init(loop: EventLoop, _ workers: RegistryWorkers, _ reader: RegistryReader, _ writer: RegistryWriter) {
@@ -19,7 +19,7 @@ package final class RegistryServer {
         follow()
     }
 
-    /// Catches up twice a second, because nothing else tells lookups and validation of a deletion on another broker.
+    /// Catches up twice a second, because nothing else notifies lookups and validation of a deletion on another broker.
     private func follow() {
         reader.catchUp(within: .seconds(1)) { [self] isCurrent in
             isBehind = !isCurrent
@@ -27,10 +27,10 @@ package final class RegistryServer {
         }
     }
 
-    /// Is told of a change that was made, or may have been.
+    /// Called for a change that was made, or may have been.
     package typealias Changed = (_ summary: String, _ isConfirmed: Bool) -> Void
 
-    /// Answers a request of a client.
+    /// Serves a request of a client.
     package func serve(
         _ operation: RegistryOperation, changed: @escaping Changed, then: @escaping (RegistryResponse) -> Void
     ) {
@@ -42,14 +42,14 @@ package final class RegistryServer {
         }
     }
 
-    /// Answers a request that another broker has passed on, or with nil if this broker does not lead `_schemas-0`.
+    /// Serves a request that another broker has forwarded; the result is nil if this broker does not lead `_schemas-0`.
     func serve(forwarded operation: RegistryOperation, then: @escaping (RegistryResponse?) -> Void) {
         admit(operation, then: then) { write(operation, nil, mayForward: false, $0) }
     }
 
-    private typealias Answer = (RegistryResponse?) -> Void
+    private typealias Respond = (RegistryResponse?) -> Void
 
-    private func admit(_ operation: RegistryOperation, then: @escaping Answer, _ serve: (@escaping Answer) -> Void) {
+    private func admit(_ operation: RegistryOperation, then: @escaping Respond, _ serve: (@escaping Respond) -> Void) {
         let bytes = operation.request.byteCount
         guard pendingBytes + bytes <= RegistryServer.maximumPendingBytes else {
             return then(RegistryResponse(RegistryError(.timedOut, "The registry has too many requests: try again.")))
@@ -63,7 +63,7 @@ package final class RegistryServer {
 
     /// Without the leader, clients get what this broker knows. A refusal waits for the leader, because it may be wrong.
     private func respondFromOldImage(
-        _ operation: RegistryOperation, _ changed: @escaping Changed, _ respond: @escaping Answer
+        _ operation: RegistryOperation, _ changed: @escaping Changed, _ respond: @escaping Respond
     ) {
         let awaitLeader = { [self] in
             reader.catchUp(within: .seconds(8)) { [self] isCurrent in
@@ -85,7 +85,7 @@ package final class RegistryServer {
 
     /// The broker that got a request decides on it, with the sender's rights. If it leads, this decision is stored. Otherwise the leader
     /// has to decide over its own image.
-    private func decide(_ operation: RegistryOperation, _ changed: @escaping Changed, _ respond: @escaping Answer) {
+    private func decide(_ operation: RegistryOperation, _ changed: @escaping Changed, _ respond: @escaping Respond) {
         guard let replay = reader.replay else { preconditionFailure("a complete round leaves an image") }
         let (leader, offset) = (reader.leader, replay.nextOffset)
         workers.decide(operation, over: replay.image, on: loop) { [self] decision in
@@ -106,7 +106,7 @@ package final class RegistryServer {
     /// The response waits until this broker has read the change, so that the client's next lookup sees it.
     private func write(
         _ operation: RegistryOperation, _ decided: RegistryWriter.Decided?, mayForward: Bool,
-        _ respond: @escaping Answer
+        _ respond: @escaping Respond
     ) {
         writer.write(operation, decided, mayForward: mayForward) { [reader] response in
             guard response?.isSuccess == true else { return respond(response) }

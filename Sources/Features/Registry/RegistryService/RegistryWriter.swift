@@ -14,7 +14,7 @@ import SchemaRegistry
 /// The leader of `_schemas-0` appends what was decided over the end of its log; another broker passes the request on to the leader.
 /// An attempt that fails is made again from the beginning, until the request's time is up.
 final class RegistryWriter {
-    /// Has the shard with the log make a `ConditionalAppend`.
+    /// Performs a `ConditionalAppend` on the shard that owns the log.
     typealias Append = (Buffer, _ offset: Int64, LocalSchemasLeader, @escaping (ConditionalAppend.Outcome) -> Void) ->
         Void
 
@@ -38,7 +38,7 @@ final class RegistryWriter {
     private let reader: RegistryReader
     private let workers: RegistryWorkers
     private let topics: TopicTable
-    private let proposals: ControllerChannel
+    private let controllerChannel: ControllerChannel
     private let append: Append
     private var queue: Deque<Write> = []
     private var current: Write?
@@ -47,11 +47,11 @@ final class RegistryWriter {
 
     init(
         loop: EventLoop, _ reader: RegistryReader, _ workers: RegistryWorkers, _ topics: TopicTable,
-        _ proposals: ControllerChannel,
+        _ controllerChannel: ControllerChannel,
         append: @escaping Append
     ) {
         (self.loop, self.reader, self.workers) = (loop, reader, workers)
-        (self.topics, self.proposals, self.append) = (topics, proposals, append)
+        (self.topics, self.controllerChannel, self.append) = (topics, controllerChannel, append)
     }
 
     func write(
@@ -89,7 +89,7 @@ final class RegistryWriter {
         guard write.mayForward else { return write.completion.finish(nil) }
         if let leader = reader.leader as? RemoteSchemasLeader { return forward(write, to: leader) }
         guard topics[SchemasTerm.topic] == nil else { return retry(write, because: "it has no leader") }
-        proposals.create(SchemasTerm.topic)
+        controllerChannel.create(SchemasTerm.topic)
         retry(write, after: .milliseconds(100), because: "it cannot be created; the broker's log says why")
     }
 

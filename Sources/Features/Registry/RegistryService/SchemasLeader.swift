@@ -23,7 +23,7 @@ struct SchemasTerm: Equatable, Sendable {
     let address: BrokerAddress?
 }
 
-/// What a fetch from `_schemas-0` returned.
+/// The result of a fetch from `_schemas-0`.
 struct FetchedSchemas: Sendable {
     let header: FetchResponsePartition
     /// Returns the batches. It may wait for the disk.
@@ -34,7 +34,7 @@ struct FetchedSchemas: Sendable {
     }
 }
 
-/// The leader of `_schemas-0` in one term, as a consumer asks it. It refuses once it knows of a later term.
+/// The leader of `_schemas-0` in one term, as seen by a consumer. It refuses once it knows of a later term.
 protocol SchemasLeader: AnyObject {
     var term: SchemasTerm { get }
 
@@ -56,13 +56,13 @@ final class LocalSchemasLeader: SchemasLeader {
     }
 
     func findStart(then: @escaping (ErrorCode, Int64) -> Void) {
-        ask(failed: { ($0, Int64(-1)) }, then: { then($0.0, $0.1) }) { hosted, reply in
+        call(failed: { ($0, Int64(-1)) }, then: { then($0.0, $0.1) }) { hosted, reply in
             reply((hosted.replica.isHighWatermarkCurrent ? .none : .offsetNotAvailable, hosted.log.logStartOffset))
         }
     }
 
     func fetch(_ wanted: FetchPartition, then: @escaping (FetchedSchemas) -> Void) {
-        ask(failed: FetchedSchemas.failed, then: then) { hosted, reply in
+        call(failed: FetchedSchemas.failed, then: then) { hosted, reply in
             let options = FetchOptions(version: FetchQuery.versions.upperBound, readsCommitted: false)
             var reader = hosted.reader(wanted, options, budget: .max, atLeastOneBatch: true)
             let respond = { (fetched: FetchedPartition) in
@@ -74,20 +74,20 @@ final class LocalSchemasLeader: SchemasLeader {
 
     func shut() {}
 
-    private func ask<Answer: Sendable>(
-        failed: @escaping @Sendable (ErrorCode) -> Answer, then: @escaping (Answer) -> Void,
-        _ question: @escaping @Sendable (HostedPartition, _ reply: @escaping (Answer) -> Void) -> Void
+    private func call<Value: Sendable>(
+        failed: @escaping @Sendable (ErrorCode) -> Value, then: @escaping (Value) -> Void,
+        _ work: @escaping @Sendable (HostedPartition, _ reply: @escaping (Value) -> Void) -> Void
     ) {
-        host.ask(
+        host.call(
             shard, term.topicID, 0,
             { [epoch = term.epoch] served, reply in
                 switch served {
                 case .failure(let refused): reply(failed(refused.error))
                 case .success(let hosted):
                     if let error = hosted.checkLeaderEpoch(epoch) { return reply(failed(error)) }
-                    // Another broker may lead by now, and have schemas that this one has not heard of.
+                    // Another broker may lead by now, and have schemas that this one lacks.
                     if hosted.appender.isIsolated { return reply(failed(.notEnoughReplicas)) }
-                    question(hosted, reply)
+                    work(hosted, reply)
                 }
             }, then: then)
     }
@@ -97,7 +97,7 @@ final class LocalSchemasLeader: SchemasLeader {
 final class RemoteSchemasLeader: SchemasLeader {
     let term: SchemasTerm
     private let loop: any ClientLoop
-    /// A broker answers one request of a connection at a time, and reads must not wait for writes.
+    /// A broker serves one request of a connection at a time, and reads must not wait for writes.
     private let reading: BrokerConnection
     private let writing: BrokerConnection
 
@@ -121,7 +121,7 @@ final class RemoteSchemasLeader: SchemasLeader {
 
     private func find(_ place: OffsetSpec, then: @escaping (ErrorCode, Int64) -> Void) {
         let partition = TopicPartition(topic: SchemasTerm.topic, partition: 0)
-        reading.ask(place.request(for: partition, in: term.epoch, asReplica: .none), deadline: deadline) { result in
+        reading.send(place.request(for: partition, in: term.epoch, asReplica: .none), deadline: deadline) { result in
             let row = try? result.get().topics.first?.partitions.first
             then(row.map { ErrorCode(rawValue: $0.errorCode) } ?? .networkException, row?.offset ?? -1)
         }
@@ -133,14 +133,14 @@ final class RemoteSchemasLeader: SchemasLeader {
         }
     }
 
-    /// Has the leader decide on a request. `then` gets nil if the broker does not lead any more.
+    /// Forwards a request to the leader. `then` gets nil if the broker does not lead any more.
     func forward(
         _ request: RegistryRequest, deadline: MonotonicTime,
         then: @escaping (Result<RegistryResponse?, RequestError>) -> Void
     ) {
         var forwarded = ForwardSchemaRequest()
         forwarded.requestData = request.encoded
-        writing.ask(forwarded, deadline: deadline) { result in
+        writing.send(forwarded, deadline: deadline) { result in
             then(result.map { $0.responseData.flatMap(RegistryResponse.init(encoded:)) })
         }
     }

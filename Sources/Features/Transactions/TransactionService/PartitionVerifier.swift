@@ -13,8 +13,8 @@ struct TransactionClaim: Hashable, Sendable {
     let version: TransactionVersion
 }
 
-/// Asks coordinators, on any broker, whether partitions are part of a transaction; with version 2 the question adds them
-/// (KIP-890). The partitions of one transaction and tick share a question.
+/// Verifies with coordinators, on any broker, that partitions are part of a transaction; with version 2 the request
+/// adds them (KIP-890). The partitions of one transaction and tick share a request.
 final class PartitionVerifier {
     private typealias Waiter = (partition: TopicPartition, then: (ErrorCode) -> Void)
 
@@ -22,7 +22,7 @@ final class PartitionVerifier {
     private let host: TransactionHost
     private let topics: TopicTable
     private let writer: PartitionWriter
-    private var unasked: [TransactionClaim: [Waiter]] = [:]
+    private var unsent: [TransactionClaim: [Waiter]] = [:]
 
     init(_ view: ClusterView, _ host: TransactionHost, _ topics: TopicTable, _ writer: PartitionWriter) {
         (self.host, self.topics, self.writer) = (host, topics, writer)
@@ -32,24 +32,25 @@ final class PartitionVerifier {
     /// `then` runs once, after this call has returned, with the coordinator's error.
     func verify(_ partition: TopicPartition, _ claim: TransactionClaim, then: @escaping (ErrorCode) -> Void) {
         if claim.version == .one, !host.rules.verifiesPartitions { return writer.beforeWrites { then(.none) } }
-        if unasked[claim] == nil { writer.beforeWrites { [self] in ask(claim) } }
-        unasked[claim, default: []].append((partition, then))
+        if unsent[claim] == nil { writer.beforeWrites { [self] in requestVerification(claim) } }
+        unsent[claim, default: []].append((partition, then))
     }
 
-    /// The epoch of the coordinator that would be asked now.
+    /// The epoch of the coordinator that would receive a request now.
     func coordinatorEpoch(of claim: TransactionClaim) -> LeaderEpoch? {
         CoordinatorTopic.transactions.locate(claim.id.text, in: topics)?.route.leaderEpoch
     }
 
-    private func ask(_ claim: TransactionClaim) {
-        let waiters = unasked.removeValue(forKey: claim) ?? []
+    private func requestVerification(_ claim: TransactionClaim) {
+        let waiters = unsent.removeValue(forKey: claim) ?? []
         let partitions = PartitionSet(waiters.map(\.partition))
         let command = TransactionCommand(
             claim.id, claim.version == .two ? .add(partitions, claim.producer) : .verify(partitions, claim.producer))
         guard let leader = CoordinatorTopic.transactions.locate(claim.id.text, in: topics)?.route.leader,
             leader != topics.nodeID, command.refusal(by: host.rules) == nil
         else {
-            return host.ask(command) { reply in for waiter in waiters { waiter.then(reply.error(of: waiter.partition)) }
+            return host.call(command) { reply in
+                for waiter in waiters { waiter.then(reply.error(of: waiter.partition)) }
             }
         }
         links.send(.init(claim, partitions), partitionCount: waiters.count, to: leader) { result in
@@ -65,7 +66,9 @@ extension AddPartitionsToTxnRequest: BatchedRequest {
         transactions = rows
     }
 
-    static func answers(in response: Response) -> [Response.AddPartitionsToTxnResult] { response.resultsByTransaction }
+    static func rowResponses(in response: Response) -> [Response.AddPartitionsToTxnResult] {
+        response.resultsByTransaction
+    }
 }
 
 extension AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction {

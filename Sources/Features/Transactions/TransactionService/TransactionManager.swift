@@ -21,7 +21,7 @@ package final class TransactionManager: ShardService {
     private let loop: EventLoop
     private let topics: TopicTable
     private let peers: Peers<TransactionManager>
-    /// Has the connections of all shards: a shard tells the others of each new one before it answers on it.
+    /// Covers the connections of all shards: a shard announces each new one to the others before it responds on it.
     private var fence = ConnectionFence()
     private var staleRequests = 0
     private var warnings = LogLimiter(interval: 10_000)
@@ -30,7 +30,7 @@ package final class TransactionManager: ShardService {
         let (partitions, writer, coordinators) = (shard.partitions, shard.writer, shard.service(GroupManager.self))
         (view, self.peers, loop, topics) = (shard.view, peers, shard.loop, shard.topics)
         host = TransactionHost(
-            TransactionRules(view.liveSettings), partitions, writer, shard.proposals, peers.map { $0.host })
+            TransactionRules(view.liveSettings), partitions, writer, shard.controllerChannel, peers.map { $0.host })
         verifier = PartitionVerifier(view, host, topics, writer)
         let verification = VerificationGuard(verifier, writer)
         appender = TransactionalAppender(verification, partitions, coordinators.groups, peers.map { $0.appender })
@@ -77,7 +77,7 @@ package final class TransactionManager: ShardService {
 
     /// Whether a request of transaction version 1 has come by a connection that its producer has replaced.
     ///
-    /// The caller then answers with an error after which clients try again, and closes the connection. So a client
+    /// The caller then responds with an error after which clients try again, and closes the connection. So a client
     /// that still uses the connection loses nothing: its next one is the newest.
     func isStale(_ claim: TransactionClaim, _ purpose: ConnectionFence.Purpose, on session: ClientSession) -> Bool {
         guard host.rules.fencesConnections, claim.version == .one, claim.producer.id >= 0, !claim.id.text.isEmpty else {
@@ -87,7 +87,7 @@ package final class TransactionManager: ShardService {
         let verdict = fence.judge(claim.id, claim.producer, purpose, on: connection)
         switch verdict {
         case .known: break
-        case .newest: peers.tellOthers { _ = $0.fence.judge(claim.id, claim.producer, purpose, on: connection) }
+        case .newest: peers.sendToOthers { _ = $0.fence.judge(claim.id, claim.producer, purpose, on: connection) }
         case .stale: noteStale(claim.producer, session)
         }
         return verdict == .stale
@@ -113,7 +113,7 @@ package final class TransactionManager: ShardService {
     }
 
     package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
-        peers.askAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
+        peers.callAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
     }
 
     private func report() -> TransactionsReport {

@@ -13,7 +13,7 @@ import TransactionCoordinator
 
 /// Brings the batches and the offsets of transactions through the `VerificationGuard` of their partition's shard.
 final class TransactionalAppender {
-    /// What is known of a batch from its request and its header.
+    /// The fields of a batch's request and header.
     struct Batch: Sendable {
         let claim: TransactionClaim
         let sequence: Int32
@@ -46,7 +46,7 @@ final class TransactionalAppender {
 
     // MARK: Batches
 
-    /// Returns what came of the batch; nil if `ProduceOptions.report` will tell.
+    /// Returns the outcome; nil if it is delivered later through `ProduceOptions.report`.
     func append(_ records: UnsafeMutableRawBufferPointer, _ batch: Batch, to hosted: HostedPartition)
         -> ProducedPartition?
     {
@@ -57,10 +57,10 @@ final class TransactionalAppender {
         return nil
     }
 
-    /// Has another shard append the batch. `ProduceOptions.report` tells what came of it.
+    /// Appends the batch on another shard. The outcome is delivered through `ProduceOptions.report`.
     func append(_ records: UnsafeMutableRawBufferPointer, _ batch: Batch, to key: PartitionKey, on shard: ShardIndex) {
         let parcel = BufferParcel(copying: UnsafeRawBufferPointer(records))
-        peers.tell(shard) { appender in
+        peers.send(shard) { appender in
             let host = appender.host
             switch host.topics.served(key.topicID, key.partition) {
             case .failure(let refused):
@@ -98,18 +98,18 @@ final class TransactionalAppender {
     // MARK: Offsets
 
     enum OffsetsOutcome: Sendable {
-        case answered(OffsetCommitResponse)
+        case completed(OffsetCommitResponse)
         /// The error of all partitions.
         case failed(ErrorCode)
     }
 
-    /// Has a group's coordinator, on any shard, store offsets that count once the transaction commits.
+    /// Submits offsets to a group's coordinator, on any shard, that take effect once the transaction commits.
     ///
     /// - Parameter bytes: the size of the request.
     func commit(
         _ request: OffsetCommitRequest, _ claim: TransactionClaim, bytes: Int, then: @escaping (OffsetsOutcome) -> Void
     ) {
-        peers.ask(
+        peers.call(
             groups.shard(of: request.groupId), { $0.commitHere(request, claim, bytes: bytes, then: $1) }, then: then)
     }
 
@@ -122,9 +122,9 @@ final class TransactionalAppender {
         case .failure(let failure): return then(.failed(failure.errorCode))
         }
         let write = {
-            coordinator.ask(.commitPendingOffsets(request, of: claim.producer)) { result in
+            coordinator.call(.commitPendingOffsets(request, of: claim.producer)) { result in
                 switch result {
-                case .success(.commitOffsets(let response)): then(.answered(response))
+                case .success(.commitOffsets(let response)): then(.completed(response))
                 case .success: preconditionFailure("the coordinator replied to another command")
                 case .failure(let failure): then(.failed(failure.errorCode))
                 }

@@ -24,8 +24,8 @@ package final class ConnectionManager {
     private(set) var sessions = SessionTable()
     /// Limits the broker's connections. Used only on the first shard.
     private var limits: ConnectionLimits
-    /// Clients that asked for something that is not served. Used only on the first shard, because a client that
-    /// connects again gets to another shard.
+    /// Clients that used an unsupported feature. Used only on the first shard, because a client that connects again
+    /// gets to another shard.
     private var unsupportedClients = UnsupportedClientLogger(Logger(label: "broker"))
     /// How many connections the broker has accepted. Used only on the first shard.
     private var accepted: UInt64 = 0
@@ -49,7 +49,7 @@ package final class ConnectionManager {
             window: QuotaWindow(configuration.quotas.clients))
         environment.closed = { [unowned self] in closed($0) }
         environment.warn = { client in
-            peers.tell(0) { $0.unsupportedClients.warn(of: client, at: $0.environment.loop.nowMs) }
+            peers.send(0) { $0.unsupportedClients.warn(of: client, at: $0.environment.loop.nowMs) }
         }
         environment.loop.repeat(every: .milliseconds(200)) { [unowned self] in
             unsupportedClients.settle(at: environment.loop.nowMs)
@@ -65,12 +65,12 @@ package final class ConnectionManager {
     /// Gives every shard the keys and certificates of a listener. Called on the first shard.
     package func renew(_ listener: String, _ tls: ListenerTLS) {
         handshakes.renew(listener, tls, sessions: sessions.all)
-        peers.tellOthers { $0.handshakes.renew(listener, tls, sessions: $0.sessions.all) }
+        peers.sendToOthers { $0.handshakes.renew(listener, tls, sessions: $0.sessions.all) }
     }
 
     // MARK: Accepting
 
-    /// With false, closes all connections, and from then on each new one.
+    /// With false, closes all connections and refuses new ones.
     package func admit(_ admits: Bool) {
         self.admits = admits
         if !admits { for session in sessions.all { session.connection.close(afterFlush: false) } }
@@ -117,7 +117,7 @@ package final class ConnectionManager {
             return accept(connection, listener, ordinal: accepted)
         }
         guard case .quota(let pause) = refusal else { return nil }
-        // It gets no handshake.
+        // A refused connection gets no TLS handshake.
         if listener.securityProtocol.usesTLS { connection.pauseReading(until: environment.loop.now + pause) }
         let handler = RefusedConnection()
         handler.connection = connection
@@ -131,7 +131,7 @@ package final class ConnectionManager {
         if let refusal = refuse(handoff.peer) { return delay(refusal) { withExtendedLifetime(handoff) {} } }
         accepted += 1
         let shard = ShardIndex(Int(accepted % UInt64(view.context.shardCount)))
-        peers.tell(shard) { [accepted] in $0.adopt(handoff, listener, ordinal: accepted) }
+        peers.send(shard) { [accepted] in $0.adopt(handoff, listener, ordinal: accepted) }
     }
 
     private func adopt(_ handoff: ConnectionHandoff, _ listener: ListenerInfo, ordinal: UInt64) {
@@ -151,17 +151,17 @@ package final class ConnectionManager {
     private func accept(_ connection: Connection, _ listener: ListenerInfo, ordinal: UInt64) -> any ConnectionHandler {
         environment.log.debug(
             "connection opened", metadata: ["peer": "\(connection.peer)", "listener": "\(listener.name)"])
-        let gate = logins.settings.listeners[listener.name].map { SaslAuthenticator($0, server, logins) }
+        let authenticator = logins.settings.listeners[listener.name].map { SaslAuthenticator($0, server, logins) }
         let session = sessions.open { number in
             ClientSession(
-                environment, gate ?? server, connection: connection,
+                environment, authenticator ?? server, connection: connection,
                 SessionIdentity(
                     number: number, ordinal: ordinal, listener: listener,
                     access: Access(environment.access, peer: connection.peer, listener: listener.name),
                     isRestricted: environment.access.authorizer != nil))
         }
         handshakes.opened(session)
-        return gate.map { SaslConnection($0, session) } ?? session
+        return authenticator.map { SaslConnection($0, session) } ?? session
     }
 
     private func closed(_ session: ClientSession) {
@@ -173,12 +173,12 @@ package final class ConnectionManager {
         connectionEnded(session.connection.peer)
     }
 
-    /// Tells the first shard, which counts the connections, that one has ended.
+    /// Notifies the first shard, which counts the connections, that one has ended.
     private func connectionEnded(_ peer: SocketAddress) {
         if peers.index == 0 {
             limits.closed(peer)
         } else {
-            peers.tell(0) { $0.limits.closed(peer) }
+            peers.send(0) { $0.limits.closed(peer) }
         }
     }
 
@@ -197,9 +197,9 @@ package final class ConnectionManager {
     // MARK: Produces
 
     /// Called when a batch of one of this shard's connections was appended or refused after its request was served.
-    func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, isAnswered: Bool) {
+    func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, expectsResponse: Bool) {
         guard let session = sessions[token.session] else { return }
-        if isAnswered { return session.changeProduce(token) { $0 = outcome } }
+        if expectsResponse { return session.changeProduce(token) { $0 = outcome } }
         // With acks=0 there is no response that could tell the client of the error, so the connection is closed.
         if outcome.error != .none { session.close("produce with acks=0 failed: \(outcome.error)") }
     }

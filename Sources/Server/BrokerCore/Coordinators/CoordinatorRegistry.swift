@@ -52,12 +52,12 @@ package final class CoordinatorRegistry<Machine: CoordinatorMachine> {
         return running[partition].map(Found.success) ?? .failure(.loading)
     }
 
-    /// Has the coordinator of a key handle a command, on `shard(of:)`.
-    package func ask(
-        _ key: String, _ command: Machine.Command, then: @escaping (LocalCoordinator<Machine>.Answer) -> Void
+    /// Submits a command to the coordinator of a key. Call it on `shard(of:)`.
+    package func call(
+        _ key: String, _ command: Machine.Command, then: @escaping (LocalCoordinator<Machine>.Response) -> Void
     ) {
         switch coordinator(of: key) {
-        case .success(let coordinator): coordinator.ask(command, then)
+        case .success(let coordinator): coordinator.call(command, then)
         case .failure(let failure): then(.failure(failure))
         }
     }
@@ -76,14 +76,14 @@ package final class CoordinatorRegistry<Machine: CoordinatorMachine> {
     /// none has loaded.
     package func takeFinishedLoad() -> CoordinatorLoad? { host.isSettled ? load.takeFinished() : nil }
 
-    /// Ends all coordinators. Waiting requests are answered that the coordinator is not here.
+    /// Ends all coordinators. Waiting requests fail with an error that the coordinator is not here.
     package func end() {
         let ended = running
         running.removeAll()
         for coordinator in ended.values { coordinator.end() }
     }
 
-    package func tell(_ command: Machine.Command) { for coordinator in running.values { coordinator.tell(command) } }
+    package func send(_ command: Machine.Command) { for coordinator in running.values { coordinator.send(command) } }
 }
 
 /// Counts the coordinators of one shard that are loaded at the same time.

@@ -12,11 +12,11 @@ import Runtime
 
 /// A coordinator with the partition in which its state is stored. Both belong to the same shard.
 ///
-/// States: *loading*, while the partition is read, and until all that was read is committed; *running*; *ended*, when this
-/// broker does not lead the partition any more. While it is loading, and after it has ended, commands are answered with a
+/// States: *loading*, while the partition is read, and until all that was read is committed; *running*; *ended*, when
+/// this broker does not lead the partition any more. While it is loading, and after it has ended, commands fail with a
 /// `CoordinatorFailure`.
 package final class LocalCoordinator<Machine: CoordinatorMachine> {
-    package typealias Answer = Result<Machine.Reply, CoordinatorFailure>
+    package typealias Response = Result<Machine.Reply, CoordinatorFailure>
 
     private enum Phase {
         case loading
@@ -24,12 +24,12 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
         case ended
     }
 
-    /// Those who wait for a response, by the numbers of their tokens.
-    private struct Askers {
-        var waiting: [UInt64: (Answer) -> Void] = [:]
+    /// The pending completions, by the numbers of their reply tokens.
+    private struct PendingCalls {
+        var waiting: [UInt64: (Response) -> Void] = [:]
         private var newest: UInt64 = 0
 
-        mutating func add(_ then: @escaping (Answer) -> Void) -> ReplyToken {
+        mutating func add(_ then: @escaping (Response) -> Void) -> ReplyToken {
             newest += 1
             waiting[newest] = then
             return ReplyToken(newest)
@@ -41,7 +41,7 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
     private let coordinator: Coordinator<Machine>
     private var phase = Phase.loading
     private let beginning: MonotonicTime
-    private var askers = Askers()
+    private var pendingCalls = PendingCalls()
     private var isAppendDue = false
     /// Commands without a response that arrived while the state was loading, such as changes of the metadata.
     private var deferredCommands: [Machine.Command] = []
@@ -83,20 +83,20 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
 
     // MARK: Questions
 
-    /// Has the state machine handle a command. `then` runs once, when the decisions that the response depends on are
+    /// Submits a command to the state machine. `then` runs once, when the decisions that the response depends on are
     /// committed.
-    package func ask(_ command: Machine.Command, _ then: @escaping (Answer) -> Void) {
+    package func call(_ command: Machine.Command, _ then: @escaping (Response) -> Void) {
         switch phase {
         case .loading: then(.failure(.loading))
         case .ended: then(.failure(.notHere))
         case .running:
-            coordinator.handle(command, from: askers.add(then), at: now)
+            coordinator.handle(command, from: pendingCalls.add(then), at: now)
             settle()
         }
     }
 
-    /// Has the state machine handle a command that needs no response. While the state is loading, the command waits.
-    package func tell(_ command: Machine.Command) {
+    /// Submits a command that needs no response. While the state is loading, the command waits.
+    package func send(_ command: Machine.Command) {
         guard phase == .running else {
             if phase == .loading { deferredCommands.append(command) }
             return
@@ -112,8 +112,8 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
             isAppendDue = true
             writer.beforeWrites(appendDecisions)
         }
-        for reply in coordinator.takeAnswers() {
-            askers.waiting.removeValue(forKey: reply.token.number)?(reply.outcome)
+        for reply in coordinator.takeResponses() {
+            pendingCalls.waiting.removeValue(forKey: reply.token.number)?(reply.outcome)
         }
         guard phase == .running, let deadline = coordinator.nextDeadline else { return }
         if let alarm {
@@ -137,8 +137,8 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
         if phase == .loading { loadEnded(nil) }
         phase = .ended
         if let alarm { writer.loop.cancel(alarm.token) }
-        let waiting = askers.waiting
-        askers.waiting.removeAll()
+        let waiting = pendingCalls.waiting
+        pendingCalls.waiting.removeAll()
         if PlantedBug.waiterForgottenAtStop.isOn { return }
         for then in waiting.values { then(.failure(.notHere)) }
     }
@@ -240,7 +240,7 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
             ])
         loadEnded(coordinator.machine)
         settle()
-        for command in deferredCommands { tell(command) }
+        for command in deferredCommands { send(command) }
         deferredCommands.removeAll()
     }
 }

@@ -1,7 +1,7 @@
 import Partitions
 import Replication
 
-/// One partition of a fetch context, with the offsets that the client was last told.
+/// One partition of a fetch context, with the offsets last sent to the client.
 final class FetchInterest: PartitionSubscriber {
     var target: FetchTarget
     unowned let context: FetchContext
@@ -9,8 +9,8 @@ final class FetchInterest: PartitionSubscriber {
     var subscriberPlace = 0
     private(set) var isWithdrawn = false
     /// The high watermark in the last response. -1 has the next response include the partition in any case.
-    var toldHighWatermark: Int64 = -1
-    var toldLogStartOffset: Int64 = -1
+    var sentHighWatermark: Int64 = -1
+    var sentLogStartOffset: Int64 = -1
     private weak var publisher: (any PartitionPublisher)?
 
     init(_ target: FetchTarget, context: FetchContext) {

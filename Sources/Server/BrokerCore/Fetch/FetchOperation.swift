@@ -10,11 +10,11 @@ import Runtime
 /// One fetch request from its arrival to its response.
 ///
 /// States: *reading*, until all partitions are read, which may take other shards or the disk; *parked*, while there are
-/// fewer bytes than the client asked for and its waiting time has not passed; *answered*. A parked fetch reads again
-/// when enough bytes have arrived or the waiting time is over. After the waiting time it answers with whatever it
+/// fewer bytes than the client asked for and its waiting time has not passed; *completed*. A parked fetch reads again
+/// when enough bytes have arrived or the waiting time is over. After the waiting time it responds with whatever it
 /// finds.
 final class FetchOperation: ParkedFetch {
-    enum State { case reading, parked, answered }
+    enum State { case reading, parked, completed }
 
     private let manager: FetchManager
     private let session: ClientSession
@@ -81,7 +81,7 @@ final class FetchOperation: ParkedFetch {
         case .nobody(let error): read.fetched = FetchedPartition(index: wanted.index, unread: error)
         case .here(let hosted):
             read.source = .here(hosted)
-            // The partition is read even if there is no room left for records: the response needs its offsets and errors.
+            // The partition is read even if the byte budget is used up: the response needs its offsets and errors.
             var reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: atLeastOneBatch)
             if let fetched = reader.redirected(to: rack) ?? reader.read() {
                 read.fetched = fetched
@@ -92,7 +92,7 @@ final class FetchOperation: ParkedFetch {
         case .shard(let owner):
             read.source = .shard(owner, PartitionKey(topicID: topicID, partition: wanted.index))
             outstanding += 1
-            manager.host.ask(
+            manager.host.call(
                 owner, topicID, wanted.index, mustLead: false,
                 { served, reply in
                     switch served {
@@ -159,7 +159,7 @@ final class FetchOperation: ParkedFetch {
         for read in reads {
             let isUpToDate = follow(read)
             if !isUpToDate { hasMissedSomething = true }
-            if !isUpToDate || read.hasNews || read.fetched.wasLeftOut { context.markDirty(read.interest) }
+            if !isUpToDate || read.hasChanges || read.fetched.wasLeftOut { context.markDirty(read.interest) }
         }
         reads.removeAll()
         if deadline == nil {
@@ -219,11 +219,13 @@ final class FetchOperation: ParkedFetch {
             let throttleMs = session.pause(throttle, after: .fetch)
             if throttleMs > 0 { return respondThrottled(throttleMs) }
         }
-        let told = request.isFull ? reads : reads.filter(\.hasNews)
-        let endpoints = request.options.version >= 16 ? nameLeaders(told) : []
-        FetchResponseBuilder(reply: request.reply, sessionID: request.sessionID, nodeEndpoints: endpoints, reads: told)
-            .write(to: session)
-        count(told)
+        let included = request.isFull ? reads : reads.filter(\.hasChanges)
+        let endpoints = request.options.version >= 16 ? nameLeaders(included) : []
+        FetchResponseBuilder(
+            reply: request.reply, sessionID: request.sessionID, nodeEndpoints: endpoints, reads: included
+        )
+        .write(to: session)
+        count(included)
         if context.isSession { remember() }
         end()
         session.finishBusy()
@@ -246,14 +248,14 @@ final class FetchOperation: ParkedFetch {
         return key.isByID ? topics[key.topicID] : topics[key.name.text]
     }
 
-    /// Notes in the session what the client was told, and which partitions the next response has to include.
+    /// Records in the session the offsets sent to the client, and which partitions the next response has to include.
     private func remember() {
         // Partitions whose records did not fit come first in the next response.
         for read in reads where read.fetched.wasLeftOut { context.markDirty(read.interest) }
         for read in reads {
             let header = read.fetched.header
-            read.interest.toldHighWatermark = header.errorCode == .none ? header.highWatermark : -1
-            read.interest.toldLogStartOffset = header.logStartOffset
+            read.interest.sentHighWatermark = header.errorCode == .none ? header.highWatermark : -1
+            read.interest.sentLogStartOffset = header.logStartOffset
             let isUpToDate = follow(read)
             if !isUpToDate || read.mustSpeakNow || read.fetched.byteCount > 0 {
                 context.markDirty(read.interest)
@@ -261,8 +263,8 @@ final class FetchOperation: ParkedFetch {
         }
     }
 
-    /// Answers a client that is over its quota: without partitions, all of which remain for the next response. If the
-    /// request was to open a session, none is opened, and the client asks for one again.
+    /// Responds to a client that is over its quota: without partitions, all of which remain for the next response. If
+    /// the request was to open a session, none is opened, and the client asks for one again.
     private func respondThrottled(_ throttleMs: Int32) {
         let sessionID = request.isFull ? 0 : request.sessionID
         FetchResponseBuilder(reply: request.reply, sessionID: sessionID, throttleMs: throttleMs, reads: []).write(
@@ -282,7 +284,7 @@ final class FetchOperation: ParkedFetch {
             requests.count(error, in: .fetch)
             metrics(of: read)?.fetched(bytes: read.fetched.byteCount, error)
         }
-        requests.answered(.fetch, session.usage.times)
+        requests.completed(.fetch, session.usage.times)
     }
 
     private func metrics(of read: PartitionRead) -> TopicMetrics? {
@@ -291,8 +293,8 @@ final class FetchOperation: ParkedFetch {
     }
 
     private func end() {
-        guard state != .answered else { return }
-        state = .answered
+        guard state != .completed else { return }
+        state = .completed
         if let deadline { manager.loop.cancel(deadline) }
         deadline = nil
         if context.parked === self { context.parked = nil }

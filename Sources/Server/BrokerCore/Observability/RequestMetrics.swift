@@ -8,7 +8,7 @@ struct RequestTimes: Equatable {
     /// The beginning of the tick in which the request was received completely.
     var arrived: MonotonicTime
     /// The beginning of the tick in which its handler ran. Later than `arrived` if earlier requests of the connection
-    /// had to be answered first.
+    /// had to be completed first.
     var served: MonotonicTime
 }
 
@@ -31,7 +31,7 @@ struct RequestDurations: Sendable {
         local.record(nanoseconds: length.nanoseconds, count: count)
     }
 
-    /// Counts requests that were answered in a tick that lasted from `beginning` to `now`.
+    /// Counts requests that were completed in a tick that lasted from `beginning` to `now`.
     mutating func ended(_ times: RequestTimes, count: Int64, workedFrom beginning: MonotonicTime, to now: MonotonicTime)
     {
         total.record(nanoseconds: (now - times.arrived).nanoseconds, count: count)
@@ -85,9 +85,9 @@ struct ApiCounts: Sendable {
     }
 }
 
-/// Counts the requests of one shard. The clock is read only once for each tick: answers are sent at the end of a tick,
-/// so that is when a request ends. Successive requests with the same API and times, as most of a tick are, are counted
-/// as one run, so that each costs only a comparison with the one before.
+/// Counts the requests of one shard. The clock is read only once for each tick: responses are sent at the end of a
+/// tick, so that is when a request ends. Successive requests with the same API and times, as most of a tick are, are
+/// counted as one run, so that each costs only a comparison with the one before.
 final class RequestMetrics {
     /// Successive requests with the same API, version and times.
     private struct Run {
@@ -106,7 +106,7 @@ final class RequestMetrics {
     /// By `ApiKey.position`. Always changed in place, because a copy would also copy the histograms.
     private var apis = [ApiCounts](repeating: ApiCounts(), count: ApiVersionTable.all.count)
     private var beganRuns: [Run] = []
-    private var answeredRuns: [Run] = []
+    private var completedRuns: [Run] = []
     private var errorRuns: [ErrorRun] = []
 
     /// Counts a request whose handler is about to run.
@@ -114,7 +114,7 @@ final class RequestMetrics {
         RequestMetrics.add(key, version, times, to: &beganRuns)
     }
 
-    /// Takes back the last call of `began`, for a request that will begin again.
+    /// Undoes the last call of `began`, for a request that will begin again.
     func forgetLastBegun() {
         guard var run = beganRuns.popLast(), run.count > 1 else { return }
         run.count -= 1
@@ -122,7 +122,7 @@ final class RequestMetrics {
     }
 
     /// Counts a request whose response was written.
-    func answered(_ key: ApiKey, _ times: RequestTimes) { RequestMetrics.add(key, 0, times, to: &answeredRuns) }
+    func completed(_ key: ApiKey, _ times: RequestTimes) { RequestMetrics.add(key, 0, times, to: &completedRuns) }
 
     private static func add(_ key: ApiKey, _ version: Int16, _ times: RequestTimes, to runs: inout [Run]) {
         let last = runs.count - 1
@@ -150,7 +150,7 @@ final class RequestMetrics {
 
     /// Called when the work of the tick that began at `beginning` is done.
     func endOfTick(beginning: MonotonicTime) {
-        guard !beganRuns.isEmpty || !answeredRuns.isEmpty || !errorRuns.isEmpty else { return }
+        guard !beganRuns.isEmpty || !completedRuns.isEmpty || !errorRuns.isEmpty else { return }
         let now = MonotonicTime.current()
         for run in beganRuns {
             let index = run.key.position
@@ -158,11 +158,11 @@ final class RequestMetrics {
             apis[index].durations.began(run.times, count: run.count, local: now - beginning)
         }
         beganRuns.clear()
-        for run in answeredRuns {
+        for run in completedRuns {
             apis[run.key.position].durations
                 .ended(run.times, count: run.count, workedFrom: beginning, to: now)
         }
-        answeredRuns.clear()
+        completedRuns.clear()
         for run in errorRuns {
             ApiCounts.add(run.count, at: max(Int(run.error.rawValue) + 1, 0), to: &apis[run.key.position].errors)
         }

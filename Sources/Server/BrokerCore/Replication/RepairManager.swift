@@ -9,12 +9,12 @@ import Partitions
 import Replication
 import Runtime
 
-/// Asks other replicas for the records that are damaged in the logs of one shard, for one partition at a time.
+/// Fetches from other replicas the records that are corrupt in the logs of one shard, for one partition at a time.
 ///
-/// It asks as a consumer does, which followers answer too: so a leader is repaired like any replica, and gets only committed
-/// records. In a *round* each other replica is asked once.
+/// It fetches as a consumer, which followers serve too: so a leader is repaired like any replica, and gets only
+/// committed records. A *round* tries each other replica once.
 final class RepairManager {
-    /// After so many rounds in vain, readers are told that the records are corrupt. The rounds go on, less often.
+    /// After this many failed rounds, readers get an error for the corrupt records. The rounds continue, less often.
     private static let hopefulRounds = 10
     private static let pauses = (hopeful: Interval.seconds(1), later: Interval.seconds(10))
     private static let timeout = Interval.seconds(5)
@@ -67,7 +67,7 @@ final class RepairManager {
     private func beginRound() {
         guard let partition = due.first else { return }
         let brokers = others(of: partition).compactMap { image.brokers[$0] }.filter { !$0.isFenced }
-        ask(brokers.compactMap(listeners.address)[...], for: partition) { [self] isRepaired in
+        requestRepair(brokers.compactMap(listeners.address)[...], for: partition) { [self] isRepaired in
             endRound(of: partition, isRepaired: isRepaired)
             _ = due.popFirst()
             beginRound()
@@ -96,8 +96,8 @@ final class RepairManager {
 
     // MARK: Copying
 
-    /// Asks one broker after the other for the first damaged range, until the log has it.
-    private func ask(
+    /// Tries one broker after the other for the first corrupt range, until the log has it.
+    private func requestRepair(
         _ brokers: ArraySlice<BrokerAddress>, for partition: HostedPartition, then: @escaping (Bool) -> Void
     ) {
         guard !partition.replica.isClosed, !hasEnded, let broker = brokers.first,
@@ -105,21 +105,21 @@ final class RepairManager {
         else { return then(false) }
         connection = BrokerConnection(
             endpoint: broker, loop: loop, configuration: .init(clientId: "broker-\(node)-repair"), seed: 0)
-        copy(repair, of: partition) { [self] isRepaired in
+        fetchRecords(repair, of: partition) { [self] isRepaired in
             connection.take()?.shut()
-            if isRepaired { then(true) } else { ask(brokers.dropFirst(), for: partition, then: then) }
+            if isRepaired { then(true) } else { requestRepair(brokers.dropFirst(), for: partition, then: then) }
         }
     }
 
-    private func copy(_ repair: SegmentRepair, of partition: HostedPartition, then: @escaping (Bool) -> Void) {
+    private func fetchRecords(_ repair: SegmentRepair, of partition: HostedPartition, then: @escaping (Bool) -> Void) {
         let wanted = FetchPartition(
             index: partition.id.partition, fetchOffset: repair.nextOffset, partitionMaxBytes: RepairManager.fetchBytes)
         connection?.fetch(partition.follower.key, wanted, deadline: loop.now + RepairManager.timeout) {
             [self] _, records in
             guard !hasEnded else { return }
-            partition.repair.take(records, into: repair) { [self] next in
+            partition.repair.append(records, into: repair) { [self] next in
                 guard let next, !next.isComplete else { return then(next != nil) }
-                copy(next, of: partition, then: then)
+                fetchRecords(next, of: partition, then: then)
             }
         }
     }

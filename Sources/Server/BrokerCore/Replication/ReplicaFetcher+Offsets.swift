@@ -3,7 +3,8 @@ import KafkaProtocol
 import Partitions
 import Runtime
 
-/// A follower that was away for long may have nothing in common with its leader's log. It asks where that starts and ends.
+/// A follower that was away for long may have nothing in common with its leader's log. It requests that log's start and
+/// end offsets.
 extension ReplicaFetcher {
     func compareOffsets(_ replica: FollowedReplica) {
         let epoch = replica.partition.followPosition.leaderEpoch
@@ -22,7 +23,7 @@ extension ReplicaFetcher {
     private func find(
         _ place: OffsetSpec, _ replica: FollowedReplica, _ epoch: LeaderEpoch, then: @escaping (Int64) -> Void
     ) {
-        ask(place.request(for: replica.partition.id, in: epoch, asReplica: environment.node)) { [weak self] response in
+        send(place.request(for: replica.partition.id, in: epoch, asReplica: environment.node)) { [weak self] response in
             guard let self, replica.fetcher === self, replica.partition.followPosition.leaderEpoch == epoch else {
                 return
             }

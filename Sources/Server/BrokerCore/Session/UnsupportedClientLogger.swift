@@ -1,8 +1,8 @@
 import MartletLogging
 import Runtime
 
-/// Logs a warning when a client asks for something that this broker does not serve. Such clients retry again and again,
-/// so the same line about the same client is logged only once in `interval`.
+/// Logs a warning when a client uses an unsupported feature. Such clients retry again and again, so the same line about
+/// the same client is logged only once in `interval`.
 struct UnsupportedClientLogger {
     struct Client: Sendable {
         let feature: UnsupportedFeature
@@ -26,19 +26,19 @@ struct UnsupportedClientLogger {
 
     private var log: LimitedLogger
     /// When each line was last logged.
-    private var told: [Key: Int64] = [:]
+    private var lastLogged: [Key: Int64] = [:]
 
     init(_ logger: Logger) { log = LimitedLogger(logger, limit: 1) }
 
     /// - Parameter now: milliseconds of a monotonic clock.
     mutating func warn(of client: Client, at now: Int64) {
         let key = Key(message: client.feature.message, host: client.host, id: client.id)
-        if let last = told[key], now - last < UnsupportedClientLogger.interval { return }
-        if told.count >= UnsupportedClientLogger.capacity {
-            told = told.filter { now - $0.value < UnsupportedClientLogger.interval }
+        if let last = lastLogged[key], now - last < UnsupportedClientLogger.interval { return }
+        if lastLogged.count >= UnsupportedClientLogger.capacity {
+            lastLogged = lastLogged.filter { now - $0.value < UnsupportedClientLogger.interval }
         }
-        if told.count >= UnsupportedClientLogger.capacity { told.removeAll() }
-        told[key] = now
+        if lastLogged.count >= UnsupportedClientLogger.capacity { lastLogged.removeAll() }
+        lastLogged[key] = now
         log.warning(key.message, at: now, metadata: UnsupportedClientLogger.metadata(of: client))
     }
 
@@ -59,7 +59,7 @@ extension ClientSession {
     /// How many characters of a client ID are logged. A client ID may be as long as a request.
     private static let longestClientID = 100
 
-    /// Logs that this client asked for something that is not served, and what can be done about it.
+    /// Logs that this client used an unsupported feature, and how to fix that.
     func warn(of feature: UnsupportedFeature, clientID: String = "") {
         let client = UnsupportedClientLogger.Client(
             feature: feature, host: connection.peer.hostText,

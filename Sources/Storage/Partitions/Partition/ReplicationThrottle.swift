@@ -3,8 +3,8 @@ import MartletConfiguration
 import Replication
 import Runtime
 
-/// Limits how fast replicas are copied that the topic names (KIP-73). All records that they take or send count, but only replicas
-/// that are not in sync wait: others would fall out of sync.
+/// Throttles the replicas that the topic's settings name (KIP-73). All their traffic counts, but only out-of-sync
+/// replicas are delayed: the others would fall out of sync.
 struct ReplicationThrottle {
     let hosted: HostedPartition
 
@@ -18,14 +18,14 @@ struct ReplicationThrottle {
     /// The leader sends records to a follower.
     func sent(_ byteCount: Int) {
         guard let leaderLimit else { return }
-        hosted.resources.environment.replicationPaces.leader.copied(
+        hosted.resources.environment.replicationPaces.leader.transferred(
             Int64(byteCount), bytesPerSecond: leaderLimit, now: hosted.resources.loop.now)
     }
 
     /// The follower has received records.
     func received(_ byteCount: Int) {
         guard let followerLimit else { return }
-        hosted.resources.environment.replicationPaces.follower.copied(
+        hosted.resources.environment.replicationPaces.follower.transferred(
             Int64(byteCount), bytesPerSecond: followerLimit, now: hosted.resources.loop.now)
     }
 

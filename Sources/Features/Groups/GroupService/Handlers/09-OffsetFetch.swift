@@ -8,9 +8,8 @@ import Metadata
 import Partitions
 
 /// OffsetFetch, versions 1 to 10. Version 2 added requests for all topics of a group, and an error for the whole
-/// answer; 3 the throttle time; 5 leader epochs; 6 flexible encoding; 7 requests for stable offsets only
-/// (KIP-447); 8 several groups; 9 member epochs (KIP-848). Version 10 replaced topic names
-/// by IDs.
+/// response; 3 the throttle time; 5 leader epochs; 6 flexible encoding; 7 requests for stable offsets only (KIP-447); 8
+/// several groups; 9 member epochs (KIP-848). Version 10 replaced topic names by IDs.
 enum OffsetFetchHandler {
     private typealias Group = OffsetFetchRequest.OffsetFetchRequestGroup
     private typealias Row = OffsetFetchResponse.OffsetFetchResponseGroup
@@ -19,9 +18,9 @@ enum OffsetFetchHandler {
         let body = try context.decode(
             OffsetFetchRequest.self, maximumElements: context.limits.partitions)
         let version = context.version
-        let asked = version >= 8 ? eachOnce(body.groups) : [Group(body)]
-        try context.limits.check(asked.flatMap { $0.topics ?? [] }) { ($0.name, $0.partitionIndexes.count) }
-        var groups = asked
+        let requested = version >= 8 ? eachOnce(body.groups) : [Group(body)]
+        try context.limits.check(requested.flatMap { $0.topics ?? [] }) { ($0.name, $0.partitionIndexes.count) }
+        var groups = requested
         let refused = groups.indices.map { screen(&groups[$0], context) }
         let isVisible = context.access.visibility(of: .topic)
         context.respond(
@@ -40,7 +39,7 @@ enum OffsetFetchHandler {
             },
             response: { rows in
                 let all = response(rows, refused)
-                return version >= 8 ? all : singleResponse(all.groups.first ?? Row(), of: asked[0], version)
+                return version >= 8 ? all : singleResponse(all.groups.first ?? Row(), of: requested[0], version)
             })
     }
 
@@ -59,7 +58,7 @@ enum OffsetFetchHandler {
         return result
     }
 
-    /// Takes out the topics that the client may not describe, and unknown IDs, and returns their rows. Topics that are
+    /// Removes the topics that the client may not describe, and unknown IDs, and returns their rows. Topics that are
     /// given by ID get their names.
     private static func screen(_ group: inout Group, _ context: RequestContext) -> [OffsetFetchResponse
         .OffsetFetchResponseTopics]

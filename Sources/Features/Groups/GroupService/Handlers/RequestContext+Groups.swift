@@ -18,7 +18,7 @@ extension RequestContext {
             seesTopic: access.visibility(of: .topic))
     }
 
-    /// Has a group's coordinator handle a command, and answers with what it replies.
+    /// Submits a command to a group's coordinator, and responds with its result.
     ///
     /// - Parameters:
     ///   - response: makes the response from the coordinator's reply; nil if that is the reply to another command.
@@ -29,10 +29,10 @@ extension RequestContext {
     ) {
         guard may(operation, .group(group)) else { return self.respond(failed(.groupAuthorizationFailed)) }
         let respond: (Response) -> Void = respondLater()
-        manager.ask(group, command) { respond($0.settled(response, failed)) }
+        manager.call(group, command) { respond($0.settled(response, failed)) }
     }
 
-    /// Has the coordinators of several groups handle a command each, and answers when all have replied.
+    /// Submits a command to the coordinator of each of several groups, and responds when all have finished.
     ///
     /// - Parameters:
     ///   - row: makes a group's row of the response from the coordinator's reply; nil if that is the reply to another
@@ -51,7 +51,7 @@ extension RequestContext {
             guard may(operation, .group(group)) else {
                 return gathered.put(failed(group, .groupAuthorizationFailed), at: place)
             }
-            manager.ask(group, command) { outcome in
+            manager.call(group, command) { outcome in
                 gathered.put(outcome.settled(row) { failed(group, $0) }, at: place)
             }
         }

@@ -2,9 +2,9 @@ import Bytes
 
 /// The tables of a mirror as the records of a compacted topic at the target.
 ///
-/// The key `TOPIC/PARTITION` has the head of a copy's table, with its position and its newest ranges. `TOPIC/PARTITION/NUMBER` has a
-/// page of older ranges, which never changes. A page is written before the head that names it and deleted after the head that does
-/// not, so the tables are whole wherever a reader stops.
+/// The key `TOPIC/PARTITION` has the head of a target partition's table, with its position and its newest ranges.
+/// `TOPIC/PARTITION/NUMBER` has a page of older ranges, which never changes. A page is written before the head that
+/// names it and deleted after the head that does not, so the tables are whole wherever a reader stops.
 public struct ExportJournal {
     public typealias Entry = (key: String, value: [UInt8]?)
 
@@ -17,10 +17,12 @@ public struct ExportJournal {
     /// The name of the topic, and the transactional id. Patterns do not select a name that begins so.
     public static func name(of mirror: String) -> String { "__martlet-mirror-\(mirror)" }
 
-    /// Takes the topic's next committed record.
-    public mutating func take(_ entry: Entry) { values[entry.key] = entry.value }
+    /// Applies the topic's next committed record.
+    public mutating func apply(_ entry: Entry) { values[entry.key] = entry.value }
 
-    /// The tables by the partitions of the copies.
+    /// The tables by target partition.
+    ///
+    /// - Throws: `InvalidMirror` if a record is corrupt or has a later version.
     public func tables() throws(InvalidMirror) -> [TopicPartition: OffsetTable] {
         var tables: [TopicPartition: OffsetTable] = [:]
         for (key, value) in values {
@@ -53,8 +55,8 @@ public struct ExportJournal {
 
 extension OffsetTable {
     /// The records that bring the journal up to date, in their order. From now on they count as written.
-    public mutating func takeEntries(of copy: TopicPartition) -> [ExportJournal.Entry] {
-        let (key, numbers) = ("\(copy.topic)/\(copy.partition)", firstPage..<firstPage + Int64(pages.count))
+    public mutating func takeEntries(of target: TopicPartition) -> [ExportJournal.Entry] {
+        let (key, numbers) = ("\(target.topic)/\(target.partition)", firstPage..<firstPage + Int64(pages.count))
         var head = ByteWriter()
         head.write(ExportJournal.version)
         head.writeUnsignedVarint(UInt32(sourceName.utf8.count))

@@ -20,7 +20,7 @@ enum AddOffsetsToTxnHandler {
         }
         let topic = CoordinatorTopic.groups
         guard let index = topic.locate(body.groupId, in: context.topics)?.partition else {
-            context.shard.proposals.create(topic.name)
+            context.shard.controllerChannel.create(topic.name)
             return context.respond(response(.refused(.coordinatorLoadInProgress)))
         }
         let producer = ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch)
@@ -31,7 +31,7 @@ enum AddOffsetsToTxnHandler {
 
     private static func response(_ reply: TransactionReply) -> AddOffsetsToTxnResponse {
         var response = AddOffsetsToTxnResponse()
-        // The coordinator's shard may hear of the new topic a moment after this one.
+        // The coordinator's shard may learn of the new topic a moment after this one.
         response.errorCode =
             (reply.error == .unknownTopicOrPartition ? .coordinatorLoadInProgress : reply.error).rawValue
         return response

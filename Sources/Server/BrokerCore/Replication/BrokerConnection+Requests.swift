@@ -4,7 +4,7 @@ import KafkaProtocol
 import Partitions
 import Runtime
 
-/// A place in a log that a broker asks another one for. The raw values are the timestamps of ListOffsets.
+/// A position in a log that a broker requests from another. The raw values are the timestamps of ListOffsets.
 package enum OffsetSpec: Int64 {
     case end = -1
     case start = -2
@@ -28,7 +28,7 @@ package enum OffsetSpec: Int64 {
 
 extension BrokerConnection {
     /// Sends a request once, and decodes its response.
-    package func ask<Request: KafkaRequest>(
+    package func send<Request: KafkaRequest>(
         _ request: Request, deadline: MonotonicTime, then: @escaping (Result<Request.Response, RequestError>) -> Void
     ) {
         let decode = { (received: ReceivedResponse) -> Result<Request.Response, RequestError> in
