@@ -15,7 +15,7 @@ extension [MirrorsReport] {
         let mirrors = reduce(into: [String: [MirroredPartitionStatus]]()) {
             $0.merge($1.partitions, uniquingKeysWith: +)
         }.sorted { $0.key < $1.key }
-        writer.begin("martlet_mirror_partitions", .gauge, "Copied partitions that this broker leads, by state.")
+        writer.begin("martlet_mirror_partitions", .gauge, "Mirrored partitions that this broker leads, by state.")
         for (name, partitions) in mirrors {
             for state in [MirroringState.copying, .paused, .waiting, .halted, .promoting] {
                 writer.sample(

@@ -36,7 +36,7 @@ extension BrokerReport {
         }
         writer.begin(
             "kafka_network_requestmetrics_errors_total", .counter,
-            "Errors in answers, by name; NONE stands for success.")
+            "Errors in responses, by name; NONE stands for success.")
         for (key, counts) in apis {
             for name in key.metricNames {
                 for (index, count) in counts.errors.enumerated() where count > 0 {

@@ -15,7 +15,7 @@ extension BrokerReport {
             "failedproducerequests", "Partitions in produce requests that failed, without errors of normal operation.",
             { $0.failedProduceRequests }
         ),
-        ("totalfetchrequests", "Partitions answered in fetch requests.", { $0.fetchRequests }),
+        ("totalfetchrequests", "Partitions in the responses to fetch requests.", { $0.fetchRequests }),
         (
             "failedfetchrequests", "Partitions in fetch requests that failed, without errors of normal operation.",
             { $0.failedFetchRequests }

@@ -79,7 +79,8 @@ struct RequestChannelTests {
 
     @Test(arguments: [ApiKey.manageMirrors, .envelope])
     func anOwnRequestIsEnvelopedForABrokerThatLacksItsKey(expected: ApiKey) throws {
-        var (channel, writer) = (RequestChannel(clientId: "me"), ByteWriter())
+        var channel = RequestChannel(clientId: "me")
+        var writer = ByteWriter()
         channel.opened(into: &writer)
         var range = ApiVersionsResponse.ApiVersion()
         range.apiKey = ApiKey.manageMirrors.rawValue
