@@ -35,8 +35,11 @@ struct WireVectorTests {
             counts[vector.kind, default: 0] += 1
             versions[vector.message, default: []].insert(vector.version)
         }
-        #expect(Set(versions.keys) == Set(Codec.all.keys))
-        for type in allMessages { #expect(versions[String(describing: type)] == Set(type.versions), "\(type)") }
+        let own = ApiKey.allCases.filter(\.isOwn).flatMap { ["\($0.name)Request", "\($0.name)Response"] }
+        #expect(Set(versions.keys) == Set(Codec.all.keys).subtracting(own))
+        for type in allMessages where !own.contains("\(type)") {
+            #expect(versions[String(describing: type)] == Set(type.versions), "\(type)")
+        }
         print("\(lines.count) vectors: \(counts)")
     }
 }
