@@ -26,33 +26,19 @@ struct SettingsUpdate {
         changes.append(ConfigurationRecord(resource: resource, key: key, value: value))
     }
 
-    /// The settings, and the changes of partitions that follow.
-    ///
-    /// * If `min.insync.replicas` falls, the high watermark may advance again, and eligible leader replicas no longer have every
-    ///   record below it.
-    /// * If `flush.messages` becomes 1, a replica counts as complete after a crash. That is not true for an eligible one whose broker
-    ///   went down before, with records that were not synced.
+    /// The settings, and the changes of partitions that follow. If `min.insync.replicas` falls, the high watermark may advance
+    /// again, and eligible leader replicas no longer have every record below it.
     var records: [MetadataRecord] {
         let records = changes.map(MetadataRecord.configuration)
-        let resources = changes.filter { SettingsUpdate.keysOfElections.contains($0.key) }.map(\.resource)
+        let keys = [TopicKey.minInSyncReplicas.name, TopicKey.uncleanLeaderElectionEnable.name]
+        let resources = changes.filter { keys.contains($0.key) }.map(\.resource)
         guard !resources.isEmpty else { return records }
         let topics =
             resources.contains { $0.kind != .topic }
             ? Array(image.topics.all) : Set(resources.map(\.name.text)).sorted().compactMap { image.topics[$0] }
-        let next = controller.after(records)
-        let elections = next.changePartitions(
-            of: topics, where: { $0.leader == .none || !$0.eligibleLeaderReplicas.isEmpty },
-            { partition, key in
-                partition.state.eligibleLeaderReplicas.removeAll { broker in
-                    !image.isActive(broker) && !controller.syncsBeforeAcknowledging(key.topic, broker: broker)
-                        && next.syncsBeforeAcknowledging(key.topic, broker: broker)
-                }
-            })
+        let elections = controller.after(records).changePartitions(of: topics) {
+            $0.leader == .none || !$0.eligibleLeaderReplicas.isEmpty
+        }
         return records + elections
     }
-
-    private static let keysOfElections = Set(
-        [TopicKey.minInSyncReplicas, .uncleanLeaderElectionEnable, .flushMessages].flatMap {
-            [$0.name] + $0.brokerKeys.map(\.name)
-        })
 }

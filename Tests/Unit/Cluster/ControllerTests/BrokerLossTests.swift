@@ -73,13 +73,13 @@ import Testing
                 (.unfence(1), "leader -1 eligible 3"),
             ]),
         Story(
-            testDescription: "a replica that went down with unsynced records is not eligible once the topic is synced",
+            testDescription: "a replica that has stopped cleanly stays eligible when its topic begins to be synced",
             steps: [
                 (.configure("flush.messages", "1000"), "leader 1 in sync 1,2,3"),
-                (.fence([1, 2]), "leader 3 in sync 3 eligible 1,2"),
-                (.configure("flush.messages", "500"), "leader 3 in sync 3 eligible 1,2"),
-                (.configure("flush.messages", "1"), "leader 3 in sync 3"), (.fence([3]), "leader -1 eligible 3"),
-                (.unfence(1), "leader -1 eligible 3"),
+                (.fence([2, 3]), "leader 1 in sync 1 eligible 2,3"), (.fence([1]), "leader -1 eligible 1,2,3"),
+                (.configure("flush.messages", "1"), "leader -1 eligible 1,2,3"),
+                (.start(1, isComplete: false), "leader -1 eligible 2,3"), (.unfence(1), "leader -1 eligible 2,3"),
+                (.start(2, isComplete: true), "leader -1 eligible 2,3"), (.unfence(2), "leader 2 in sync 2 eligible 3"),
             ]),
         Story(
             testDescription: "any replica leads if that is allowed", minimum: "1",
