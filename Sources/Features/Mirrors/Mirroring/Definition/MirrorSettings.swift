@@ -99,7 +99,9 @@ public struct MirrorSettings: Sendable, Equatable {
     }
 
     private static func check(_ key: String, _ value: String) throws(InvalidMirror) {
-        guard value.utf8.count <= 256 << 10 else { throw InvalidMirror("\(key) is longer than 256 KiB") }
+        // The other settings are in a mirror's status, where earlier versions read them as strings of the protocol.
+        let limit = isSecret(key) ? 256 << 10 : Int(Int16.max)
+        guard value.utf8.count <= limit else { throw InvalidMirror("\(key) is longer than \(limit) bytes") }
         if key.hasPrefix(topicPrefix) {
             guard let known = TopicKey(rawValue: String(key.dropFirst(topicPrefix.count))), known != .mirrorOrigins
             else {
