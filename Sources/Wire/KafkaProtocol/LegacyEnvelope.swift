@@ -13,13 +13,15 @@ public enum LegacyEnvelope {
 
     /// Finds the request in the body of an envelope. It decodes and allocates nothing, so the handler can check the right first.
     ///
-    /// - Returns: the request's API, and its body, which lies in `envelope`.
+    /// - Returns: the request's API, and its body, which lies in `envelope` and may have overwritten the rest of it.
     /// - Throws: if the envelope is malformed, or has more than one command.
     public static func unwrapRequest(
         _ envelope: UnsafeMutableRawBufferPointer
     ) throws(DecodeError) -> (key: ApiKey, body: UnsafeMutableRawBufferPointer) {
         var cursor = ByteCursor(UnsafeRawBufferPointer(envelope))
-        for _ in 0..<3 { try cursor.skip(try cursor.bytesLength(compact: true) ?? 0) }
+        try cursor.skip(try cursor.bytesLength(compact: true) ?? 0)
+        let endOfData = envelope.count - cursor.remaining
+        for _ in 0..<2 { try cursor.skip(try cursor.bytesLength(compact: true) ?? 0) }
         var (command, isFirst): (UnsafeRawBufferPointer?, Bool) = (nil, true)
         try cursor.taggedFields { (tag, field) throws(DecodeError) in
             guard tag == commandTag else { return false }
@@ -27,9 +29,10 @@ public enum LegacyEnvelope {
             if try field.int8() >= 0 { command = try field.take(field.remaining) }
             return true
         }
-        // The null principal behind the data reads as the end of a ForwardSchemaRequest.
-        guard let command else { return (.forwardSchema, envelope) }
-        return (.manageMirrors, UnsafeMutableRawBufferPointer(mutating: command))
+        if let command { return (.manageMirrors, UnsafeMutableRawBufferPointer(mutating: command)) }
+        // A ForwardSchemaRequest ends where the envelope has its principal.
+        envelope[endOfData] = noTags
+        return (.forwardSchema, UnsafeMutableRawBufferPointer(rebasing: envelope[...endOfData]))
     }
 
     /// Rewrites the response that `writer` has from `start` on as the response to an envelope.

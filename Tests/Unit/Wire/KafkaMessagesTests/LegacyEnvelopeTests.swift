@@ -42,6 +42,8 @@ import Testing
         let envelope = try bytes(request) { LegacyEnvelope.wrapRequest(of: .forwardSchema, in: &$0, from: $1) }
         #expect(envelope == [3, 5, 6, 0, 1, 0])
         #expect(try unwrapped(envelope, as: ForwardSchemaRequest.self).requestData == [5, 6])
+        // Earlier brokers send an empty principal.
+        #expect(try unwrapped([3, 5, 6, 1, 1, 0], as: ForwardSchemaRequest.self).requestData == [5, 6])
     }
 
     @Test func theMessageAndTheMirrorsAreTaggedFields() throws {
