@@ -24,6 +24,12 @@ public enum FreedMemory {
         lastAllocated.store(allocated, ordering: .relaxed)
     }
 
+    /// Whether more than `slack` bytes have become resident since the last release. It reads `/proc/self`, but takes no lock of the
+    /// allocator.
+    public static func hasGrown(by slack: Int) -> Bool {
+        Simulation.onThisThread == nil && residentAnonymousBytes - lastResident.load(ordering: .relaxed) > slack
+    }
+
     /// Gives back what is free at the end of the calling thread's own heap, where it is more than `slack` bytes; that end
     /// is what ``release(above:)`` does not reach. It takes the time of unmapping it, a millisecond for 64 MiB or so.
     public static func releaseEndOfOwnHeap(above slack: Int) {

@@ -12,6 +12,7 @@ final class MemoryReleaser {
 
     private let loop: EventLoop
     private let pool: BlockingPool
+    private var isMeasuring = false
     private var isTrimming = false
 
     init(loop: EventLoop, pool: BlockingPool) { (self.loop, self.pool) = (loop, pool) }
@@ -26,7 +27,16 @@ final class MemoryReleaser {
 
     /// Releases what a large request has needed, as soon as its response is sent or the connection closes.
     func release(after connection: Connection) {
-        connection.whenOutputIsSent = { [unowned self] in
+        connection.whenOutputIsSent = { [unowned self] in releaseIfGrown() }
+    }
+
+    /// Large requests that only reuse memory, as a big cluster's do all the time, must not cost other clients their buffers.
+    private func releaseIfGrown() {
+        guard !isMeasuring else { return }
+        isMeasuring = true
+        loop.run(patientlyOn: pool, job: { FreedMemory.hasGrown(by: MemoryReleaser.slack) }) { [self] hasGrown in
+            isMeasuring = false
+            guard hasGrown else { return }
             loop.releaseInputBuffers()
             releaseOwnMemory()
             trimAllHeaps()
