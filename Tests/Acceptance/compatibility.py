@@ -29,6 +29,8 @@ Not among the scenarios, and different:
 * A running broker cannot be unregistered (Kafka lets it be, and it stops working).
 * DeleteRecords is answered when every replica that could be elected has deleted the records. While an eligible leader replica is down it times out,
   although the running replicas have deleted them.
+* A fetch session belongs to the shard of the connection that opened it. From a new connection it may get FETCH_SESSION_ID_NOT_FOUND, as after an
+  eviction, and the client opens another one.
 * `listeners` and `listener.security.protocol.map` change at a restart only.
 * A lowered `retention.ms` or `retention.bytes` deletes old segments at once; Kafka waits for its next check, up to 5 minutes.
 * The patterns of client metrics subscriptions are not compiled: of wrong ones only unbalanced brackets are refused.

@@ -13,6 +13,8 @@ from conftest import need
 AREAS = (
     "framing,apiversions,metadata,produce,idempotence,fetch,fetchsession,offsets,topics,configs,cluster,"
     "coordinator,group,groupoffsets,consumergroup,txninit,txn1,txn2,txnoffsets,security")
+# A fetch session belongs to one shard, and which shard gets a new connection depends on the scenarios that run beside this one.
+OF_ONE_SHARD = "session_other_connection"
 SETTINGS = {
     "num.partitions": 1, "offsets.topic.replication.factor": 1, "transaction.state.log.replication.factor": 1,
     "transaction.state.log.min.isr": 1, "share.coordinator.state.topic.replication.factor": 1,
@@ -22,12 +24,15 @@ SETTINGS = {
 
 @pytest.mark.gate
 @pytest.mark.timeout(600)
-def test_no_difference_that_is_not_accepted(make_broker):
+@pytest.mark.parametrize("shards, selection", [
+    pytest.param(3, ["--only", AREAS, "--skip", OF_ONE_SHARD], id="three-shards"),
+    pytest.param(1, ["--only", OF_ONE_SHARD], id="one-shard")])
+def test_no_difference_that_is_not_accepted(make_broker, shards, selection):
     home = need("WIRE_HOME")
-    broker = make_broker(settings=SETTINGS).start()
+    broker = make_broker(settings=SETTINGS | {"martlet.shards": shards}).start()
     accept = [] if brokers.REFERENCE else ["--accept", str(compatibility.ACCEPTED)]
     done = subprocess.run(
-        [sys.executable, "-m", "wire.diff", "--golden", "wire/golden", "--b", broker.address, "--only", AREAS, *accept],
+        [sys.executable, "-m", "wire.diff", "--golden", "wire/golden", "--b", broker.address, *selection, *accept],
         cwd=home, env={**os.environ, "PYTHONDONTWRITEBYTECODE": "1"}, text=True, stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT)
     lines = [line for line in done.stdout.splitlines() if not line.startswith("same ")]
