@@ -141,7 +141,7 @@ def test_a_wrong_advertised_address_is_named(make_broker, unused, command):
     broker.start().port = port
     done = martlet(*command.split(), "--timeout", "2", "--delivery-timeout=2" if "produce" in command else "--json", broker=broker, input="a\n")
     assert done.returncode == 1 and "no such topic" not in done.stderr
-    assert f"The cluster at {broker.address} tells clients to connect to {unused}, where no broker answers" in done.stderr
+    assert f"The cluster at {broker.address} tells clients to connect to {unused}, where no broker responds" in done.stderr
 
 
 def test_a_rule_for_a_user_who_does_not_exist_gets_a_note(make_broker):
@@ -204,7 +204,7 @@ def test_a_full_disk_is_said_while_it_is_tried_again(make_broker, small_disk):
 
 
 def fill(path):
-    """Writes until the file system has no room at all."""
+    """Writes until the file system has no space at all."""
     with open(path, "wb", buffering=0) as file:
         try:
             while True:

@@ -137,7 +137,7 @@ def test_what_the_source_refuses_becomes_a_line(kafka, broker):
     assert (done.returncode, done.stderr) == (0, "")
     assert "login.restricted" in findings(done.stdout) and "no response" not in done.stdout
     for question in "ACLs", "users", "quotas", "sizes", "settings of the brokers":
-        assert f"the source does not tell the {question}" in findings(done.stdout)["unanswered"]
+        assert f"the source does not report the {question}" in findings(done.stdout)["unanswered"]
 
 
 def test_an_import_stays_in_step_until_the_switch(kafka, make_broker):
@@ -187,4 +187,4 @@ def test_the_original_of_a_copy_at_the_source_is_not_to_be_deleted(broker, tmp_p
         mirrors.create(broker, source, "t")
         wait_until(lambda: mirrors.status(source)["partitions"])
         text = ask(broker, "import", "--from", source.address, "--dry-run")
-    assert "topic t is not copied: it has come from this cluster" in text and "topic delete" not in text
+    assert "topic t is not mirrored: it has come from this cluster" in text and "topic delete" not in text

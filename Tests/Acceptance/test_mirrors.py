@@ -1,4 +1,4 @@
-"""A mirror between two brokers: what it copies, the switch, and a source that changes its past."""
+"""A mirror between two brokers: what it fetches, the switch, and a source that changes its past."""
 import shutil
 import signal
 import urllib.request
@@ -51,7 +51,7 @@ def test_topics_partitions_settings_and_batches_follow_the_source(source, target
     for partition, codec in enumerate(["gzip", "zstd", "none"]):
         clients.Confluent().produce(source, "t.wide", partition, codec, range(3000), clients.Progress())
     found = copy(source, target, "--set", "segment.ms=999999")
-    assert found["remarks"] == ["topic taken is not copied: this cluster has a topic taken already"]
+    assert found["remarks"] == ["topic taken is not mirrored: this cluster has a topic taken already"]
     settings = ask(target, "config", "get", "--topic", "t.wide")
     assert "123456789" in settings and "999999" in settings and "77" not in settings.split()
 
@@ -74,14 +74,14 @@ def test_a_copy_is_read_only_and_early_producers_lose_nothing(source, target):
     assert mirrors.delete_records(target, "t", 1) == 44
     assert "mirror promote m t" in run(target, "topic", "delete", "t").stderr
     assert "mirror promote m t" in run(target, "topic", "alter", "t", "--partitions", "2").stderr
-    assert "still a copy" in run(target, "mirror", "delete", "m").stderr
+    assert "still mirrored" in run(target, "mirror", "delete", "m").stderr
 
     values, errors = [f"new {number}" for number in range(2000)], []
     producer = Producer(transactions.QUICK_RETRIES | {
         "bootstrap.servers": target.address, "enable.idempotence": True, "batch.num.messages": 10, "client.id": "early"})
     for value in values:
         producer.produce("t", value, on_delivery=lambda error, _: error and errors.append(error))
-    wait_until(lambda: "a producer waits for a topic that is still a copy" in target.log_text())
+    wait_until(lambda: "a producer waits for a topic that is still mirrored" in target.log_text())
     mirrors.promote(target)
     assert (producer.flush(60), errors) == (0, [])
     assert transactions.read(target, "t") == [["old", *values]]
@@ -151,7 +151,7 @@ def test_without_the_source_open_transactions_are_aborted_and_what_is_missing_is
     begin_with(writer, "t", "half")
     writer.send("two", "other half")
     copy(source, target)
-    # A marker in only one partition is what a copy has if the source is lost in the middle of a commit.
+    # A marker in only one partition is what a mirrored topic has if the source is lost in the middle of a commit.
     state = transactions.described(source, "writer")
     transactions.ask(source, "WriteTxnMarkers", 1, markers=[{
         "producerId": state["producerId"], "producerEpoch": state["producerEpoch"], "transactionResult": True,
@@ -161,7 +161,7 @@ def test_without_the_source_open_transactions_are_aborted_and_what_is_missing_is
     mirrors.wait_for(target, lambda row: row["state"] == "waiting" and row["behindMs"] > 2500)
     told = mirrors.promote(target, "--now")
     assert "has only a part of a transaction of producer 0: it has ended in two-0, and not in t-0" in told
-    assert "was aborted in t-0 from offset 0" in told and "the source last answered" in told
+    assert "was aborted in t-0 from offset 0" in told and "the source last responded" in told
     write(target, "t", "own")
     assert transactions.read(target, "t") == transactions.read(target.restart_after_kill(), "t") == [["own"]]
 
@@ -191,14 +191,14 @@ def test_offsets_of_groups(source, target):
     member.subscribe(["t"])
     assert member.poll(60).offset() == 2
     move(3)
-    wait_until(lambda: "the offsets of group g are not copied: it has members here" in mirrors.status(target)["remarks"])
+    wait_until(lambda: "the offsets of group g are not mirrored: it has members here" in mirrors.status(target)["remarks"])
     assert has("g", 2)
     member.close()
     mirrors.commit(target, "g", "t", 5)
     move(1)
     mirrors.commit(source, "witness", "t", 6)
     mirrors.promote(target)
-    assert has("witness", 6), "the promotion copies offsets once more"
+    assert has("witness", 6), "the promotion mirrors offsets once more"
     assert has("g", 5), "what was committed here is not moved back"
 
 
@@ -217,7 +217,7 @@ def test_a_copy_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(sourc
     mirrors.delete_records(source, "t", 10)
     ask(target, "mirror", "resume", "m")
     mirrors.wait_for_end([source], target)
-    assert "t-0: the source deleted offsets 7 to 9 before they were copied" in ask(target, "mirror", "status")
+    assert "t-0: the source deleted offsets 7 to 9 before they were mirrored" in ask(target, "mirror", "status")
     assert write(source, "t", "behind") == 10
     mirrors.wait_for_end([source], target.restart_after_kill())
     assert ask(target, "consume", "t", "--from", "beginning", "--until-end", "--isolation", "read_committed") == "e\nf\nbehind\n"
@@ -318,7 +318,7 @@ def test_mirrors_both_ways_make_no_loop(source, target):
     mirrors.create(source, target, "*", "--prefix", "east-")
     mirrors.create(target, source, "*", "--prefix", "west-")
     for broker, came in [(source, "east-t"), (target, "west-t")]:
-        wait_until(lambda: mirrors.status(broker)["remarks"] == [f"topic {came} is not copied: it has come from this cluster"])
+        wait_until(lambda: mirrors.status(broker)["remarks"] == [f"topic {came} is not mirrored: it has come from this cluster"])
     assert [row["topic"] for broker in (source, target) for row in mirrors.status(broker)["partitions"]] == ["west-t", "east-t"]
     assert "is this cluster itself" in run(target, "mirror", "create", "--from", target.address, "--prefix", "x", "t").stderr
 
@@ -354,7 +354,7 @@ def test_a_mirror_in_the_foreground_ends_with_its_command(source, target, ending
     command = ["mirror", "run", "--name", "m", "--from", source.address, "t"]
     write(source, "t", "first")
     with Program(brokers.BINARY, *command, "-b", target.address) as running:
-        running.wait_for("mirror m copies 1 topic")
+        running.wait_for("mirror m fetches 1 topic")
         mirrors.wait_for_end([source], target)
         running.process.send_signal(ending)
         mirrors.wait_for(target, state_is("paused"))
@@ -377,7 +377,7 @@ def test_what_is_refused(source, target):
     assert ask(target, "mirror", "list") == ""
     copy(source, target)
     assert "exists already" in error("create", "--name", "m", "--from", source.address, "t")
-    assert "no copy named u" in error("promote", "m", "u", "--now")
+    assert "no topic named u" in error("promote", "m", "u", "--now")
     assert "prefix" in error("alter", "m", "--prefix", "x")
     for key, value in [("ssl.keystore.location", "/nowhere"), ("sasl.oauthbearer.token.endpoint.url", "file:/nowhere")]:
         command = {"action": 2, "name": "m", "settings": [{"name": key, "value": value}]}

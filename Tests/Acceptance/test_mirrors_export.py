@@ -74,7 +74,7 @@ def export(make_broker, kafka):
 
 
 def records(broker, topic, partitions=1):
-    """The committed records of each partition: the offset, and all that is copied."""
+    """The committed records of each partition: the offset, and all that is mirrored."""
     transactions.settled_ends([broker], topic, partitions)
     consumer = transactions.consumer(broker, **{"enable.partition.eof": True})
     consumer.assign([TopicPartition(topic, each, -2) for each in range(partitions)])
@@ -118,7 +118,7 @@ def test_topics_settings_and_records_follow_the_source(export, kafka):
             timestamp=[1 + number, int(time.time() + 86_400) * 1000][number % 7 == 0], headers=[("a", b"1"), ("a", None)][:number % 3])
     assert producer.flush(60) == 0
     with export.start("--exclude", "t.not", "--set", "segment.ms=999999") as running:
-        running.wait_for("copies 3 topics")
+        running.wait_for("fetches 3 topics")
         running.wait_for("t.stamped has message.timestamp.type=CreateTime.* set it to LogAppendTime")
         running.wait_for("is without martlet.value.subject.name.strategy")
         assert settings(kafka, wide).items() >= {"retention.bytes": "123456789", "segment.ms": "999999"}.items()
@@ -163,7 +163,7 @@ def test_groups_continue_at_the_same_record(export, kafka):
     assert member.poll(60).value() == b"2 b"
     before = mirrors.offsets(kafka, group)
     mirrors.commit(source, group, "t", end)
-    assert f"group {group} are not copied: it has members at the target" in export.finish("--group", group)
+    assert f"group {group} are not mirrored: it has members at the target" in export.finish("--group", group)
     assert mirrors.offsets(kafka, group) == before
     member.close()
 
@@ -190,7 +190,7 @@ def test_a_promoted_copy_goes_back(export, kafka):
     write(kafka, origin, "old")
     mirrors.create(kafka, source, origin)
     mirrors.wait_for_end([kafka], source)
-    assert f"topic {origin} is not copied: it has come from the target" in export.finish()
+    assert f"topic {origin} is not mirrored: it has come from the target" in export.finish()
     assert export.prefix + origin not in ask(kafka, "topic", "list")
     mirrors.promote(source, "--now")
     write(source, origin, "new")
@@ -208,7 +208,7 @@ def test_a_second_command_fences_the_first_and_a_foreign_record_stops_it(export,
     with export.start() as first:
         wait_for_end(export, 2)
         with export.start() as second:
-            second.wait_for("copies 1 topic")
+            second.wait_for("fetches 1 topic")
             write(export.source, "t", "second")
             first.wait_for("another command has taken this mirror over")
             assert first.process.wait(60) == 1
@@ -226,19 +226,19 @@ def test_a_source_that_changes_its_past(export, kafka):
     export.finish()
     write(source, "t", "lost", "too", "behind")
     mirrors.delete_records(source, "t", 3)
-    assert "t-0: the source deleted offsets 1 to 2 before they were copied" in export.finish()
+    assert "t-0: the source deleted offsets 1 to 2 before they were mirrored" in export.finish()
     assert export.values() == ["kept", "behind"]
     code, (row,) = export.verify()
     assert (code, row["equal"], row["retention"]) == (0, 1, 1)
 
     with export.start() as running:
-        running.wait_for("copies 1 topic")
+        running.wait_for("fetches 1 topic")
         source.stop()
         for segment in source.data.glob("t-0/*"):
             if segment.name != "partition.metadata":
                 segment.unlink()
         source.start()
-        running.wait_for("t-0 was copied up to offset 4, and has become shorter")
+        running.wait_for("t-0 was mirrored up to offset 4, and has become shorter")
     assert "has become shorter" in export.refusal()
     ask(source, "topic", "delete", "t")
     clients.create_topic(source, "t")

@@ -157,7 +157,7 @@ def test_a_secured_source(tmp_path, target):
         Caller(source, "admin").register("t-value", avro("Secret"))
         login = source.file(source.client(user="copier"))
         created = run(target.broker, "mirror", "create", "--name", "m", "--from-config", login, "t")
-        assert created.returncode == 0 and "schemas are not copied" in created.stderr
+        assert created.returncode == 0 and "schemas are not mirrored" in created.stderr
         own = source.file(source.client(user="copier") | {"basic.auth.user.info": "admin:wrong"})
         ask(target.broker, "mirror", "alter", "m", "--from-config", own, "--from-registry", source.https)
         wait_until(lambda: "status 401" in (mirrors.status(target.broker)["problem"] or ""))

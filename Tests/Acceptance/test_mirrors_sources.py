@@ -33,7 +33,7 @@ def broker(make_broker):
 
 
 class OldFace:
-    """A proxy that makes a broker look like Kafka 2.1: it answers ApiVersions itself, and passes no newer request on."""
+    """A proxy that makes a broker look like Kafka 2.1: it responds to ApiVersions itself, and passes no newer request on."""
 
     def __init__(self, port, broker_port):
         self.listener, self.broker_port = socket.create_server(("127.0.0.1", port)), broker_port
@@ -180,7 +180,7 @@ def test_a_secured_source_into_a_secured_target(tmp_path):
 
         assert "needs the right" in create(login, client=target.client(user="alice")).stderr
         assert "no mirror was created" in create(login | {"sasl.password": "wrong"}).stderr
-        assert "ACLs are not copied" in create(login).stderr
+        assert "ACLs are not mirrored" in create(login).stderr
         wait_until(lambda: '"verifiedOffset":1' in status())
 
         identity = source.authority.issue("CN=copier").file

@@ -1,4 +1,4 @@
-"""`mirror verify` between two brokers of Martlet. Copies in Apache Kafka are verified in test_mirrors_export.py."""
+"""`mirror verify` between two brokers of Martlet. Mirrored topics in Apache Kafka are verified in test_mirrors_export.py."""
 import json
 
 import pytest
@@ -54,7 +54,7 @@ def test_all_records_are_compared_up_to_the_end_of_the_copy(source, target):
     begin_with(writer, "t", "committed").commit()
     transactions.settled_ends([source], "t")
     clients.create_topic(source, "t.wide", 12)
-    # More records in one answer than a side may be ahead.
+    # More records in one response than a side may be ahead.
     many = ({"value": b"x", "partition": 0} for _ in range(120_000))
     produce(source, "t.wide", many, **{"compression.type": "zstd", "queue.buffering.max.messages": 0})
     for partition in range(1, 11):
@@ -69,7 +69,7 @@ def test_all_records_are_compared_up_to_the_end_of_the_copy(source, target):
     write(target, "a-t", "only", "here")
     assert verify(target, "a-t") == (0, [[2, 0, 0, 0]])
     assert "is this cluster itself" in run(target, "mirror", "verify", "m", "--from", target.address).stderr
-    assert "has no copy named t" in run(target, "mirror", "verify", "m", "t").stderr
+    assert "has no topic named t" in run(target, "mirror", "verify", "m", "t").stderr
     ask(source, "topic", "delete", "t")
     done = run(target, "mirror", "verify", "m", "a-t")
     assert done.returncode == 1 and "a-t-0 is not compared: the source has no t-0" in done.stdout

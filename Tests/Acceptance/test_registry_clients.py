@@ -162,7 +162,7 @@ def test_a_batch_with_bad_records_is_refused_whole_and_names_each(registry):
         3: "The value is refused: the schema with the id 2 is not registered for the subject 'orders-value'",
         4: "The value is refused: no schema has the id 99",
         5: "The key is refused: the schema with the id 1 is not registered for the subject 'orders-key'"})
-    assert connection.receive_produce() == (0, 0, {}), "answers keep their order, and nothing of the first was stored"
+    assert connection.receive_produce() == (0, 0, {}), "responses keep their order, and nothing of the first was stored"
     registry.ask("DELETE", "/subjects/orders-value")
     assert produce(registry, value=own) == KafkaError.INVALID_RECORD
 
@@ -185,4 +185,4 @@ def test_schema_commands(registry):
     martlet(registry, "schema", "delete", "views@2", "--permanent")
     assert "not found" in martlet(registry, "schema", "show", "--id", "2", status=1)
     registry.broker.kill()
-    assert "does not answer" in with_schema("check", page="string", status=1)
+    assert "does not respond" in with_schema("check", page="string", status=1)

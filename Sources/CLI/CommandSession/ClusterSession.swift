@@ -158,7 +158,7 @@ package final class ClusterSession {
         if error.isOfConnection, let address = outage.unreachedAddress {
             return """
                 The cluster at \(options.bootstrap.argumentText) tells clients to connect to \("\(address)".printable), where no \
-                broker answers. If that broker runs, its --advertise (advertised.listeners) is wrong for this machine; \
+                broker responds. If that broker runs, its --advertise (advertised.listeners) is wrong for this machine; \
                 '\(hint("martlet doctor"))' checks it.
                 """
         }

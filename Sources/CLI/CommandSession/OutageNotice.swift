@@ -21,7 +21,7 @@ final class OutageNotice {
     private var lastFailure: String?
     private let bootstrapAddresses: [BrokerAddress]
     private var reached: Set<BrokerAddress> = []
-    /// An address that the cluster has advertised, and at which no broker has ever answered this command.
+    /// An address that the cluster has advertised, and at which no broker has ever responded to this command.
     private(set) var unreachedAddress: BrokerAddress?
 
     /// - Parameter shard: its timer prints the first notice on a terminal, if there is no connection after a second.

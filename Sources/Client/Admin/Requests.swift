@@ -35,7 +35,7 @@ extension Array {
     }
 }
 
-/// What a broker answers to a change of one thing.
+/// A broker's response to a change of one thing.
 package struct ChangeResult {
     package let errorCode: Int16
     let errorMessage: String?

@@ -124,7 +124,8 @@ package final class CredentialSource {
         case .success(let client):
             client.send(request) { [self] result in
                 finish(
-                    result.mapError { LinkFailure.passing("the token endpoint does not answer: \($0)") }.flatMap(handle)
+                    result.mapError { LinkFailure.passing("the token endpoint does not respond: \($0)") }.flatMap(
+                        handle)
                 )
             }
         }

@@ -78,7 +78,7 @@ struct RequestChannel {
             if case .negotiating(let version) = state {
                 return try negotiationReceived(&cursor, version: version, into: &writer)
             }
-            guard let oldest = pending.popFirst() else { return .violation("a response that nobody asked for") }
+            guard let oldest = pending.popFirst() else { return .violation("a response without a request") }
             let apiKey = oldest.request.apiKey
             let header = try ResponseHeader(
                 from: &cursor, headerVersion: apiKey.responseHeaderVersion(oldest.version))
@@ -193,7 +193,7 @@ extension RequestChannel {
         } catch {
             writer.truncate(to: start)
             return RequestError(
-                .unsupportedVersion, "\(request.apiKey.name) \(version) cannot say what was asked: \(error)")
+                .unsupportedVersion, "\(request.apiKey.name) \(version) cannot express the request: \(error)")
         }
         endFrame(&writer, start)
         if request.expectsResponse {

@@ -56,7 +56,8 @@ package final class AttendedMirror {
     private func begin(_ status: MirrorStatus) {
         session.report(
             .message(
-                "mirror \(mirror.name) copies \(counted(status.topics.count, "topic")) from \(mirror.settings.source)"))
+                "mirror \(mirror.name) fetches \(counted(status.topics.count, "topic")) from \(mirror.settings.source)")
+        )
         for remark in status.remarks { session.report(.message("note: \(remark.printable)")) }
         session.report(
             .interruptible { [self] in if isEnding { session.fail(.interrupted) } else { end(.interrupted) } })
@@ -90,7 +91,7 @@ package final class AttendedMirror {
         last = (bytes, now)
         session.report(
             .progress(
-                "\(byteCountText(bytes)) copied, \(byteCountText(rate))/s, \(counted(status.lag, "offset")) and \(status.behindText) behind"
+                "\(byteCountText(bytes)) mirrored, \(byteCountText(rate))/s, \(counted(status.lag, "offset")) and \(status.behindText) behind"
             ))
         guard untilEnd else { return }
         if status.rows.contains(where: { $0.partition.mirroringState == .halted }) { return end(.halted) }

@@ -81,7 +81,7 @@ package final class MirrorSession {
     /// Sends a command, and goes on with the mirrors that the response describes.
     package func send(_ command: MirrorCommand, then: @escaping ([MirrorStatus]) -> Void) {
         client.admin.mirrors.send(
-            command, doing: command.name.isEmpty ? "asking for mirrors" : "mirror \(command.name)",
+            command, doing: command.name.isEmpty ? "requesting mirrors" : "mirror \(command.name)",
             completion: orFail(then))
     }
 
@@ -127,9 +127,9 @@ package final class MirrorSession {
         }
     }
 
-    /// What to do about the problem that keeps a new mirror from copying.
+    /// What to do about the problem that keeps a new mirror from mirroring.
     package static func advice(onFirstRound problem: String) -> String {
-        if problem.hasPrefix("schemas") { return "--no-schemas copies the rest without them." }
+        if problem.hasPrefix("schemas") { return "--no-schemas mirrors the rest without them." }
         guard problem.hasPrefix("the source") else { return "Correct that, and try again." }
         return "The brokers of this cluster must reach those of the source; --from-config FILE has TLS and the login.\n"
             + "There the user needs READ and DESCRIBE_CONFIGS on the topics, and DESCRIBE on the groups."

@@ -5,7 +5,7 @@ import Mirroring
 import PlainText
 import Runtime
 
-/// Ends the copying of topics, at the end of the source or at once.
+/// Ends the mirroring of topics, at the end of the source or at once.
 package final class Promotion {
     private let name: String
     private let topics: [String]
@@ -96,7 +96,7 @@ package final class Promotion {
                         let ended = found.partitions(pastTransaction: open).map(\.description)
                         return ended.isEmpty
                             ? nil
-                            : "the copy has only a part of a transaction of producer \(open.producerId): it has ended in \(named(ended)), "
+                            : "the mirrored partition has only a part of a transaction of producer \(open.producerId): it has ended in \(named(ended)), "
                                 + "and not in \(open.partition)"
                     }
                     promote(after: status, warnings: status.losses + torn)
@@ -126,16 +126,16 @@ package final class Promotion {
 }
 
 extension MirrorStatus {
-    /// Why the copy cannot be called complete yet.
+    /// Why the mirrored topic cannot be called complete yet.
     ///
     /// - Parameter quietMs: for how long the source must have taken no record.
     func obstacles(quietMs: Int64) -> [String] {
         guard !isTroubled else { return troubles }
         let open = rows.filter { $0.partition.mirroringState == .copying }
         let checks: [(reason: String, applies: (MirroredPartitionStatus) -> Bool)] = [
-            ("the source does not answer", { $0.answerAgeMs > 2_000 }),
+            ("the source does not respond", { $0.answerAgeMs > 2_000 }),
             (
-                "records are still being copied, or the source's producers have only just stopped",
+                "records are still being mirrored, or the source's producers have only just stopped",
                 { $0.lag != 0 || $0.quietMs < quietMs }
             ),
             ("a transaction is open at the source", { !$0.transactions.isEmpty }),
@@ -156,12 +156,12 @@ extension MirrorStatus {
         var lines: [String] = []
         if let longest = silent.map(\.partition.answerAgeMs).max() {
             lines.append(
-                "\(named(silent.map(\.name))): the source last answered \(Waiting.text(longest)) ago; what it took since is missing too"
+                "\(named(silent.map(\.name))): the source last responded \(Waiting.text(longest)) ago; what it took since is missing too"
             )
         }
         if !unknown.isEmpty {
             lines.append(
-                "\(named(unknown.map(\.name))): the source has not answered since the leader here began; how much is missing is not known"
+                "\(named(unknown.map(\.name))): the source has not responded since the leader here began; how much is missing is not known"
             )
         }
         return open.isEmpty

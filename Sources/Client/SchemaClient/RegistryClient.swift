@@ -84,7 +84,8 @@ package struct RegistryClient {
         try access.prepare(&request)
         let response = try exchange(request)
         guard let json = try? JSON(response.body) else {
-            throw SchemaFailure("\(place) answers with status \(response.status) and no JSON: is it a schema registry?")
+            throw SchemaFailure(
+                "\(place) responds with status \(response.status) and no JSON: is it a schema registry?")
         }
         guard response.status == 200 else {
             let code = json["error_code"]?.integerValue.flatMap(RegistryError.Code.init)
@@ -95,14 +96,14 @@ package struct RegistryClient {
         return json
     }
 
-    /// A whole list, asked for in parts: Confluent's registry answers with at most 1,000 schemas.
+    /// A whole list, asked for in parts: Confluent's registry responds with at most 1,000 schemas.
     package func list(_ path: [String], _ query: [String: String]) throws -> [JSON] {
         var (items, limit) = ([JSON](), 1_000)
         while true {
             do {
                 let query = query.merging(["offset": "\(items.count)", "limit": "\(limit)"]) { $1 }
                 let part = try send("GET", path, query).elements ?? []
-                // A registry that does not know these parameters answers the same again.
+                // A registry that does not know these parameters returns the same again.
                 if part.first == items.first { return items }
                 items += part
                 if part.count != limit { return items }
@@ -132,7 +133,7 @@ package struct RegistryClient {
         }
         switch outcome {
         case .success(let response): return response
-        case .failure(let error): throw SchemaFailure("the schema registry at \(place) does not answer: \(error)")
+        case .failure(let error): throw SchemaFailure("the schema registry at \(place) does not respond: \(error)")
         case nil: preconditionFailure("the loop is stopped by the outcome")
         }
     }

@@ -144,7 +144,7 @@ final class ProposalQueue {
             return !hasFailed
         case .refused(let reason):
             problem = "the metadata cannot be stored: \(reason)"
-            log.error("no room for a change of the metadata: it was refused", metadata: ["error": "\(reason)"])
+            log.error("no space for a change of the metadata: it was refused", metadata: ["error": "\(reason)"])
         case .failed(let reason):
             problem = "the metadata cannot be stored: \(reason)"
             if !hasFailed {

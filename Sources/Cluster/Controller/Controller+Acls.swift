@@ -7,7 +7,7 @@ extension Controller {
     /// The most rules that one request may create or delete.
     public static let maximumAclsPerRequest = 10_000
 
-    /// Adds rules. Each succeeds or fails on its own; one that exists already succeeds, and is no mirror's copy any more.
+    /// Adds rules. Each succeeds or fails on its own; one that exists already succeeds, and is not mirrored any more.
     public func createAcls(_ request: CreateAclsRequest) -> ControllerResult<CreateAclsResponse> {
         var result = ControllerResult(reply: CreateAclsResponse())
         var (added, present) = (Set<AclBinding>(), Set<AclBinding>())

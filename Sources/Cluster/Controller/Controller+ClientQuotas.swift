@@ -10,7 +10,7 @@ extension Controller {
     ]
     private static let addressKeys: Set = ["connection_creation_rate"]
 
-    /// Sets and removes quotas. Each entity succeeds or fails on its own. An entity that is named twice fails, and is answered once.
+    /// Sets and removes quotas. Each entity succeeds or fails on its own. An entity that is named twice fails, and gets one response.
     public func alterClientQuotas(
         _ request: AlterClientQuotasRequest
     ) -> ControllerResult<AlterClientQuotasResponse> {

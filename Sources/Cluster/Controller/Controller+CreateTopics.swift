@@ -41,7 +41,7 @@ extension Controller {
 
     /// Creates topics that clients use without having created them, with the broker's defaults.
     ///
-    /// - Returns: for each name the error, or `none` if the topic was created. Kafka answers the request that caused a
+    /// - Returns: for each name the error, or `none` if the topic was created. Kafka responds to the request that caused a
     ///   creation with `unknownTopicOrPartition`, and clients ask again.
     public func autoCreateTopics(
         _ names: [String], using generator: inout some RandomNumberGenerator

@@ -25,7 +25,7 @@ extension Controller {
     }
 }
 
-/// Deletes the topics of one request, and collects records and answers.
+/// Deletes the topics of one request, and collects records and responses.
 private struct TopicDeletion {
     typealias Row = DeleteTopicsRequest.DeleteTopicState
 
@@ -60,7 +60,7 @@ private struct TopicDeletion {
         for row in rows { respond(row.name, row.topicId, error) }
     }
 
-    /// Deletes the topic of a row. A name or id that the request has several times is answered once; each row without a
+    /// Deletes the topic of a row. A name or id that the request has several times gets one response; each row without a
     /// name and an id, or with both, gets its own response.
     mutating func delete(_ row: Row, _ permits: (Int) -> Bool) {
         switch Key(row) {

@@ -8,9 +8,9 @@ import Metadata
 import Mirroring
 
 extension Controller {
-    /// Creates the copies that a mirror lacks, and gives its copies the partitions, settings and rules that the source has.
+    /// Creates the mirrored topics that a mirror lacks, and gives its topics the partitions, settings and rules that the source has.
     ///
-    /// - Returns: as its reply, a line for each thing that is not copied.
+    /// - Returns: as its reply, a line for each thing that is not mirrored.
     public func align(
         mirror: String, with survey: SourceSnapshot, using generator: inout some RandomNumberGenerator
     ) -> ControllerResult<[String]> {
@@ -41,7 +41,7 @@ extension Controller {
                     try checkMirroredQuota(key, value, of: entity)
                 } catch {
                     survey.quotas?[entity]?[key] = nil
-                    remarks.append("a quota is not copied: \(error.message ?? key)")
+                    remarks.append("a quota is not mirrored: \(error.message ?? key)")
                 }
             }
         }
@@ -70,14 +70,14 @@ private struct TopicAlignment {
                 try checkOrigin(of: source)
                 throw ControllerError(.topicAlreadyExists, "this cluster has a topic \(name) already")
             }
-            // The leaders halt the copy of a topic that was made anew.
+            // The leaders halt the mirroring of a topic that was made anew.
             guard !mirrored.isPromoted, mirrored.sourceID.isZero || source.id.isZero || mirrored.sourceID == source.id
             else {
                 return
             }
             try update(topic, source, using: &generator)
         } catch {
-            remarks.append("topic \(source.name) is not copied: \(error.message ?? "\(error.code)")")
+            remarks.append("topic \(source.name) is not mirrored: \(error.message ?? "\(error.code)")")
         }
     }
 
@@ -124,7 +124,7 @@ private struct TopicAlignment {
             ])
     }
 
-    /// The source's settings that mean something here, the mirror's own, and the copy's origins.
+    /// The source's settings that mean something here, the mirror's own, and the mirrored topic's origins.
     private mutating func mirroredSettings(of source: SourceTopic, replicationFactor: Int16) -> [String: String] {
         let rules = controller.topicSettings
         var wanted = source.mirroredSettings(replicationFactor: replicationFactor) { rules.effective($0).text }
@@ -156,7 +156,7 @@ private struct TopicAlignment {
             }
             add(records)
         } catch {
-            remarks.append("the settings of topic \(source.name) are not copied: \(error.message ?? "\(error.code)")")
+            remarks.append("the settings of topic \(source.name) are not mirrored: \(error.message ?? "\(error.code)")")
         }
     }
 

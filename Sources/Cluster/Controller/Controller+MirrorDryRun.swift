@@ -8,7 +8,7 @@ extension Controller {
 
     /// What a new mirror with these settings would make of its source. Nothing is to be stored.
     ///
-    /// - Returns: the topics that would be copied and a remark on each thing that would not; or the `problem` if the mirror would be refused.
+    /// - Returns: the topics that would be mirrored and a remark on each thing that would not; or the `problem` if the mirror would be refused.
     public func dryRun(
         mirror: String, _ settings: MirrorSettings, with survey: SourceSnapshot,
         using generator: inout some RandomNumberGenerator

@@ -10,7 +10,7 @@ extension Controller {
     /// The most mirrors of a cluster. Each has connections to its source on every shard.
     static let maximumMirrors = 100
 
-    /// Carries out a command that creates, alters, deletes or promotes a mirror, or has a topic copied anew.
+    /// Carries out a command that creates, alters, deletes or promotes a mirror, or has a topic mirrored anew.
     public func changeMirror(_ command: MirrorCommand) -> ControllerResult<ControllerError?> {
         do throws(ControllerError) {
             return ControllerResult(records: try records(of: command), reply: nil)
@@ -27,14 +27,17 @@ extension Controller {
         case .alter: return try alterMirror(command, from: texts)
         case .promote: return try promote(command, texts)
         case .recopy:
-            guard !command.topics.isEmpty else { throw ControllerError(.invalidRequest, "Name a topic to copy anew.") }
+            guard !command.topics.isEmpty else {
+                throw ControllerError(.invalidRequest, "Name a topic to mirror anew.")
+            }
             guard configuration.topics.deletes else {
                 throw ControllerError(
-                    .topicDeletionDisabled, "Topic deletion is disabled, and a copy is made anew by deleting it.")
+                    .topicDeletionDisabled,
+                    "Topic deletion is disabled, and a mirrored topic is made anew by deleting it.")
             }
             return try mirroredTopics(of: name, named: command.topics).map { topic, mirrored throws(ControllerError) in
                 if mirrored.isPromoted {
-                    throw ControllerError(.policyViolation, "\(topic.name) is promoted, and no copy any more.")
+                    throw ControllerError(.policyViolation, "\(topic.name) is promoted, and not mirrored any more.")
                 }
                 return .topicRemoval(TopicRemovalRecord(topicId: topic.id))
             }
@@ -42,7 +45,7 @@ extension Controller {
             if let open = try mirroredTopics(of: name, named: []).first(where: { !$0.mirrored.isPromoted }) {
                 throw ControllerError(
                     .policyViolation,
-                    "\(open.topic.name) is still a copy: end it by 'martlet mirror promote \(name)', with --now to give it up."
+                    "\(open.topic.name) is still mirrored: end it by 'martlet mirror promote \(name)', with --now to give it up."
                 )
             }
             return [.mirror(.removal(mirror: name))]
@@ -71,7 +74,8 @@ extension Controller {
         guard texts[MirrorSettings.Key.state.rawValue] != MirrorSettings.State.promoted.rawValue,
             after.state != .promoted
         else {
-            throw ControllerError(.policyViolation, "A promoted mirror copies nothing any more, and cannot be changed.")
+            throw ControllerError(
+                .policyViolation, "A promoted mirror fetches nothing any more, and cannot be changed.")
         }
         guard after.topics.prefix == texts[MirrorSettings.Key.prefix.rawValue] ?? "" else {
             throw ControllerError(.invalidConfig, "The prefix of a mirror cannot be changed.")
@@ -90,7 +94,7 @@ extension Controller {
             var promoted = mirrored
             promoted.promotedPartitions = Int32(clamping: topic.partitions.count)
             records.append(.mirror(.topic(topic.id, promoted)))
-            // The topic and its rules are this cluster's own now, and may be copied back to where they came from.
+            // The topic and its rules are this cluster's own now, and may be mirrored back to where they came from.
             update.set(TopicKey.mirrorOrigins.name, of: .topic(topic.name), to: nil)
             patterns.insert(ResourcePattern(.topic, Name(topic.name)))
         }
@@ -105,14 +109,14 @@ extension Controller {
         return records + (ended == texts ? [] : [.mirror(.settings(mirror: command.name, ended))])
     }
 
-    /// Makes a rule this cluster's own, so that no mirror changes or removes it. Empty unless it is a copy.
+    /// Makes a rule this cluster's own, so that no mirror changes or removes it. Empty unless it is mirrored.
     func adopt(_ rule: MirroredRule) -> [MetadataRecord] {
         let releases = image.mirrors.holders(of: rule).map { MirrorRecord.rule(mirror: $0, rule, isHeld: false) }
         let origins: [MirrorRecord] = image.mirrors.origins(of: rule) == nil ? [] : [.ruleOrigins(rule, nil)]
         return (releases + origins).map { .mirror($0) }
     }
 
-    /// Stores the clusters that the schemas of a mirror have come through, before it copies them as they are.
+    /// Stores the clusters that the schemas of a mirror have come through, before it mirrors them as they are.
     public func note(schemaOrigins origins: Origins, of mirror: String) -> ControllerResult<Void> {
         let isNew = image.mirrors.settings[mirror] != nil && image.mirrors.schemaOrigins[mirror] != origins.text
         return ControllerResult(
@@ -126,12 +130,12 @@ extension Controller {
         let all = image.mirroredTopics(of: mirror)
         let wanted = Set(names)
         if let missing = wanted.subtracting(all.map(\.topic.name)).min() {
-            throw ControllerError(.invalidRequest, "The mirror \(mirror) has no copy named \(missing).")
+            throw ControllerError(.invalidRequest, "The mirror \(mirror) has no topic named \(missing).")
         }
         return all.filter { wanted.isEmpty || wanted.contains($0.topic.name) }
     }
 
-    /// Whether a mirror would give a copy this name. Such a topic is not created on demand: a client that comes early would take the name.
+    /// Whether a mirror would give a topic this name. Such a topic is not created on demand: a client that comes early would take the name.
     func isKeptForMirror(_ name: String) -> Bool {
         name != configuration.settings.auditTopic
             && image.mirrors.settings.values.contains { texts in
@@ -141,7 +145,7 @@ extension Controller {
             }
     }
 
-    /// Stores what the leaders of copied partitions have found. The notes of a leader that was replaced meanwhile are dropped.
+    /// Stores what the leaders of mirrored partitions have found. The notes of a leader that was replaced meanwhile are dropped.
     public func note(_ findings: [MirroredPartitionUpdate]) -> ControllerResult<Void> {
         let current = findings.filter { finding in
             guard let partitions = image.topics[finding.topicID]?.partitions,
@@ -155,7 +159,7 @@ extension Controller {
     }
 }
 
-/// New notes of a copied partition, by its leader.
+/// New notes of a mirrored partition, by its leader.
 public struct MirroredPartitionUpdate: Sendable {
     let topicID: UUID
     let partition: Int32
@@ -203,12 +207,12 @@ extension ControllerError {
         ControllerError(.resourceNotFound, "There is no mirror named \(name).")
     }
 
-    /// The refusal to delete a topic or to add partitions; nil unless the topic is a copy that has not been promoted.
+    /// The refusal to delete a topic or to add partitions; nil unless the topic is mirrored and has not been promoted.
     init?(changingMirrored topic: TopicImage, in image: ClusterImage) {
         guard let mirrored = image.mirrors.topics[topic.id], !mirrored.isPromoted else { return nil }
         self.init(
             .policyViolation,
-            "\(topic.name) is a copy that follows its source until 'martlet mirror promote \(mirrored.mirror) \(topic.name)'."
+            "\(topic.name) is mirrored, and follows its source until 'martlet mirror promote \(mirrored.mirror) \(topic.name)'."
         )
     }
 }

@@ -9,7 +9,7 @@ public final class EtcdGateway: EtcdClient {
         public var address: EtcdAddress
         public var user: EtcdUser?
         public var tls = TLSFiles()
-        /// After this time a request counts as unanswered.
+        /// After this time a request counts as timed out.
         public var timeout = Interval.seconds(2)
 
         public init(address: EtcdAddress) { self.address = address }

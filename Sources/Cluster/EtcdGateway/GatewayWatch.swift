@@ -13,7 +13,7 @@ final class GatewayWatch: EtcdWatch {
 
     init(_ receive: @escaping (EtcdWatchReport) -> Void) { self.receive = receive }
 
-    /// - Parameter failed: runs if the endpoint ends the watch or does not answer.
+    /// - Parameter failed: runs if the endpoint ends the watch or does not respond.
     func start(_ client: HTTPClient, _ request: HTTPClientRequest, failed: @escaping () -> Void) {
         guard receive != nil else { return }
         exchange = client.send(

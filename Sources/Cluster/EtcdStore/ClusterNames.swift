@@ -4,7 +4,7 @@ public enum ClusterNames {
 
     /// - Parameters:
     ///   - root: the prefix of all clusters. Ends with `/`.
-    ///   - then: gets the first names. They are fewer, or none, if etcd does not answer, or does not let this client read them.
+    ///   - then: gets the first names. They are fewer, or none, if etcd does not respond, or does not let this client read them.
     public static func read(
         under root: String, _ etcd: any EtcdClient, after found: [String] = [], then: @escaping ([String]) -> Void
     ) {

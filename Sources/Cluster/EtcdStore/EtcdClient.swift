@@ -1,7 +1,7 @@
-/// The etcd operations that the metadata log uses. No call blocks. Each request is answered once, on the caller's
+/// The etcd operations that the metadata log uses. No call blocks. Each request gets one response, on the caller's
 /// thread.
 public protocol EtcdClient: AnyObject {
-    /// Carries out a transaction. One that only reads is answered with the newest state of the whole cluster.
+    /// Carries out a transaction. One that only reads gets the newest state of the whole cluster.
     func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void)
 
     /// Reports what is stored under a prefix from a revision on.
@@ -146,7 +146,7 @@ public enum EtcdError: Error, Sendable, Equatable {
 extension EtcdError: CustomStringConvertible {
     public var description: String {
         switch self {
-        case .noResponse(let reason): "etcd does not answer: \(reason)"
+        case .noResponse(let reason): "etcd does not respond: \(reason)"
         case .full(let reason): "etcd has no space left: \(reason)"
         case .tooLarge(let reason): "a request to etcd is too large: \(reason)"
         case .refused(let reason): "etcd has refused a request: \(reason)"

@@ -27,7 +27,7 @@ extension EtcdLogProblem: CustomStringConvertible {
 public enum EtcdLogNotice: Sendable, Equatable {
     case unavailable(EtcdError)
     case availableAgain
-    /// Most changes of the metadata are refused until there is more room.
+    /// Most changes of the metadata are refused until there is more space.
     case nearlyFull(EtcdUsage)
     case hasSpaceAgain
     /// etcd refuses all changes, also those that replace a dead broker.

@@ -65,7 +65,7 @@ public final class EtcdMetadataLog: MetadataLog {
     /// - Parameters:
     ///   - candidate: is the response if there is no id yet.
     ///   - mayStore: whether the candidate is stored then.
-    ///   - then: runs when etcd has answered, however long that takes.
+    ///   - then: runs when etcd has responded, however long that takes.
     public func resolveClusterID(_ candidate: String, mayStore: Bool, then: @escaping (String) -> Void) {
         let key = reader.keys.clusterID
         let transaction = EtcdTransaction(
@@ -125,7 +125,7 @@ public final class EtcdMetadataLog: MetadataLog {
         reader.copy(of: image, clusterID: clusterID, time: time)
     }
 
-    /// From now on proposals fail at once while etcd does not answer. To be called when the broker begins to stop.
+    /// From now on proposals fail at once while etcd does not respond. To be called when the broker begins to stop.
     public func hurry() {
         isHurried = true
         failIfHurried()

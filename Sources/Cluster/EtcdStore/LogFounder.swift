@@ -40,7 +40,7 @@ public final class LogFounder {
         origin = Array("\(id.value)".utf8)
     }
 
-    /// Gets the reason when etcd begins to leave requests unanswered, and nil when it answers again.
+    /// Gets the reason when etcd begins to leave requests without a response, and nil when it responds again.
     public var onAvailability: (EtcdError?) -> Void {
         get { client.onAvailability }
         set { client.onAvailability = newValue }
@@ -68,7 +68,7 @@ public final class LogFounder {
         }
     }
 
-    /// Stores the image as the beginning of the log, unless that has happened already. Repeats everything until etcd answers.
+    /// Stores the image as the beginning of the log, unless that has happened already. Repeats everything until etcd responds.
     ///
     /// - Parameter then: gets the entry that the log begins with, or has now.
     public func found(with image: ClusterImage, then: @escaping (Result<AppliedEntry, Problem>) -> Void) {

@@ -32,7 +32,7 @@ final class LogReader {
     private var history: LogHistory
     /// The logs before the one that `newest` belongs to.
     private(set) var formerLogs = FormerLogs()
-    /// How often the reader has stopped. Answers to looks from before a stop are ignored.
+    /// How often the reader has stopped. Responses to looks from before a stop are ignored.
     private var stops = 0
     /// The revision of the last look that ended with `resting`: a watch from the next revision on misses no entry.
     private(set) var revision: Int64 = 0

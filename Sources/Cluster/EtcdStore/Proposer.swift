@@ -21,7 +21,7 @@ final class Proposer {
         /// The keys of the records, if they are too large for the entry.
         var body: EtcdKeys?
         var bodyIsPresent: [EtcdTransaction.Condition] = []
-        /// Whether etcd has left the transaction unanswered, so that it may have been carried out, or may still be.
+        /// Whether etcd has left the transaction without a response, so that it may have been carried out, or may still be.
         var isUncertain = false
         let then: (ProposalOutcome) -> Void
     }
@@ -52,7 +52,7 @@ final class Proposer {
         current = Proposal(
             predecessor: predecessor, entry: entry, isUrgent: records.allSatisfy(\.isUrgent), then: then)
         client.timers.schedule(afterMilliseconds: Proposer.timeout) { [self] in
-            let reason = client.problem.map { "\($0)" } ?? "etcd has not answered for \(Proposer.timeout / 1_000) s"
+            let reason = client.problem.map { "\($0)" } ?? "etcd has not responded for \(Proposer.timeout / 1_000) s"
             end(id, .failed(reason))
         }
         if records.isEmpty {

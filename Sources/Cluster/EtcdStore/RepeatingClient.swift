@@ -1,7 +1,7 @@
 import Bytes
 import Metadata
 
-/// Sends transactions that may be carried out more than once, and repeats them until etcd answers.
+/// Sends transactions that may be carried out more than once, and repeats them until etcd responds.
 final class RepeatingClient {
     private static let firstWait: Int64 = 20
     private static let longestWait: Int64 = 1_000
@@ -10,9 +10,9 @@ final class RepeatingClient {
     let timers: any EtcdTimers
     /// The largest value that is stored, in bytes.
     let partSize: Int
-    /// Nothing is repeated or answered after this is set.
+    /// No request is repeated, and no callback runs, after this is set.
     var isClosed = false
-    /// Gets the reason when etcd begins to refuse requests or to leave them unanswered, and nil when it answers again.
+    /// Gets the reason when etcd begins to refuse requests or to leave them without a response, and nil when it responds again.
     var onAvailability: (_ problem: EtcdError?) -> Void = { _ in }
     private(set) var problem: EtcdError?
     private var random: any RandomNumberGenerator

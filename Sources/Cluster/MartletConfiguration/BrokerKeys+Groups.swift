@@ -25,10 +25,10 @@ extension BrokerKeys {
     private static let classicAndConsumerGroups: [ConfigurationKey] = [
         int(
             "group.min.session.timeout.ms", 6000,
-            about: "Shortest session timeout in ms that a member of a classic group may ask for."),
+            about: "Shortest session timeout in ms that a member of a classic group may request."),
         int(
             "group.max.session.timeout.ms", 1_800_000,
-            about: "Longest session timeout in ms that a member of a classic group may ask for."),
+            about: "Longest session timeout in ms that a member of a classic group may request."),
         int(
             "group.initial.rebalance.delay.ms", 3000,
             about: "Milliseconds that a new classic group waits for more members before its first rebalance."),

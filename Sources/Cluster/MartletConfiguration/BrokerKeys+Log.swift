@@ -19,7 +19,7 @@ extension BrokerKeys {
             about: "Number of replicas of a new topic for which no number is given."),
         boolean(
             "auto.create.topics.enable", true,
-            about: "Whether a topic is created when a client asks for one that does not exist."),
+            about: "Whether a topic is created when a client requests one that does not exist."),
         boolean("delete.topic.enable", true, about: "Whether topics may be deleted."),
         long(
             "log.retention.check.interval.ms", 300_000, .atLeast(1),

@@ -49,7 +49,7 @@ extension BrokerKeys {
                 """),
         int(
             "fetch.max.bytes", 57_671_680, .atLeast(1024),
-            about: "Largest response to a fetch request, in bytes, even if the client asks for more."),
+            about: "Largest response to a fetch request, in bytes, even if the client requests more."),
         int(
             "max.incremental.fetch.session.cache.slots", 1000, .atLeast(0),
             about: "Number of incremental fetch sessions that the broker keeps for clients."),

@@ -72,7 +72,7 @@ extension BrokerKeys {
         string(
             "sasl.mechanism.inter.broker.protocol", "GSSAPI", update: .perBroker,
             about: "SASL mechanism with which brokers authenticate to each other."),
-        string("sasl.oauthbearer.scope", nil, about: "Scope that the broker asks for when it gets an OAuth token."),
+        string("sasl.oauthbearer.scope", nil, about: "Scope that the broker requests when it gets an OAuth token."),
         string("sasl.oauthbearer.token.endpoint.url", nil, about: "URL at which the OAuth provider issues tokens."),
         string(
             "sasl.oauthbearer.client.credentials.client.id", nil,

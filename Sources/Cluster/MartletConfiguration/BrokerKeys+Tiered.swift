@@ -79,6 +79,6 @@ extension BrokerKeys {
             about: "Milliseconds that a search for offsets in remote storage may take."),
         boolean(
             "follower.fetch.last.tiered.offset.enable", false, update: .clusterWide,
-            about: "Whether an empty follower copies only the records that are not yet in remote storage."),
+            about: "Whether an empty follower replicates only the records that are not yet in remote storage."),
     ].withoutEffect
 }

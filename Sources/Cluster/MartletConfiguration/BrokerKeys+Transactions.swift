@@ -2,7 +2,7 @@ extension BrokerKeys {
     static let transactions: [ConfigurationKey] = [
         int(
             "transaction.max.timeout.ms", 900_000, .atLeast(1),
-            about: "Longest transaction timeout in ms that a producer may ask for."),
+            about: "Longest transaction timeout in ms that a producer may request."),
         int(
             "transactional.id.expiration.ms", 604_800_000, .atLeast(1),
             about: "Milliseconds after which an unused transactional id is forgotten."),

@@ -1,4 +1,4 @@
-/// The replicas of a topic whose copying is limited: `*`, or pairs of a partition and a broker.
+/// The replicas of a topic whose replication is limited: `*`, or pairs of a partition and a broker.
 public struct ThrottledReplicas: Sendable, Equatable {
     private struct Replica: Hashable {
         let partition: Int32

@@ -295,7 +295,7 @@ extension TopicKey {
         string(
             "martlet.mirror.origins", "",
             about:
-                "Set by a mirror: the ids of the clusters that this copy has come through. No mirror copies it back there."
+                "Set by a mirror: the ids of the clusters that this mirrored topic has come through. No mirror brings it back there."
         )
     ) { _, _ in }
 

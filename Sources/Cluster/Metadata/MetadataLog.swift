@@ -54,7 +54,7 @@ public enum ProposalOutcome: Sendable, Equatable {
     case stored(MetadataPosition)
     /// Another entry came first, and has been delivered. The decision has to be made again with the newer image.
     case overtaken
-    /// There is no room for the records, and nothing was changed. Smaller proposals, or the same one later, may
+    /// There is no space for the records, and nothing was changed. Smaller proposals, or the same one later, may
     /// succeed.
     case refused(String)
     /// The log cannot be written. Each later proposal first tries to repair it. If the entry turns out to be in the log

@@ -1,6 +1,6 @@
 public import Bytes
 
-/// A change of a mirror, or of what it has copied.
+/// A change of a mirror, or of what it has imported.
 public enum MirrorRecord: Sendable, Equatable {
     /// A new mirror, or all settings of one.
     case settings(mirror: String, [String: String])
@@ -10,7 +10,7 @@ public enum MirrorRecord: Sendable, Equatable {
     case rule(mirror: String, MirroredRule, isHeld: Bool)
     /// The ids of the clusters that a rule has come through, with commas between them; nil if it is this cluster's own.
     case ruleOrigins(MirroredRule, String?)
-    /// The same for the schemas that a mirror copies as they are.
+    /// The same for the schemas that a mirror fetches as they are.
     case schemaOrigins(mirror: String, String)
 
     /// What a person has changed, without secrets; nil for what brokers note by themselves.

@@ -1,17 +1,17 @@
 public import Bytes
 import MartletCollections
 
-/// A topic that a mirror copies, or has copied, from another cluster.
+/// A topic that is or was mirrored from another cluster.
 public struct MirroredTopic: Sendable, Equatable {
     /// The mirror's name. The mirror of a promoted topic may be gone.
     public var mirror: String
     public var sourceName: String
     /// Zero if the source has no ids of topics.
     public var sourceID: UUID
-    /// How many partitions the topic had when it was promoted; nil until then. Later ones are no copies.
+    /// How many partitions the topic had when it was promoted; nil until then. Later ones are not mirrored.
     public var promotedPartitions: Int32?
 
-    /// Whether the copying has ended for good. Each partition takes records once its `MirroredPartitionState.end` is set.
+    /// Whether the mirroring has ended for good. Each partition takes records once its `MirroredPartitionState.end` is set.
     public var isPromoted: Bool { promotedPartitions != nil }
 
     public init(mirror: String, sourceName: String, sourceID: UUID) {
@@ -19,18 +19,18 @@ public struct MirroredTopic: Sendable, Equatable {
     }
 }
 
-/// What the leaders of a copied partition have found, and the next leader has to know.
+/// What the leaders of a mirrored partition have found, and the next leader has to know.
 public struct MirroredPartitionState: Sendable, Equatable {
-    /// Why nothing more can be copied.
+    /// Why nothing more can be mirrored.
     public var halt: String?
-    /// Offsets that the source had deleted before they were copied, the oldest first.
+    /// Offsets that the source had deleted before they were mirrored, the oldest first.
     public var gaps: [Range<Int64>] = []
     public var end: MirrorEnd?
 
     public init() {}
 }
 
-/// Where the copy of a promoted partition ends. An abort marker for each open transaction follows there, and then a `MirrorEndMarker`.
+/// Where the mirrored part of a promoted partition ends. An abort marker for each open transaction follows there, and then a `MirrorEndMarker`.
 public struct MirrorEnd: Sendable, Equatable {
     public struct Transaction: Sendable, Equatable {
         public let producerID: Int64
@@ -42,12 +42,12 @@ public struct MirrorEnd: Sendable, Equatable {
         }
     }
 
-    /// No offset from here on is copied, so that the partition has room for records of its own.
+    /// No offset from here on is mirrored, so that the partition has space for records of its own.
     public static let offsetLimit: Int64 = 1 << 62
 
-    /// The offset behind the last copied record.
+    /// The offset behind the last mirrored record.
     public let offset: Int64
-    /// Where the source ended when it last answered; -1 if that is not known.
+    /// Where the source ended when it last responded; -1 if that is not known.
     public let sourceEndOffset: Int64
     public let openTransactions: [Transaction]
 
@@ -59,13 +59,13 @@ public struct MirrorEnd: Sendable, Equatable {
     public var firstOwnOffset: Int64 { offset + Int64(openTransactions.count) + 1 }
 }
 
-/// An ACL or a quota that a mirror has copied, and removes when the source does not have it any more.
+/// An ACL or a quota that a mirror has imported, and removes when the source does not have it any more.
 public enum MirroredRule: Sendable, Hashable {
     case acl(AclBinding)
     case quota(ClientQuotaEntity, key: String)
 }
 
-/// The mirrors of a cluster, and what they have copied.
+/// The mirrors of a cluster, and what they have imported.
 public struct MirrorsImage: Sendable, Equatable {
     /// The settings of each mirror, secrets included, by its name.
     public private(set) var settings: [String: [String: String]] = [:]
@@ -93,7 +93,7 @@ public struct MirrorsImage: Sendable, Equatable {
     /// for as long as the rule exists, also when its mirror was promoted or deleted.
     public func origins(of rule: MirroredRule) -> String? { ruleOrigins[rule] }
 
-    /// The offset from which on the partition takes this cluster's records: `max` while it is being copied, nil if it never was.
+    /// The offset from which on the partition takes this cluster's records: `max` while it is being mirrored, nil if it never was.
     public func firstOwnOffset(of topic: UUID, _ partition: Int32) -> Int64? {
         guard let mirrored = topics[topic], partition < mirrored.promotedPartitions ?? .max else { return nil }
         return notes[topic]?[partition]?.end?.firstOwnOffset ?? .max
@@ -133,7 +133,7 @@ public struct MirrorsImage: Sendable, Equatable {
         if ruleOrigins[rule] != nil { ruleOrigins[rule] = nil }
     }
 
-    /// Returns whether the topic was a copy.
+    /// Returns whether the topic was mirrored.
     mutating func removeMirroredTopic(_ id: UUID) -> Bool {
         guard topics[id] != nil else { return false }
         (topics[id], notes[id]) = (nil, nil)
@@ -161,7 +161,7 @@ public struct MirrorsImage: Sendable, Equatable {
 }
 
 extension ClusterImage {
-    /// The topics that a mirror copies or has copied, by name.
+    /// The topics that a mirror has or had, by name.
     public func mirroredTopics(of mirror: String) -> [(topic: TopicImage, mirrored: MirroredTopic)] {
         mirrors.topics.filter { $0.value.mirror == mirror }.compactMap { id, mirrored in
             topics[id].map { ($0, mirrored) }

@@ -50,7 +50,7 @@ extension DeleteAclsResponse.DeleteAclsMatchingAcl {
 extension DescribeAclsResponse {
     /// - Parameters:
     ///   - rules: sorted.
-    ///   - mirrors: if it is given, copied rules are described with their origins.
+    ///   - mirrors: if it is given, mirrored rules are described with their origins.
     public init(_ rules: [AclBinding], origins mirrors: MirrorsImage? = nil) {
         self.init()
         for (place, rule) in rules.enumerated() {
@@ -69,7 +69,7 @@ extension DescribeAclsResponse {
     /// Without those of a later version of Kafka, whose codes are unknown here.
     public var rules: [AclBinding] { rulesWithOrigins.map(\.rule) }
 
-    /// The same with the clusters that each has come through; empty unless it is a mirror's copy, and they were asked for.
+    /// The same with the clusters that each has come through; empty unless it is mirrored, and they were asked for.
     public var rulesWithOrigins: [(rule: AclBinding, origins: String)] {
         resources.flatMap { resource in
             resource.acls.compactMap { entry -> (rule: AclBinding, origins: String)? in

@@ -248,7 +248,7 @@ public final class Coordinator<Machine: CoordinatorMachine> {
         }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     /// Returns the responses that became due since the last call, in order.
     @inlinable public func takeResponses() -> [Response] {

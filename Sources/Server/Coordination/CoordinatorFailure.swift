@@ -1,6 +1,6 @@
 public import KafkaProtocol
 
-/// Why a coordinator cannot answer a request.
+/// Why a coordinator cannot respond to a request.
 public enum CoordinatorFailure: Error, Sendable, Hashable {
     /// The coordinator is still reading its log.
     case loading

@@ -13,7 +13,7 @@ public struct CoordinatorTime: Sendable, Hashable {
     }
 }
 
-/// Identifies the request to answer. The coordinator stores it without looking into it.
+/// Identifies the request to respond to. The coordinator stores it without looking into it.
 public struct ReplyToken: Sendable, Hashable {
     public let number: UInt64
     @inlinable public init(_ number: UInt64) { self.number = number }
@@ -45,7 +45,7 @@ public protocol CoordinatorMachine {
     /// Whether the machine limits the size of its records by itself, because some of them must never be refused.
     static var boundsItsRecords: Bool { get }
 
-    /// Decides on a command. The request is answered exactly once, by this call or a later one.
+    /// Decides on a command. The request gets a response exactly once, by this call or a later one.
     mutating func handle(_ command: Command, from token: ReplyToken, _ effects: inout Effects<Self>)
     /// Handles a deadline that has passed.
     mutating func expired(_ timer: Timer, _ effects: inout Effects<Self>)
@@ -66,7 +66,7 @@ public protocol CoordinatorMachine {
     mutating func commit(upTo version: StateVersion)
     /// Reverts everything applied after this version, since its records are not in the log.
     mutating func revert(to version: StateVersion)
-    /// Answers the requests in soft state that waited for something that `revert` has just undone.
+    /// Responds to the requests in soft state that waited for something that `revert` has just undone.
     mutating func reverted(because failure: CoordinatorFailure, _ effects: inout Effects<Self>)
 }
 
@@ -132,7 +132,7 @@ public struct Effects<Machine: CoordinatorMachine> {
         current = current.next
     }
 
-    /// Sends the reply once everything written so far is committed. If that fails, the request is answered with the
+    /// Sends the reply once everything written so far is committed. If that fails, the request gets the
     /// failure instead.
     @inlinable public mutating func reply(_ token: ReplyToken, _ reply: Machine.Reply) {
         replies.append((token, reply))

@@ -1,7 +1,7 @@
 import Bytes
 import MartletCollections
 
-/// Where a batch has to be stored before its producer is answered.
+/// Where a batch has to be stored before its producer gets a response.
 public enum CommitLevel: Sendable {
     /// With the leader (`acks=1`).
     case leader

@@ -12,7 +12,7 @@ public final class TailCache {
     /// Bytes.
     public let capacity: Int
     public private(set) var byteCount = 0
-    /// Reads that were answered from memory.
+    /// Reads that were served from memory.
     public private(set) var hits: UInt64 = 0
     /// The tail that owns each group of batches, the oldest group first. A tail drops its groups in this order.
     private var order: Deque<Tail> = []

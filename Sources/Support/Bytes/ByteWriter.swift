@@ -18,7 +18,7 @@ public struct ByteWriter: ~Copyable {
 
     deinit { base.deallocate() }
 
-    /// Makes room for `extra` more bytes.
+    /// Makes space for `extra` more bytes.
     @inlinable
     public mutating func reserve(_ extra: Int) {
         if extra > capacity - length { grow(extra) }
@@ -77,14 +77,14 @@ public struct ByteWriter: ~Copyable {
     public mutating func append<Failure: Error>(
         atMost limit: Int, _ body: (UnsafeMutableRawBufferPointer) throws(Failure) -> Int
     ) throws(Failure) {
-        precondition(limit >= 0, "room of a negative size")
+        precondition(limit >= 0, "a negative capacity")
         reserve(limit)
         let written = try body(UnsafeMutableRawBufferPointer(start: base + length, count: limit))
-        precondition(written >= 0 && written <= limit, "more written than there was room")
+        precondition(written >= 0 && written <= limit, "more written than there was space")
         length += written
     }
 
-    /// Writes several values of fixed sizes, of at most `limit` bytes together, and makes room for them only once.
+    /// Writes several values of fixed sizes, of at most `limit` bytes together, and makes space for them only once.
     @inlinable
     public mutating func writeFields(atMost limit: Int, _ body: (inout FieldWriter) -> Void) {
         reserve(limit)
@@ -138,7 +138,7 @@ public struct ByteWriter: ~Copyable {
     }
 }
 
-/// Writes big-endian values of fixed sizes where there is room for them.
+/// Writes big-endian values of fixed sizes where there is space for them.
 public struct FieldWriter {
     @usableFromInline var next: UnsafeMutableRawPointer
     @usableFromInline let end: UnsafeMutableRawPointer
@@ -151,7 +151,7 @@ public struct FieldWriter {
 
     @inlinable
     public mutating func write<Value: FixedWidthInteger & BitwiseCopyable>(_ value: Value) {
-        precondition(end - next >= MemoryLayout<Value>.size, "more fields than there is room for")
+        precondition(end - next >= MemoryLayout<Value>.size, "more fields than there is space for")
         next.storeBytes(of: value.bigEndian, as: Value.self)
         next += MemoryLayout<Value>.size
     }

@@ -13,8 +13,8 @@ extension FileError: CustomStringConvertible {
     private static let verbs = [
         "mkdir": "create", "opendir": "list", "readdir": "list", "stat": "look at", "fstat": "look at",
         "pread": "read", "preadv2": "read", "pwrite": "write", "pwritev": "write", "fdatasync": "sync",
-        "fsync": "sync", "syncfs": "sync", "ftruncate": "truncate", "fallocate": "reserve room for",
-        "allocate": "reserve room for", "unlink": "remove", "rmdir": "remove", "flock": "lock",
+        "fsync": "sync", "syncfs": "sync", "ftruncate": "truncate", "fallocate": "reserve space for",
+        "allocate": "reserve space for", "unlink": "remove", "rmdir": "remove", "flock": "lock",
         "statvfs": "see the free space of",
     ]
 

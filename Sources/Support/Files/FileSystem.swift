@@ -39,7 +39,7 @@ public protocol File: AnyObject, Sendable {
     /// Makes the bytes and the length durable (`fdatasync`).
     func sync() throws(FileError)
     func truncate(to size: Int64) throws(FileError)
-    /// Reserves room on the disk without changing the length.
+    /// Reserves space on the disk without changing the length.
     func allocate(at position: Int64, count: Int64) throws(FileError)
 }
 
@@ -92,7 +92,7 @@ public struct FileError: Error, Sendable, Equatable {
         self.code = code
     }
 
-    /// ENOSPC or EDQUOT: goes away by itself when room is made.
+    /// ENOSPC or EDQUOT: goes away by itself when space is made.
     public var isOutOfSpace: Bool { code == 28 || code == 122 }
     /// ENFILE or EMFILE: goes away when files are closed.
     public var isOutOfDescriptors: Bool { code == 23 || code == 24 }

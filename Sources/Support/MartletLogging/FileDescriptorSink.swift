@@ -4,7 +4,7 @@ import Synchronization
 /// Writes lines to a file descriptor with one `write` for each line, so that lines of several threads and processes do
 /// not mix.
 ///
-/// A thread that logs never waits for the reader of the log. A line is dropped and counted if a pipe has no room for
+/// A thread that logs never waits for the reader of the log. A line is dropped and counted if a pipe has no space for
 /// it.
 public final class FileDescriptorSink: LogSink {
     public static let standardError = FileDescriptorSink(2)

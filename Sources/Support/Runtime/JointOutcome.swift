@@ -21,7 +21,7 @@ public final class JointOutcome: Sendable {
 
     public func put(_ isGood: Bool) {
         let outcome = state.withLock { (state) -> Bool? in
-            precondition(state.missing > 0, "each thread answers once")
+            precondition(state.missing > 0, "each thread responds once")
             state.missing -= 1
             state.isGood = state.isGood && isGood
             return state.missing == 0 ? state.isGood : nil

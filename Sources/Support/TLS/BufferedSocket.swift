@@ -33,7 +33,7 @@ final class BufferedSocket {
         return count(of: recv(descriptor, &byte, 1, Int32(MSG_PEEK))) == 1 ? byte : nil
     }
 
-    /// Makes room for the records of this many bytes.
+    /// Makes space for the records of this many bytes.
     func reserve(_ count: Int) { unsent.reserveCapacity(unsent.count + count + 512) }
 
     /// Sends what OpenSSL has written; returns nil if all of it is sent. `more` says that other bytes follow at once.

@@ -3,7 +3,7 @@ import Bytes
 extension RecordBatchHeader {
     /// Writes the fields over the first 61 bytes of `bytes`, the checksum as it stands here.
     public func store(in bytes: UnsafeMutableRawBufferPointer) {
-        precondition(bytes.count >= RecordBatchHeader.size, "no room for a batch header")
+        precondition(bytes.count >= RecordBatchHeader.size, "no space for a batch header")
         bytes.storeBigEndian(baseOffset, at: 0)
         bytes.storeBigEndian(batchLength, at: Position.batchLength)
         bytes.storeBigEndian(partitionLeaderEpoch, at: Position.partitionLeaderEpoch)
@@ -21,7 +21,7 @@ extension RecordBatchHeader {
 }
 
 extension ByteWriter {
-    /// Leaves room for the header of a batch that begins here.
+    /// Leaves space for the header of a batch that begins here.
     mutating func skipBatchHeader() {
         append(atMost: RecordBatchHeader.size) { buffer in
             buffer.initializeMemory(as: UInt8.self, repeating: 0)

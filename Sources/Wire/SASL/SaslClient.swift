@@ -85,7 +85,7 @@ public struct SaslClient: Sendable {
             let salt = fields[1].after("s=")?.decodedBase64, let iterations = Int32(fields[2].after("i=")?.text ?? "")
         else { throw .malformed }
         guard ScramMechanism.iterations.contains(iterations) else {
-            throw SaslError("the server asks for \(iterations) iterations, outside \(ScramMechanism.iterations)")
+            throw SaslError("the server demands \(iterations) iterations, outside \(ScramMechanism.iterations)")
         }
         let salting = ScramSalting(salt: salt, iterations: iterations)
         let salted = salting.salted(password, for: mechanism)

@@ -7,12 +7,12 @@ public struct SaslServer: Sendable {
     private static let invalidToken = #"{"status":"invalid_token"}"#
 
     public enum Step: Equatable, Sendable {
-        /// To be sent; the client answers it.
+        /// To be sent; the client responds to it.
         case challenge([UInt8])
         case accepted(SaslIdentity, lastMessage: [UInt8])
         /// The error is for the operator. The client gets `refusalText`.
         case refused(SaslError)
-        /// OAUTHBEARER sends a refusal as a challenge. Whatever the client answers, the next step is `refused`.
+        /// OAUTHBEARER sends a refusal as a challenge. Whatever the client sends, the next step is `refused`.
         case refusing(SaslError, challenge: [UInt8])
     }
 

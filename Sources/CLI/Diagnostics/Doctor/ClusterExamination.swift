@@ -86,7 +86,7 @@ package final class ClusterExamination {
         configuration.bootstrapServers = [facts.nodes[index].endpoint]
         let client = Client(loop: loop, configuration: configuration, seed: .random(in: 0 ... .max))
         clients.append(client)
-        // This request reaches whatever broker answers at the address, because the client knows no other address yet.
+        // This request reaches whatever broker responds at the address, because the client knows no other address yet.
         client.admin.cluster.describeFeatures { result in
             switch result {
             case .failure(let error):

@@ -15,8 +15,8 @@ extension CheckList {
         let (source, target) = (facts.source, facts.target)
         let quotas = facts.quotaCount.map { ", \(counted($0, "quota"))" } ?? ""
         switch facts.mirror.settings.rules {
-        case .none: return diagnosis.observe("rules", "ACLs and quotas are not copied")
-        case .covering: diagnosis.observe("rules", "only ACLs that cover what is copied, and no quotas")
+        case .none: return diagnosis.observe("rules", "ACLs and quotas are not mirrored")
+        case .covering: diagnosis.observe("rules", "only ACLs that cover what is mirrored, and no quotas")
         case .all:
             let acls = source.hasAuthorizer == nil ? "an unknown number of ACLs" : counted(source.acls.count, "ACL")
             diagnosis.observe("rules", acls + quotas)
@@ -25,7 +25,7 @@ extension CheckList {
             let admins = source.superUsers.map(\.description).sorted().joined(separator: ";")
             diagnosis.find(
                 .warning, "acl.unenforced", "the source has ACLs, and this cluster has no authorizer",
-                why: "They are copied, but everybody may do everything until there is one.",
+                why: "They are mirrored, but everybody may do everything until there is one.",
                 fix: "put this into the brokers' settings file, and restart them (docs/SECURITY.md):"
                     + lines([
                         "authorizer.class.name=\(BrokerKeys.standardAuthorizer)",
@@ -35,7 +35,7 @@ extension CheckList {
         if facts.unanswered.contains(where: { $0.ofSource && $0.error.code == .broker(.clusterAuthorizationFailed) }) {
             diagnosis.find(
                 .warning, "login.restricted", "the login at the source is restricted",
-                why: "Topics and groups that it may not see are neither listed nor copied.",
+                why: "Topics and groups that it may not see are neither listed nor mirrored.",
                 fix: "allow it Read, Describe and DescribeConfigs on all topics, Describe on all groups and "
                     + "transactional ids, and Describe and DescribeConfigs on the cluster")
         }
@@ -64,15 +64,17 @@ extension CheckList {
             diagnosis.find(
                 .warning, "acl.reach", "the source's ACLs will also apply to \(named(reached))",
                 why: "They can let its users in, and lock out those who work here now, unless these are super.users.",
-                fix: "compare them by 'martlet acl list', or add --acls covering, which narrows them to what is copied")
+                fix:
+                    "compare them by 'martlet acl list', or add --acls covering, which narrows them to what is mirrored"
+            )
         }
         let admins = source.superUsers.subtracting(target.superUsers).map(\.description).sorted()
         guard !admins.isEmpty || source.hides("super.users") else { return }
         diagnosis.find(
             .warning, "acl.super.users", "the source has super users",
-            why: "They need no ACLs there, so none are copied for them.",
+            why: "They need no ACLs there, so none are mirrored for them.",
             fix: "add those that are still needed to super.users in the brokers' settings file"
-                + (admins.isEmpty ? "; Kafka does not tell them, its own file has them" : ":" + lines(admins)))
+                + (admins.isEmpty ? "; Kafka does not report them, its own file has them" : ":" + lines(admins)))
     }
 
     mutating func checkLogins() {
@@ -104,7 +106,7 @@ extension CheckList {
         if !facts.tokens.isEmpty {
             diagnosis.find(
                 .warning, "login.tokens", "\(counted(facts.tokens.count, "delegation token")) will not work here",
-                why: "Tokens are not copied. The list has those that the login of --from-config may see.",
+                why: "Tokens are not mirrored. The list has those that the login of --from-config may see.",
                 fix: "have their owners create new ones here:"
                     + lines(facts.tokens.map { "\($0.id) of \($0.owner)" }.sorted()))
         }

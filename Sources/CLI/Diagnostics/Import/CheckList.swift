@@ -47,8 +47,8 @@ package struct CheckList {
         if !taken.isEmpty {
             diagnosis.find(
                 .warning, "topic.exists", "topics exist here already: \(named(taken.sorted()))",
-                why: "Such a topic is left alone: its records and offsets at the source are not copied.",
-                fix: "delete it here, and it is copied:"
+                why: "Such a topic is left alone: its records and offsets at the source are not mirrored.",
+                fix: "delete it here, and it is mirrored:"
                     + lines(taken.sorted().map { hint("martlet topic delete \($0.shellWord)") }))
         }
         let brokers = facts.target.metadata.brokers.count
@@ -57,7 +57,7 @@ package struct CheckList {
             diagnosis.find(
                 .warning, "topic.replicas", "\(named(narrowed)) will have fewer replicas than at the source",
                 why:
-                    "This cluster has \(counted(brokers, "broker")). The source's min.insync.replicas is not copied then.",
+                    "This cluster has \(counted(brokers, "broker")). The source's min.insync.replicas is not mirrored then.",
                 fix: "add brokers before the import; later, 'martlet cluster move' gives a topic more replicas")
         }
         let tiered = topics.filter { $0.settings["remote.storage.enable"] == "true" }.map(\.name.printable)
@@ -71,7 +71,7 @@ package struct CheckList {
         let dropped = topics.filter { !$0.keysNotMirrored.isEmpty }
         if !dropped.isEmpty {
             diagnosis.find(
-                .note, "topic.settings", "settings of \(counted(dropped.count, "topic")) are not copied",
+                .note, "topic.settings", "settings of \(counted(dropped.count, "topic")) are not mirrored",
                 why: "They belong to the source's machines, or mean nothing here.",
                 fix: "after the switch, set what is still wanted by 'martlet config set --topic NAME':"
                     + lines(dropped.map { "\($0.name): \($0.keysNotMirrored.joined(separator: ", "))" }))
@@ -86,7 +86,7 @@ package struct CheckList {
             diagnosis.find(
                 .error, "topic.unreadable",
                 "the login at the source may not read \(counted(unreadable.count, "topic"))",
-                why: "Their copies would stay empty, and hold up the promotion.",
+                why: "Their mirrored topics would stay empty, and hold up the promotion.",
                 fix: "allow it Read on these topics, or leave them out with --exclude:" + lines(unreadable))
         }
         let offline = names.filter {
@@ -95,7 +95,7 @@ package struct CheckList {
         guard !offline.isEmpty else { return }
         diagnosis.find(
             .warning, "topic.offline", "partitions of \(counted(offline.count, "topic")) have no leader at the source",
-            why: "These partitions are not copied until they have one, and hold up the promotion.",
+            why: "These partitions are not mirrored until they have one, and hold up the promotion.",
             fix: "start their brokers, or leave the topics out with --exclude:" + lines(offline))
     }
 
@@ -103,15 +103,15 @@ package struct CheckList {
         guard let dryRun = facts.dryRun else { return }
         if let problem = dryRun.problem {
             diagnosis.find(
-                .error, "mirror.problem", "the brokers here cannot begin to copy",
+                .error, "mirror.problem", "the brokers here cannot begin to mirror",
                 why: (problem.hasSuffix(".") ? problem : problem + ".").printable,
                 fix: MirrorSession.advice(onFirstRound: problem).split(separator: "\n").joined(separator: " "))
         }
-        let known = facts.blockedTopics.map { "topic \($0.name) is not copied:" }
+        let known = facts.blockedTopics.map { "topic \($0.name) is not mirrored:" }
         let remarks = dryRun.remarks.filter { remark in !known.contains(where: remark.hasPrefix) }
         guard !remarks.isEmpty else { return }
         diagnosis.find(
-            .warning, "mirror.remarks", "some things are not copied, or will not work here",
+            .warning, "mirror.remarks", "some things are not mirrored, or will not work here",
             why: "The brokers here have tried the import without storing anything. It goes on despite these.",
             fix: "see whether clients need them:" + lines(remarks))
     }
@@ -145,7 +145,7 @@ package struct CheckList {
         guard let free, needed > free * 0.8 else { return }
         diagnosis.find(
             needed > free ? .error : .warning, "disk.space",
-            "the copy needs \(text(needed)), and \(text(free)) are free",
+            "the mirrored topics need \(text(needed)), and \(text(free)) are free",
             why: "A broker whose disk is full takes no records, and the source grows meanwhile.",
             fix: "add disks or brokers, or leave topics out with --exclude")
     }
@@ -175,14 +175,14 @@ package struct CheckList {
         if !share.isEmpty {
             diagnosis.find(
                 .warning, "group.share", "share groups do not work here",
-                why: "Martlet does not serve them yet, and what they have acknowledged is not copied.",
+                why: "Martlet does not serve them yet, and what they have acknowledged is not mirrored.",
                 fix: "change their applications to consumer groups, or keep them at the source:" + lines(share))
         }
         let streams = facts.groups.filter { $0.type?.lowercased() == "streams" }.map(\.name)
         if !streams.isEmpty {
             diagnosis.find(
                 .warning, "group.streams", "streams groups do not work here",
-                why: "Martlet does not serve that protocol yet. Their offsets are copied.",
+                why: "Martlet does not serve that protocol yet. Their offsets are mirrored.",
                 fix: "start these applications here with group.protocol=classic:" + lines(streams))
         }
         // Brokers before Kafka 2.6 do not list the state.
@@ -209,7 +209,7 @@ package struct CheckList {
     private mutating func checkSchemas() {
         let name = TopicSelection.schemasTopic
         switch facts.mirror.settings.schemas {
-        case .none: return diagnosis.observe("schemas", "are not copied")
+        case .none: return diagnosis.observe("schemas", "are not mirrored")
         case .registry(let url): diagnosis.observe("schemas", "from \(url), with their ids")
         case .topic:
             guard facts.source.metadata.topics[name] != nil else {
@@ -220,7 +220,7 @@ package struct CheckList {
         if facts.target["martlet.registry.listeners"] == "" {
             diagnosis.find(
                 .warning, "schema.listener", "this cluster does not serve its schema registry",
-                why: "The schemas are copied, but no serializer can ask for them.",
+                why: "The schemas are mirrored, but no serializer can request them.",
                 fix:
                     "set martlet.registry.listeners=HOST:8081 in the brokers' settings, and schema.registry.url in the clients'"
             )
@@ -231,7 +231,7 @@ package struct CheckList {
             .note, "schema.context", "the registry here is in use",
             why: "If it has schemas that the source lacks, the source's go into the context .\(facts.mirror.name).",
             fix:
-                "then add /contexts/.\(facts.mirror.name) to the clients' schema.registry.url; 'martlet mirror status' tells"
+                "then add /contexts/.\(facts.mirror.name) to the clients' schema.registry.url; 'martlet mirror status' shows it"
         )
     }
 
@@ -284,9 +284,9 @@ package struct CheckList {
             case .groups: "look at the groups with kafka-consumer-groups.sh"
             case .transactions: "'martlet mirror promote' names those that it waits for"
             case .tokens: "list them with kafka-delegation-tokens.sh, and create new ones here"
-            case .speed: "'martlet mirror status' shows how the copy advances"
+            case .speed: "'martlet mirror status' shows how the mirror advances"
             case .rights: "'martlet mirror status' names the topics that cannot be read"
-            case .dryRun: "'martlet mirror status' names what is not copied"
+            case .dryRun: "'martlet mirror status' names what is not mirrored"
             }
         let isTooOld = error.code == .unsupportedVersion
         let remedy = ofSource ? "use a login with more rights in --from-config" : "use a login with more rights"
@@ -294,8 +294,8 @@ package struct CheckList {
         let isFatal = question == .topics || question == .dryRun && error.code == .broker(.clusterAuthorizationFailed)
         diagnosis.find(
             isFatal ? .error : .warning, "unanswered",
-            "\(ofSource ? "the source" : "this cluster") does not tell \(question.rawValue)",
-            why: isTooOld ? "Its version of Kafka cannot be asked that." : "\(error).".printable,
+            "\(ofSource ? "the source" : "this cluster") does not report \(question.rawValue)",
+            why: isTooOld ? "Its version of Kafka does not have that request." : "\(error).".printable,
             fix: isTooOld ? byHand : "\(error.isRetriable ? "try again" : remedy); else \(byHand)")
     }
 }

@@ -55,7 +55,7 @@ package struct ImportFacts {
         case tokens = "the delegation tokens"
         case speed = "records for measuring the speed"
         case rights = "which topics may be read"
-        case dryRun = "what its brokers would copy"
+        case dryRun = "what its brokers would mirror"
     }
 
     struct Token {
@@ -90,7 +90,7 @@ package struct ImportFacts {
     /// Those of them that have the records of applications.
     var ownTopics: Set<String> { takenNames.filter { !$0.hasPrefix("__") && $0 != TopicSelection.schemasTopic } }
 
-    /// The selected topics that would get a copy if their names were free. A copy of one of the target's own topics is not among them.
+    /// The selected topics that would be mirrored if their names were free. A topic that came from the target is not among them.
     var blockedTopics: [SourceTopic] {
         let (taken, targetID) = (takenNames, target.metadata.clusterId ?? "")
         return topics.filter {
@@ -99,7 +99,7 @@ package struct ImportFacts {
         }
     }
 
-    /// The selected topics that get a copy.
+    /// The selected topics that are mirrored.
     var mirroredTopics: [SourceTopic] {
         let taken = takenNames
         let predicted = dryRun.flatMap { $0.problem == nil ? Set($0.topics.map(\.sourceName)) : nil }

@@ -54,7 +54,7 @@ package struct OfflineRecoveryRun {
         }
     }
 
-    /// Runs an event loop until etcd has answered.
+    /// Runs an event loop until etcd has responded.
     private func wait<Response>(
         _ stopped: StoppedBroker,
         _ request: (OfflineRecovery, @escaping (Result<Response, RecoveryProblem>) -> Void) -> Void

@@ -67,14 +67,14 @@ public struct ClusterAdmin {
             })
     }
 
-    /// Asks for the time on the controller's clock, at some moment between question and answer; nil from brokers that do
+    /// Asks for the time on the controller's clock, at some moment between request and response; nil from brokers that do
     /// not tell (before Kafka 3.3).
     public func controllerTime(completion: @escaping (Result<ControllerTime?, ClientError>) -> Void) {
         client.send(DescribeQuorumRequest.ofMetadata, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
             completion(
                 result.map { response in
                     guard let row = response.topics.first?.partitions.first, row.errorCode == 0 else { return nil }
-                    // The leader is caught up with itself when it answers.
+                    // The leader is caught up with itself when it responds.
                     let leader = row.currentVoters.first { $0.replicaId == row.leaderId }
                     guard let leader, leader.lastCaughtUpTimestamp > 0 else { return nil }
                     return ControllerTime(controller: row.leaderId, time: leader.lastCaughtUpTimestamp)
@@ -123,7 +123,7 @@ public struct ClusterAdmin {
             completion(
                 result.flatMap { response -> Result<[ClusterFeature], ClientError> in
                     guard response.errorCode == 0 else {
-                        return .failure(ClientError(response.errorCode, doing: "asking for features"))
+                        return .failure(ClientError(response.errorCode, doing: "requesting features"))
                     }
                     return .success(ClusterFeature.all(in: response))
                 })

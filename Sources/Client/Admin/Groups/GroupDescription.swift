@@ -44,7 +44,7 @@ public struct GroupDescription: Sendable, Equatable {
     public let assignor: String
     /// The epoch of a group whose partitions the broker assigns; nil for a classic one, which does not tell.
     public let epoch: Int32?
-    /// The broker that answers for it.
+    /// The broker that coordinates it.
     public let coordinator: Int32
     /// In the order of their ids.
     public let members: [Member]

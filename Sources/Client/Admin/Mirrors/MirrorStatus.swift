@@ -28,7 +28,7 @@ extension MirrorStatus {
         unpromoted.map(\.behindMs).max().flatMap { $0 < 0 ? nil : Waiting.text($0) } ?? "-"
     }
 
-    /// Whether something keeps a part of the mirror from being copied.
+    /// Whether something keeps a part of the mirror from being mirrored.
     package var isTroubled: Bool {
         problem != nil || unpromoted.contains { [.halted, .waiting, .unknown].contains($0.mirroringState) }
     }
@@ -39,7 +39,7 @@ extension MirrorStatus {
         return mirrorState == .running && isTroubled ? "waiting" : mirrorState.rawValue
     }
 
-    /// Why partitions are not being copied: a line for each reason.
+    /// Why partitions are not being mirrored: a line for each reason.
     package var troubles: [String] {
         let troubled = rows.filter { $0.partition.problem != nil && $0.partition.mirroringState != .promoted }
         return (problem.map { [$0] } ?? [])
@@ -52,15 +52,15 @@ extension MirrorStatus {
         guard let context = self[.schemaContext] else { return [] }
         return [
             context == "."
-                ? "schemas are copied as they are"
-                : "schemas are in the context \(context): clients of the copies add /contexts/\(context) to schema.registry.url"
+                ? "schemas are mirrored as they are"
+                : "schemas are in the context \(context): clients of the mirrored topics add /contexts/\(context) to schema.registry.url"
         ]
     }
 
     package var gapLines: [String] {
         rows.flatMap { name, _, partition in
             partition.gaps.map {
-                "\(name): the source deleted offsets \($0.start) to \($0.end &- 1) before they were copied"
+                "\(name): the source deleted offsets \($0.start) to \($0.end &- 1) before they were mirrored"
             }
         }
     }
@@ -82,7 +82,7 @@ extension MirrorStatus {
             separator: " ")
         guard !halted.isEmpty else { return "" }
         return """
-              To delete the copy and make it anew:  \(hint("martlet mirror recopy \(name) \(halted)"))
+              To delete the mirrored topic and make it anew:  \(hint("martlet mirror recopy \(name) \(halted)"))
               To keep it, and stop following:       \(hint("martlet mirror promote \(name) \(halted) --now"))
 
             """

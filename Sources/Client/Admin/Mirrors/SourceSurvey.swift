@@ -6,7 +6,7 @@ import KafkaProtocol
 import Metadata
 import Mirroring
 
-/// What a mirror reads from its source, and so do the commands that copy or compare topics.
+/// What a mirror reads from its source, and so do the commands that mirror or compare topics.
 public struct SourceSurvey {
     package let client: Client
 
@@ -85,7 +85,7 @@ public struct SourceSurvey {
         }
     }
 
-    /// All ACLs of the types that Kafka has, and the origins of those that a mirror of Martlet has copied.
+    /// All ACLs of the types that Kafka has, and the origins of those that a mirror of Martlet has imported.
     public func acls(
         completion: @escaping (Result<(acls: [AclBinding], origins: [MirroredRule: Origins]), ClientError>) -> Void
     ) {
@@ -102,7 +102,7 @@ public struct SourceSurvey {
         }
     }
 
-    /// All quotas as Martlet's metadata has them, and the origins of those that a mirror of Martlet has copied.
+    /// All quotas as Martlet's metadata has them, and the origins of those that a mirror of Martlet has imported.
     public func quotas(
         completion:
             @escaping (
@@ -130,7 +130,7 @@ public struct SourceSurvey {
         }
     }
 
-    /// The origins that a copy of the cluster's registry has: the cluster, and those whose schemas it copies as they are.
+    /// The origins that a mirror of the cluster's registry has: the cluster, and those whose schemas it mirrors as they are.
     /// Empty for Apache Kafka before 2.8.
     public func registryOrigins(completion: @escaping (Result<Origins, ClientError>) -> Void) {
         var request = DescribeClusterRequest()

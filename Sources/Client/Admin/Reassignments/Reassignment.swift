@@ -32,11 +32,11 @@ package final class Reassignment {
 
     private let client: Client
     private let plan: ReassignmentPlan
-    /// How many bytes per second each broker copies at most; nil for no limit.
+    /// How many bytes per second each broker replicates at most; nil for no limit.
     private let bytesPerSecond: Int64?
     /// Removes the limit.
     private var unlimiting: [ReassignmentThrottle.Change] = []
-    /// Bytes that have to be copied, by broker and partition.
+    /// Bytes that have to be replicated, by broker and partition.
     private var transfers: [Int32: [TopicPartition: Int64]] = [:]
     private var hasFailed = false
     private var report: (Event) -> Void = { _ in }
@@ -72,7 +72,7 @@ package final class Reassignment {
         limit { self.request(moves) }
     }
 
-    /// Limits how fast the brokers copy, if that is wanted.
+    /// Limits how fast the brokers replicate, if that is wanted.
     private func limit(then: @escaping () -> Void) {
         guard let bytesPerSecond, !transfers.isEmpty else { return then() }
         let transferred = Set(transfers.values.flatMap(\.keys)).compactMap { partition in

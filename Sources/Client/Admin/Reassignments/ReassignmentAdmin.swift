@@ -25,7 +25,7 @@ public struct OngoingReassignment: Sendable, Equatable {
 public struct ReassignmentAdmin {
     package let client: Client
 
-    /// Moves partitions to other replicas, the preferred leader first; nil cancels what is under way. The brokers copy the
+    /// Moves partitions to other replicas, the preferred leader first; nil cancels what is under way. The brokers replicate the
     /// records, which takes its time: `list` tells when that is over.
     ///
     /// - Parameter completion: gets a result for each partition.

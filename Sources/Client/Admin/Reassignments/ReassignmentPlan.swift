@@ -10,7 +10,7 @@ package struct ReassignmentPlan {
         /// Bytes of one replica.
         package let size: Int64
 
-        /// The brokers that have to copy the partition.
+        /// The brokers that have to replicate the partition.
         package var added: [Int32] { to.filter { !from.contains($0) } }
         package var bytes: Int64 { size * Int64(added.count) }
     }

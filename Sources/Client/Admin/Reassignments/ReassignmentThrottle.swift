@@ -1,14 +1,14 @@
 import Bytes
 import KafkaClientCore
 
-/// The settings that limit how fast the brokers copy partitions (KIP-73), as `kafka-reassign-partitions --throttle` has them.
+/// The settings that limit how fast the brokers replicate partitions (KIP-73), as `kafka-reassign-partitions --throttle` has them.
 package enum ReassignmentThrottle {
     package struct Change: Equatable {
         package var owner: SettingsOwner
         package var settings: [SettingOverride]
     }
 
-    /// Brokers that have a partition, and brokers that copy it.
+    /// Brokers that have a partition, and brokers that replicate it.
     struct Transfer: Equatable {
         var sources: [Int32]
         var targets: [Int32]

@@ -56,7 +56,7 @@ public struct SettingsAdmin {
     package let client: Client
 
     /// Describes settings: those named, or all. Each resource is reported by itself, in the order given; all of them have
-    /// to be answered by the same broker (a broker answers for itself, for topics and for groups).
+    /// to be sent to the same broker (a broker responds for itself, for topics and for groups).
     public func describe(
         of resources: [SettingsOwner], names: [String]? = nil,
         completion: @escaping ([Result<[DescribedSetting], ClientError>]) -> Void

@@ -15,7 +15,7 @@ package enum OfflinePartitions {
     /// - Parameter hint: completes a command line.
     package static func wayOut(topic: String, hint: (String) -> String = { $0 }) -> [String] {
         [
-            "stop the brokers whose copy is empty or worse than another",
+            "stop the brokers whose replica is empty or worse than another",
             hint("martlet config set --topic \(topic) unclean.leader.election.enable=true"),
             "when there is a leader: " + hint("martlet config unset --topic \(topic) unclean.leader.election.enable"),
         ]

@@ -53,7 +53,7 @@ extension Client {
             completion: { result in
                 completion(
                     result.flatMap { response in
-                        let what = "asking for the offsets of group \(group)"
+                        let what = "requesting the offsets of group \(group)"
                         if response.wholeError == ErrorCode.groupIdNotFound.rawValue { return .success([:]) }
                         if response.wholeError != 0 { return .failure(ClientError(response.wholeError, doing: what)) }
                         return response.offsets(doing: what)

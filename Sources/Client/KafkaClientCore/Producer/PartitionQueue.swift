@@ -176,7 +176,7 @@ struct PartitionQueue {
         retrying = []
         // Only its coordinator gives a transactional producer another epoch.
         guard !isTransactional else { return }
-        // A gap before the first of all unanswered batches: what came before it is lost, or was given up. The broker has
+        // A gap before the first of all outstanding batches: what came before it is lost, or was given up. The broker has
         // none of them under this epoch, so they can start anew under the next.
         switch first.lastFailure {
         case .outOfOrderSequenceNumber?, .unknownProducerId?: raiseEpoch()

@@ -29,7 +29,7 @@ public final class Producer {
     private var nextOrdinal = 0
     /// The earliest record that could not be written, if the producer stops there.
     var firstLoss: Int?
-    /// Unanswered requests by broker.
+    /// Outstanding requests by broker.
     var inFlightRequests: [Int32: Int] = [:]
     /// The identity that partitions without one get.
     var identity: ProducerIdentity?

@@ -14,7 +14,7 @@ struct ProducerBatch {
     var sequence: Int32?
     /// Why the last attempt failed.
     var lastFailure: ErrorCode?
-    /// Whether an earlier batch of the partition was unanswered when this one was sent last. A broker that refuses the
+    /// Whether an earlier batch of the partition was outstanding when this one was sent last. A broker that refuses the
     /// earlier one then finds this one out of order, whatever was wrong with the first.
     var wasSentBehindAnother = false
     /// Whether the broker may have written it: it was sent, and the response was missing or inconclusive.

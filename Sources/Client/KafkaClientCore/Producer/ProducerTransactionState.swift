@@ -34,7 +34,7 @@ struct ProducerTransactionState {
     private enum State: Equatable {
         /// Records are accepted. Can become `draining`.
         case active
-        /// Waits for unanswered requests. Can become `ending`, `abortable`, or `active` if nothing was sent.
+        /// Waits for outstanding requests. Can become `ending`, `abortable`, or `active` if nothing was sent.
         case draining(Outcome)
         /// EndTxn is under way. Can become `active`, `bumpingEpoch`, `abortable`, `fatal`.
         case ending(Outcome, isInDoubt: Bool)

@@ -5,7 +5,7 @@ import Mirroring
 import Records
 import Runtime
 
-/// Copies the committed records of partitions into another cluster. While one transaction is written, the next one's records are read.
+/// Mirrors the committed records of partitions into another cluster. While one transaction is written, the next one's records are read.
 ///
 /// It is used until its first trouble. The next copier learns from the journal what was committed.
 final class ExportCopier: ConsumerDelegate {
@@ -16,20 +16,20 @@ final class ExportCopier: ConsumerDelegate {
     /// At so many bytes even a response that has arrived is not unpacked any further.
     private static let maximumBytes: Int64 = 32 << 20
 
-    /// A partition that is being copied.
+    /// A partition that is being mirrored.
     struct Copy {
         let name: TopicPartition
         /// What is committed.
         var table: OffsetTable
         /// The offset that the next record gets, if nobody else writes.
         var nextTarget: Int64
-        /// Where the source ended when copying began.
+        /// Where the source ended when mirroring began.
         let goal: Int64
         /// How far the source was read, and how far it can be read.
         var read: (position: Int64, end: Int64)
         /// Whether the source has said that it does not have `read.position`.
         var isOutOfRange = false
-        /// Whether this copier has committed the table. It does that even without records, so that the journal names every copy.
+        /// Whether this copier has committed the table. It does that even without records, so that the journal names every mirrored topic.
         var isStored = false
         var waiting: [(offset: Int64, record: ProducerRecord)] = []
     }
@@ -66,7 +66,7 @@ final class ExportCopier: ConsumerDelegate {
         consumer.delegate = self
     }
 
-    /// - Parameter targetEnd: the end of the copy's log, with markers and aborted records.
+    /// - Parameter targetEnd: the end of the mirrored topic's log, with markers and aborted records.
     func begin(_ partition: TopicPartition, _ table: OffsetTable, sourceEnd: Int64, targetEnd: Int64) {
         copies[partition] = Copy(
             name: export.targetName(of: partition), table: table, nextTarget: targetEnd, goal: sourceEnd,
@@ -91,7 +91,7 @@ final class ExportCopier: ConsumerDelegate {
         }
     }
 
-    /// Lets the transaction that is under way end, so that no reader of the copies has to wait for its timeout.
+    /// Lets the transaction that is under way end, so that no reader of the mirrored topics has to wait for its timeout.
     func end(then: @escaping () -> Void) {
         stopReading()
         if transaction == nil { producer.abortTransaction { _ in then() } } else { onIdle = then }

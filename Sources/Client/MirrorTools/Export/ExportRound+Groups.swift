@@ -33,7 +33,7 @@ extension ExportRound {
             })
     }
 
-    /// - Parameter starts: where the copies start. A consumer would be reset from an offset before that.
+    /// - Parameter starts: where the mirrored topics start. A consumer would be reset from an offset before that.
     private func translate(_ offsets: Offsets, of group: String, starts: [TopicPartition: Int64]) -> Offsets {
         var translated: Offsets = [:]
         for (partition, committed) in offsets {
@@ -41,7 +41,7 @@ extension ExportRound {
             if let offset = copy.table.translate(committed.offset) {
                 translated[copy.name] = GroupOffset(offset: max(offset, start), metadata: committed.metadata)
             } else {
-                export.note("the offset of group \(group) in \(partition) is not copied: it is older than the table")
+                export.note("the offset of group \(group) in \(partition) is not mirrored: it is older than the table")
             }
         }
         return translated
@@ -86,6 +86,6 @@ extension ExportRound {
 
     private func noteRefusal(of group: String, _ error: ClientError) {
         let reason = error.code == .broker(.unknownMemberId) ? "it has members at the target" : "\(error)"
-        export.note("the offsets of group \(group) are not copied: \(reason)")
+        export.note("the offsets of group \(group) are not mirrored: \(reason)")
     }
 }

@@ -2,9 +2,9 @@ import Bytes
 import KafkaClientCore
 import Mirroring
 
-/// Whether a partition can be copied, and from where.
+/// Whether a partition can be mirrored, and from where.
 extension ExportRound {
-    /// Behind a table's last record a copy has only markers and aborted records, unless somebody else has written there.
+    /// Behind a table's last record a mirrored topic has only markers and aborted records, unless somebody else has written there.
     func checkPartitions() throws {
         var new: [(pair: Pair, table: OffsetTable)] = []
         var tails: [TopicPartition: Range<Int64>] = [:]
@@ -22,8 +22,8 @@ extension ExportRound {
             foreign = .refusal(
                 "\(partition) at the target has records that this mirror has not written, from offset \(record.offset) on",
                 advice: """
-                    Give the copies other names by --prefix, or leave \(partition.topic) out by --exclude.
-                    Deleting it at the target has it copied anew, and loses those records: if clients have moved there, no other cluster has them.
+                    Give the mirrored topics other names by --prefix, or leave \(partition.topic) out by --exclude.
+                    Deleting it at the target has it mirrored anew, and loses those records: if clients have moved there, no other cluster has them.
                     """)
             return false
         } completion: { [self, new] result in
@@ -40,7 +40,7 @@ extension ExportRound {
     private func table(for pair: Pair) throws(ExportTrouble) -> OffsetTable {
         let name = export.targetName(of: pair.partition)
         let former = stored?[name]
-        // Where topics have no ids, an empty log shows that the copy was deleted.
+        // Where topics have no ids, an empty log shows that the mirrored topic was deleted.
         guard let table = former, table.targetId.mayBe(pair.copy.id), !pair.copy.id.isZero || pair.target.upperBound > 0
         else {
             guard pair.copy.partitionCount <= pair.topic.partitionCount else {
@@ -80,14 +80,14 @@ extension ExportRound {
         let start = pair.source.lowerBound
         if position < start {
             export.note(
-                "\(pair.partition): the source deleted offsets \(position) to \(start - 1) before they were copied")
+                "\(pair.partition): the source deleted offsets \(position) to \(start - 1) before they were mirrored")
         }
         copier.read(pair.partition, from: max(position, start))
     }
 
     private func shortness(of pair: Pair, at position: Int64) -> ExportTrouble {
         .lost(
-            "the source has lost records: \(pair.partition) was copied up to offset \(position), and has become shorter",
+            "the source has lost records: \(pair.partition) was mirrored up to offset \(position), and has become shorter",
             copy: pair.copy.name)
     }
 }

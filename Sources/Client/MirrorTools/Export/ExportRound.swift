@@ -5,10 +5,10 @@ import KafkaProtocol
 import MartletConfiguration
 import Mirroring
 
-/// One round of an export: it surveys both clusters, creates and aligns the copies, hands new partitions to the copier, and commits
+/// One round of an export: it surveys both clusters, creates and aligns the mirrored topics, hands new partitions to the copier, and commits
 /// the offsets of groups. No topic of the target is changed before it is known to have only this mirror's records.
 final class ExportRound {
-    /// A copy has so many replicas if the target has the brokers, or more if its source has.
+    /// A mirrored topic has so many replicas if the target has the brokers, or more if its source has.
     private static let replicationFactor: Int16 = 3
 
     /// A partition that both clusters have.
@@ -21,14 +21,14 @@ final class ExportRound {
     }
 
     let copier: ExportCopier
-    /// The journal's tables that the copier has not got, by the partitions of the copies; nil until it was read.
+    /// The journal's tables that the copier has not got, by the partitions of the mirrored topics; nil until it was read.
     var stored: [TopicPartition: OffsetTable]?
     unowned let export: MirrorExport
     /// The partitions whose positions the source had refused before this round asked for its bounds.
     let outOfRange: Set<TopicPartition>
     var topics: [(source: SourceTopic, copy: SourceTopic)] = []
     var pairs: [Pair] = []
-    /// Whether every selected partition is being copied.
+    /// Whether every selected partition is being mirrored.
     var isComplete = true
     var reader: AnyObject?
     private var completion: ((Result<Bool, ExportTrouble>) -> Void)?
@@ -51,7 +51,8 @@ final class ExportRound {
             completion: step(ExportTrouble.source) { [self] cluster, topics in
                 guard cluster.clusterId == nil || cluster.clusterId != export.target.metadata.clusterId else {
                     throw ExportTrouble.refusal(
-                        "\(export.settings.source) is the target itself", advice: "-b names the cluster to copy into.")
+                        "\(export.settings.source) is the target itself", advice: "-b names the cluster to mirror into."
+                    )
                 }
                 for remark in export.settings.topics.remarks(on: cluster.topics.keys) { export.note(remark) }
                 let selected = topics.filter(isNoLoop)
@@ -85,7 +86,7 @@ final class ExportRound {
         guard export.settings.topics.closesLoop(topic.name, settings: topic.settings, targetCluster: cluster) else {
             return true
         }
-        export.note("topic \(topic.name) is not copied: it has come from the target")
+        export.note("topic \(topic.name) is not mirrored: it has come from the target")
         return false
     }
 
@@ -130,7 +131,7 @@ final class ExportRound {
         }
     }
 
-    /// A new copy gets its settings in the next round, when the target has told its keys and defaults, and before any record.
+    /// A new mirrored topic gets its settings in the next round, when the target has told its keys and defaults, and before any record.
     private func surveyTargets(of sources: [SourceTopic]) {
         let selection = export.settings.topics
         let names = Set(sources.map { selection.targetName(of: $0.name) })
@@ -141,7 +142,7 @@ final class ExportRound {
                 let copies = Dictionary(found.map { ($0.name, $0) }) { first, _ in first }
                 for (partition, copy) in copier.copies
                 where copies[copy.name.topic]?.id.mayBe(copy.table.targetId) != true {
-                    throw ExportTrouble.doubt("\(partition.topic) or its copy was deleted")
+                    throw ExportTrouble.doubt("\(partition.topic) or its mirrored topic was deleted")
                 }
                 var missing: [NewTopic] = []
                 for source in sources {
@@ -181,7 +182,7 @@ final class ExportRound {
             })
     }
 
-    /// Gives the copies the settings and the number of partitions that their sources have.
+    /// Gives the mirrored topics the settings and the number of partitions that their sources have.
     func align(_ rest: ArraySlice<(source: SourceTopic, copy: SourceTopic)>, then: @escaping () -> Void) {
         for (index, (source, copy)) in zip(rest.indices, rest) {
             let (changes, remarks) = source.changes(ofExported: copy, overrides: export.settings.topicOverrides)
@@ -207,7 +208,8 @@ final class ExportRound {
 
     private static func refusingSettings(_ error: ClientError) -> ExportTrouble {
         [.broker(.invalidConfig), .broker(.policyViolation)].contains(error.code)
-            ? .refusal("\(error)", advice: "--set KEY=VALUE gives the copies another value than the source has.")
+            ? .refusal(
+                "\(error)", advice: "--set KEY=VALUE gives the mirrored topics another value than the source has.")
             : .target(error)
     }
 }

@@ -69,11 +69,12 @@ final class ExportTransaction {
                     "another command has taken this mirror over: \(error)",
                     advice: "A mirror runs only once at a time. Give each mirror into this cluster its own --name.")
         case .broker(.messageTooLarge), .broker(.recordListTooLarge):
-            return .refusal("\(error)", advice: "Let the copies take more by --set max.message.bytes=BYTES.")
+            return .refusal("\(error)", advice: "Let the mirrored topics take more by --set max.message.bytes=BYTES.")
         case .broker(.invalidRecord), .broker(.invalidTimestamp):
             return .refusal(
                 "\(error)",
-                advice: "--set changes what the copies take: records without a key need cleanup.policy=delete.")
+                advice: "--set changes what the mirrored topics take: records without a key need cleanup.policy=delete."
+            )
         case .broker(.transactionAbortable), .broker(.invalidTxnState), .broker(.invalidProducerIdMapping),
             .broker(.outOfOrderSequenceNumber), .broker(.unknownProducerId), .broker(.unknownServerError):
             return .doubt("\(error)")

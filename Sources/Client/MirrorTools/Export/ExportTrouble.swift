@@ -9,16 +9,16 @@ enum ExportTrouble: Error {
     /// Only a person can help.
     case refusal(String, advice: String)
 
-    /// The copy cannot be continued.
+    /// The mirrored topic cannot be continued.
     static func lost(_ reason: String, copy: String) -> ExportTrouble {
         .refusal(
             reason,
             advice:
-                "Delete the topic \(copy) at the target to have it copied anew, give the copies other names by --prefix, or leave it out by --exclude."
+                "Delete the topic \(copy) at the target to have it mirrored anew, give the mirrored topics other names by --prefix, or leave it out by --exclude."
         )
     }
 
     static func madeAnew(_ topic: String, copy: String) -> ExportTrouble {
-        lost("the source's topic \(topic) is not the one that was copied: it was deleted and made anew", copy: copy)
+        lost("the source's topic \(topic) is not the one that was mirrored: it was deleted and made anew", copy: copy)
     }
 }

@@ -5,10 +5,10 @@ import Mirroring
 import PlainText
 import Runtime
 
-/// `mirror run` into a cluster that is not Martlet. An `ExportCopier` copies the records, and `ExportRound`s keep all else in line.
+/// `mirror run` into a cluster that is not Martlet. An `ExportCopier` mirrors the records, and `ExportRound`s keep all else in line.
 package final class MirrorExport {
     package struct Summary {
-        /// How far each partition is copied, ordered by the names of the copies.
+        /// How far each partition is mirrored, ordered by the names of the mirrored topics.
         package let copies: [(name: TopicPartition, sourceOffset: Int64, targetOffset: Int64)]
         package let bytes: Int64
         package let groupCount: Int
@@ -24,7 +24,7 @@ package final class MirrorExport {
     package let source: Client
     package let settings: MirrorSettings
     let journalName: String
-    /// By group, for the partitions of the copies.
+    /// By group, for the partitions of the mirrored topics.
     var ledgers: [String: OffsetLedger] = [:]
     private let name: String
     private let untilEnd: Bool
@@ -61,7 +61,8 @@ package final class MirrorExport {
         if let option = unservedOption {
             return session.refuse(
                 "\(option) works only into Martlet",
-                advice: "Into Apache Kafka, records, settings and the offsets of groups are copied, and nothing else.")
+                advice: "Into Apache Kafka, records, settings and the offsets of groups are mirrored, and nothing else."
+            )
         }
         guard TopicName.problem(with: journalName) == nil else {
             return session.refuse("'\(name)' cannot be a part of a topic's name", advice: "Choose another --name.")
@@ -77,7 +78,7 @@ package final class MirrorExport {
     private var unservedOption: String? {
         func isGiven(_ key: MirrorSettings.Key) -> Bool { settings.texts[key.rawValue] ?? "none" != "none" }
         if settings.followsDeletions { return "--follow-deletions" }
-        return isGiven(.rules) ? "--acls" : isGiven(.schemas) ? "copying schemas" : nil
+        return isGiven(.rules) ? "--acls" : isGiven(.schemas) ? "mirroring schemas" : nil
     }
 
     /// Reports something once.
@@ -129,8 +130,8 @@ package final class MirrorExport {
         let topics = Set((copier?.copies ?? [:]).keys.map(\.topic))
         session.report(
             .message(
-                "mirror \(name) copies \(counted(topics.count, "topic")) from \(settings.source), with other offsets"))
-        if settings.rules != .none { note("ACLs, quotas and schemas are not copied into Apache Kafka") }
+                "mirror \(name) fetches \(counted(topics.count, "topic")) from \(settings.source), with other offsets"))
+        if settings.rules != .none { note("ACLs, quotas and schemas are not mirrored into Apache Kafka") }
     }
 
     func committed(bytes count: Int64) {
@@ -138,7 +139,7 @@ package final class MirrorExport {
         if isAtGoal { hurry() }
     }
 
-    /// Brokers that are away for a while do not end the command, unless the source has never answered.
+    /// Brokers that are away for a while do not end the command, unless the source has never responded.
     func handle(_ trouble: ExportTrouble) {
         guard !isEnding else { return }
         switch trouble {
@@ -168,7 +169,7 @@ package final class MirrorExport {
         let lag = copies.values.map { max($0.read.end, $0.goal, $0.table.position) - $0.table.position }.reduce(0, &+)
         session.report(
             .progress(
-                "\(byteCountText(bytes.copied)) copied, \(byteCountText(bytes.copied - bytes.shown))/s, \(counted(lag, "offset")) behind"
+                "\(byteCountText(bytes.copied)) mirrored, \(byteCountText(bytes.copied - bytes.shown))/s, \(counted(lag, "offset")) behind"
             ))
         bytes.shown = bytes.copied
         eventLoop.schedule(after: .seconds(1), showProgress)

@@ -2,7 +2,7 @@ import Bytes
 import KafkaClientCore
 import Mirroring
 
-/// The comparison of one partition: what is left to read on each side, and the source's offsets of the copy's records.
+/// The comparison of one partition: what is left to read on each side, and the source's offsets of the mirrored topic's records.
 final class PartitionCheck {
     typealias Side = RecordComparison.Side
 
@@ -59,7 +59,8 @@ final class PartitionCheck {
             guard let range, range.target <= offset else {
                 return comparison.noteDifference(
                     at: table.sourceOffset(from: offset),
-                    "follows a record that the mirror has not written, at offset \(record.offset) of the copy")
+                    "follows a record that the mirror has not written, at offset \(record.offset) of the mirrored topic"
+                )
             }
             offset += range.source - range.target
         }
@@ -102,7 +103,7 @@ final class PartitionCheck {
 }
 
 extension OffsetTable {
-    /// The source's offset of the first copied record at or behind this offset of the copy.
+    /// The source's offset of the first mirrored record at or behind this offset of the mirrored topic.
     fileprivate func sourceOffset(from offset: Int64) -> Int64 {
         range(fromTarget: offset).map { $0.source + max(offset - $0.target, 0) } ?? position
     }

@@ -5,7 +5,7 @@ import Mirroring
 import PlainText
 import Runtime
 
-/// Reads partitions and their copies side by side, a few at a time, and holds back the side that is ahead.
+/// Reads partitions and their mirrors side by side, a few at a time, and holds back the side that is ahead.
 final class Verification: ConsumerDelegate {
     private typealias Side = RecordComparison.Side
 

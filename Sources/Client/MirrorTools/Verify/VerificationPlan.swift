@@ -9,14 +9,14 @@ import PlainText
 
 /// Finds out which partitions `mirror verify` compares and how far, and has them compared.
 package final class VerificationPlan {
-    /// A copy as its mirror knows it.
+    /// A mirrored topic as its mirror knows it.
     struct Partition {
         let name: TopicPartition
         let source: TopicPartition
-        /// The source's offset up to which it is compared; nil for all that the copy has.
+        /// The source's offset up to which it is compared; nil for all that the mirrored topic has.
         let end: Int64?
         var gaps: [Range<Int64>] = []
-        /// nil if the copy has the source's offsets.
+        /// nil if the mirrored topic has the source's offsets.
         var table: OffsetTable?
     }
 
@@ -24,7 +24,7 @@ package final class VerificationPlan {
     package struct Request {
         /// The mirror.
         package let name: String
-        /// The copies; empty for all.
+        /// The mirrored topics; empty for all.
         let topics: [String]
         /// Nil for those that the mirror has.
         let sourceAddresses: [BrokerAddress]?
@@ -100,8 +100,8 @@ package final class VerificationPlan {
         let known = Set(all.map(\.name.topic))
         if let unknown = request.topics.first(where: { !known.contains($0) }) {
             return session.refuse(
-                "mirror \(request.name) has no copy named \(unknown)",
-                advice: known.isEmpty ? "It has copied nothing yet." : "It has \(named(known.sorted())).")
+                "mirror \(request.name) has no topic named \(unknown)",
+                advice: known.isEmpty ? "It has mirrored nothing yet." : "It has \(named(known.sorted())).")
         }
         let partitions = all.filter { request.topics.isEmpty || request.topics.contains($0.name.topic) }
         let source = session.connect(to: addresses, security: request.sourceSecurity, of: request.name)
@@ -128,7 +128,7 @@ package final class VerificationPlan {
         }
     }
 
-    /// The copies' ends are taken first, so that a source that is shorter has lost records.
+    /// The mirrored topics' ends are taken first, so that a source that is shorter has lost records.
     private func measure(
         _ partitions: [Partition], _ source: Client, _ originals: [SourceTopic], _ topics: [SourceTopic]
     ) {
@@ -187,7 +187,7 @@ extension VerificationPlan.Partition {
     fileprivate func problem(_ original: SourceTopic?, _ topic: SourceTopic?) -> String? {
         guard let original, source.partition < original.partitionCount else { return "the source has no \(source)" }
         guard let topic, name.partition < topic.partitionCount, table?.targetId.mayBe(topic.id) ?? true else {
-            return "the copy was deleted"
+            return "the mirrored topic was deleted"
         }
         return table?.sourceId.mayBe(original.id) ?? true ? nil : "the source's topic was deleted and made anew"
     }

@@ -6,7 +6,7 @@ import TextFormats
 /// What `mirror verify` has found.
 package struct VerificationReport {
     let checks: [PartitionCheck]
-    /// Why copies could not be compared.
+    /// Why mirrored topics could not be compared.
     let problems: [TopicPartition: String]
 
     private func total(_ count: (RecordComparison.Outcome) -> Int64) -> Int64 {

@@ -47,7 +47,7 @@ enum DescribeConfigsHandler {
     private static var tooMany: ControllerError {
         ControllerError(
             .invalidRequest,
-            "a response describes at most \(RequestLimits.describedSettings) settings: ask for fewer resources at a time"
+            "a response describes at most \(RequestLimits.describedSettings) settings: request fewer resources at a time"
         )
     }
 

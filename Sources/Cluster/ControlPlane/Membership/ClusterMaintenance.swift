@@ -72,7 +72,7 @@ final class ClusterMaintenance {
         }
     }
 
-    /// - Parameter then: gets the brokers that have a lease; nil if etcd does not answer.
+    /// - Parameter then: gets the brokers that have a lease; nil if etcd does not respond.
     private func readAlive(then: @escaping (Set<NodeID>?) -> Void) {
         etcd.run(EtcdTransaction([.read(keys.alive, namesOnly: true)])) { [keys] result in
             guard case .success(let response) = result else { return then(nil) }

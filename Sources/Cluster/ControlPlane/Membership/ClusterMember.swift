@@ -120,7 +120,8 @@ final class ClusterMember {
         briefly(membership.leave) { [self] in
             if context.status.troubles.contains(.metadataUnavailable) {
                 Logger(label: "cluster").warning(
-                    "etcd does not answer: this broker stops without telling the others, which notice it by themselves")
+                    "etcd does not respond: this broker stops without telling the others, which notice it by themselves"
+                )
             }
             briefly(store.copies.finish, then)
         }

@@ -32,7 +32,7 @@ struct LeaseExpiryMonitor {
     ///
     /// - Parameters:
     ///   - unfenced: the brokers that are expected to have one.
-    ///   - now: when etcd has answered, in milliseconds.
+    ///   - now: when etcd has responded, in milliseconds.
     /// - Returns: the brokers that this one has to fence now.
     mutating func update(alive: Set<NodeID>, unfenced: [NodeID: BrokerEpoch], now: Int64) -> [NodeID: BrokerEpoch] {
         if lastResponse.map({ now - $0 > lease / 3 }) ?? true { trustedFrom = now + lease }

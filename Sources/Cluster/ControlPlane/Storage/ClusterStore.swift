@@ -75,10 +75,10 @@ final class ClusterNotices {
             status.set(.metadataUnavailable, true)
             let consequence =
                 status.phase == .running ? "changes of the metadata wait for it" : "the start waits for it"
-            log.warning("etcd does not answer: \(consequence)", metadata: ["cluster": cluster, "error": "\(error)"])
+            log.warning("etcd does not respond: \(consequence)", metadata: ["cluster": cluster, "error": "\(error)"])
         case .availableAgain:
             status.set(.metadataUnavailable, false)
-            log.info("etcd answers again", metadata: ["cluster": cluster])
+            log.info("etcd responds again", metadata: ["cluster": cluster])
         case .nearlyFull(let usage):
             status.set(.metadataNearlyFull, true)
             log.error(
@@ -86,7 +86,7 @@ final class ClusterNotices {
                 metadata: ["MiB": .init(usage.size >> 20), "quota-MiB": .init(usage.quota >> 20)])
         case .hasSpaceAgain:
             status.set(.metadataNearlyFull, false)
-            log.info("etcd has room again")
+            log.info("etcd has space again")
         case .full:
             status.set(.metadataFull, true)
             log.error("etcd has no space left: the metadata cannot change, and there is no failover")

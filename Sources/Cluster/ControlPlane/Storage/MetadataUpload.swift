@@ -34,7 +34,7 @@ struct MetadataUpload {
 
     /// - Parameters:
     ///   - image: the metadata at the end of the journal.
-    ///   - then: gets the newest entry in etcd when the next start will know it. That takes as long as etcd does not answer.
+    ///   - then: gets the newest entry in etcd when the next start will know it. That takes as long as etcd does not respond.
     func run(_ image: ClusterImage, then: @escaping (Result<AppliedEntry, LogFounder.Problem>) -> Void) {
         founder.onAvailability = { [notices] in notices.handle($0.map { .unavailable($0) } ?? .availableAgain) }
         founder.found(with: image) { found in

@@ -21,7 +21,7 @@ final class MoveReplies {
         waiting[number] = reply
         loop.schedule(after: MoveReplies.timeout) { [weak self] in
             let error = ControllerError(
-                .invalidRequest, "etcd does not answer any more: the move goes on as soon as it does")
+                .invalidRequest, "etcd does not respond any more: the move goes on as soon as it does")
             self?.waiting.removeValue(forKey: number)?(error)
         }
     }

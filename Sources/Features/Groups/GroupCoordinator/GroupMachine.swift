@@ -26,7 +26,7 @@ public struct GroupMachine: CoordinatorMachine {
     private let consumerHeartbeats: ConsumerHeartbeatHandler
     private let migration: GroupMigration
     private let adapter: ClassicMemberAdapter
-    /// Classic groups that a revert has removed, until `reverted` answers the requests that wait in them.
+    /// Classic groups that a revert has removed, until `reverted` responds to the requests that wait in them.
     private var displaced: [ClassicGroup] = []
     /// Groups that a revert has changed back, until `reverted` sets their missing deadlines.
     private var restored: Set<Name> = []
@@ -211,7 +211,7 @@ public struct GroupMachine: CoordinatorMachine {
         store.offsets.revert(to: version)
     }
 
-    /// Answers the requests that wait in removed groups, and sets the missing deadlines of groups that were changed
+    /// Responds to the requests that wait in removed groups, and sets the missing deadlines of groups that were changed
     /// back: deadlines may have passed, or been cancelled, since the change that was reverted.
     public mutating func reverted(because failure: CoordinatorFailure, _ effects: inout Effects<GroupMachine>) {
         for group in displaced { group.release(failure.errorCode, &effects) }

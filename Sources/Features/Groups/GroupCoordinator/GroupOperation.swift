@@ -39,7 +39,7 @@ public enum GroupOperation: Sendable {
     case commitPendingOffsets(OffsetCommitRequest, of: ProducerIDAndEpoch)
     /// Writes the marker that ends a producer's transaction.
     case endTransaction(TransactionMarker)
-    /// With `requiresStable`, a partition for which a transaction has an offset is answered UNSTABLE_OFFSET_COMMIT (KIP-447).
+    /// With `requiresStable`, a partition for which a transaction has an offset gets UNSTABLE_OFFSET_COMMIT (KIP-447).
     case fetchOffsets(OffsetFetchRequest.OffsetFetchRequestGroup, requiresStable: Bool)
     case deleteOffsets(OffsetDeleteRequest)
 

@@ -28,7 +28,7 @@ final class MirrorCheckpoints {
         partition.fail(reason, at: loop.now)
         guard partition.failures == 6 else { return }
         log.warning(
-            "cannot copy a partition, trying again", at: loop.nowMs,
+            "cannot mirror a partition, trying again", at: loop.nowMs,
             metadata: partition.logFields(["reason": "\(reason)"]))
     }
 
@@ -37,14 +37,14 @@ final class MirrorCheckpoints {
         partition.fail(reason, at: loop.now)
         let advice = "martlet mirror status \(partition.topic.mirror) says how to go on"
         log.error(
-            "the copy of a partition halts", at: loop.nowMs,
+            "the mirroring of a partition halts", at: loop.nowMs,
             metadata: partition.logFields(["reason": "\(reason)", "advice": "\(advice)"]))
         change(partition) { $0.halt = reason }
     }
 
     func note(gap: Range<Int64>, of partition: MirroredPartition) {
         log.warning(
-            "the source has deleted records before they were copied", at: loop.nowMs,
+            "the source has deleted records before they were mirrored", at: loop.nowMs,
             metadata: partition.logFields(["first": .init(gap.lowerBound), "end": .init(gap.upperBound)]))
         change(partition) {
             $0.gaps = ($0.gaps.filter { $0.lowerBound < gap.lowerBound } + [gap]).suffix(MirrorCheckpoints.gapCount)
@@ -56,7 +56,7 @@ final class MirrorCheckpoints {
             offset: partition.hosted.log.logEndOffset, sourceEndOffset: partition.progress.sourceEnd ?? -1,
             openTransactions: partition.openTransactions)
         log.info(
-            "the copy of a partition ends", at: loop.nowMs,
+            "the mirroring of a partition ends", at: loop.nowMs,
             metadata: partition.logFields(["offset": .init(end.offset), "aborted": .init(end.openTransactions.count)]))
         change(partition) { $0.end = end }
     }

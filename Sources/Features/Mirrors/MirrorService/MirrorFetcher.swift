@@ -182,7 +182,7 @@ final class MirrorFetcher {
                 }
             }
             guard let batch, hosted.log.logEndOffset == end else {
-                return checkpoints.failed(partition, "the last batch of the copy cannot be read")
+                return checkpoints.failed(partition, "the last batch of the mirrored partition cannot be read")
             }
             partition.mirroring.receive(lastBatch: batch)
         }
@@ -238,7 +238,7 @@ final class MirrorFetcher {
         partitions = (0...2).flatMap { ranks[$0] ?? [] }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private func handle(_ row: FetchResponseView.Partition, _ partition: MirroredPartition) {
         let header = row.header

@@ -143,7 +143,7 @@ final class MirrorReconciler {
                     error.code)
             {
                 if error.code != .broker(.securityDisabled) {
-                    round.status.remarks.append("\(what) are not copied: \(error)")
+                    round.status.remarks.append("\(what) are not mirrored: \(error)")
                 }
                 return orFinish(round, next)(.success(nil))
             }
@@ -181,7 +181,7 @@ final class MirrorReconciler {
                     case .failure(let error) where error.isRetriable:
                         round.status.problem = "the source \(settings.source): \(error)"
                     case .failure(let error):
-                        round.status.remarks.append("the offsets of group \(group) are not copied: \(error)")
+                        round.status.remarks.append("the offsets of group \(group) are not mirrored: \(error)")
                     }
                     round.survey.groups.append(group)
                 }

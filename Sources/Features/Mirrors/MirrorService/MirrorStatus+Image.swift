@@ -46,7 +46,7 @@ extension MirroredPartitionStatus {
         let notes = image.mirrors.notes(of: key.topicID, key.partition)
         self = reported ?? MirroredPartitionStatus()
         index = key.partition
-        if reported == nil { problem = "its leader here is missing, or does not answer" }
+        if reported == nil { problem = "its leader here is missing, or does not respond" }
         gaps = notes.gaps.map { offsets in
             var gap = ManageMirrorsResponse.MirrorGap()
             (gap.start, gap.end) = (offsets.lowerBound, offsets.upperBound)

@@ -134,7 +134,7 @@ final class MirrorSupervisor {
         then: @escaping (ManageMirrorsResponse) -> Void
     ) {
         guard broker != view.nodeID else { return serve(command, then: then) }
-        let silence = ManageMirrorsResponse(.init(.networkException, "broker \(broker) does not answer"))
+        let silence = ManageMirrorsResponse(.init(.networkException, "broker \(broker) does not respond"))
         let listeners = InterBrokerListeners(view.context.configuration)
         guard !manager.hasEnded, let address = view.image.brokers[broker].flatMap(listeners.address) else {
             return then(silence)

@@ -47,7 +47,7 @@ final class MirroredPartition {
 
     /// - Parameters:
     ///   - now: milliseconds since 1970.
-    ///   - hasSourceRetention: whether the copy's `delete.retention.ms` is the source's.
+    ///   - hasSourceRetention: whether the mirrored topic's `delete.retention.ms` is the source's.
     func position(now: Int64, hasSourceRetention: Bool) -> PartitionMirror.Position {
         let log = hosted.log
         let open = log.openTransactions.map {

@@ -43,7 +43,7 @@ final class OffsetCommitter {
                 failed.first { $1.isRetriable }.map { ControllerError($1, "group \($0): \($1)") })
             var status = MirrorStatus()
             status.remarks = failed.filter { !$1.isRetriable }.map { group, error in
-                "the offsets of group \(group) are not copied: "
+                "the offsets of group \(group) are not mirrored: "
                     + (OffsetCommitter.reasons[error] ?? "\(error)")
             }
             response.mirrors = [status]

@@ -60,7 +60,7 @@ final class SchemaMirror {
         source.close()
     }
 
-    /// - Parameter topics: the copies that exist or are about to be made, by their names here.
+    /// - Parameter topics: the mirrored topics that exist or are about to be made, by their names here.
     func mirror(for topics: [String], isThorough: Bool, then: @escaping (Outcome) -> Void) {
         source.read(isThorough: isThorough) { [self] found in
             guard !hasEnded else { return }
@@ -78,7 +78,7 @@ final class SchemaMirror {
                     then(
                         Outcome(
                             count: image.schemaCount, remark: remark,
-                            problem: problem.map { "schemas cannot be copied: \($0)" }))
+                            problem: problem.map { "schemas cannot be mirrored: \($0)" }))
                 }
                 checkOrigins(failed: finish) { [self] in
                     compare(image, revision, topics, mirrorsThisCluster: $0, then: finish)
@@ -90,7 +90,7 @@ final class SchemaMirror {
     /// Two registries that mirror each other unchanged would undo each other's changes. So a mirror stores its origins
     /// before its first schema, and requests the source's after it has read the source's schemas.
     ///
-    /// - Parameter then: is told whether the source's registry is a copy of this cluster's.
+    /// - Parameter then: is told whether the source's registry is a mirror of this cluster's.
     private func checkOrigins(failed: @escaping (String?) -> Void, then: @escaping (Bool) -> Void) {
         guard settings.schemaContext ?? "." == "." else { return then(false) }
         client.admin.survey.registryOrigins { [self] result in
@@ -101,7 +101,7 @@ final class SchemaMirror {
             guard settings.schemaContext != nil else { return then(mirrorsThisCluster) }
             guard !mirrorsThisCluster else {
                 return failed(
-                    "the source copies this cluster's schemas as they are, and each mirror would undo the other cluster's changes; "
+                    "the source mirrors this cluster's schemas as they are, and each mirror would undo the other cluster's changes; "
                         + "--schema-context NAME keeps the source's schemas apart")
             }
             guard dryRun == nil, manager.view.image.mirrors.schemaOrigins[name] != origins.text else {

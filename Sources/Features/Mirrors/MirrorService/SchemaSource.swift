@@ -58,7 +58,7 @@ final class SchemasTopicSource: SchemaSource {
 
     private func outcome(of error: ClientError) -> SourceSchemas {
         error.code == .broker(.topicAuthorizationFailed)
-            ? .absent(remark: "schemas are not copied, if the source has any: \(error)") : .failed("\(error)")
+            ? .absent(remark: "schemas are not mirrored, if the source has any: \(error)") : .failed("\(error)")
     }
 
     private func read(_ topicID: UUID, _ then: @escaping (SourceSchemas) -> Void) {
@@ -78,7 +78,7 @@ final class SchemasTopicSource: SchemaSource {
             switch results[SchemasTopicSource.partition] {
             case .success(let found)? where found.offset >= 0: next(found.offset)
             case .failure(let error)?: then(outcome(of: error))
-            default: then(.failed("the source does not tell the offsets of _schemas"))
+            default: then(.failed("the source does not report the offsets of _schemas"))
             }
         }
     }

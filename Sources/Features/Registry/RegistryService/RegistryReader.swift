@@ -166,7 +166,7 @@ package final class RegistryReader {
         loop.perform { [self] in beginRound() }
     }
 
-    private func fail(_ error: ErrorCode) { fail("asking broker \(term?.leader ?? .none) ends with \(error)") }
+    private func fail(_ error: ErrorCode) { fail("the request to broker \(term?.leader ?? .none) ends with \(error)") }
 
     private func fail(_ reason: String) {
         obstacle = reason

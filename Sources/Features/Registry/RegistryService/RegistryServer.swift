@@ -68,7 +68,7 @@ package final class RegistryServer {
         let awaitLeader = { [self] in
             reader.catchUp(within: .seconds(8)) { [self] isCurrent in
                 guard !isCurrent else { return decide(operation, changed, respond) }
-                let reason = reader.obstacle ?? "its leader does not answer, or it is still being loaded"
+                let reason = reader.obstacle ?? "its leader does not respond, or it is still being loaded"
                 respond(
                     RegistryResponse(RegistryError(.unknownLeader, "The topic _schemas cannot be read: \(reason).")))
             }

@@ -111,7 +111,7 @@ final class RegistryWriter {
                 write.completion.finish(response)
             case .success(nil): retry(write, because: "its leader is changing")
             case .failure(let error):
-                let reason = "broker \(leader.term.leader) does not answer: \(error)"
+                let reason = "broker \(leader.term.leader) does not respond: \(error)"
                 guard error.isInDoubt else { return retry(write, because: reason) }
                 retryInDoubt(write, because: reason, else: .forwardingFailed)
             }

@@ -93,7 +93,7 @@ extension Transaction {
         return .accept(prepared)
     }
 
-    /// Answers a request for the transaction whose outcome is decided already.
+    /// Responds to a request for the transaction whose outcome is decided already.
     private func endAgain(isCommit: Bool) -> Verdict {
         guard isCommit == (state == .prepareCommit || state == .completeCommit) else {
             return .refuse(.invalidTxnState)

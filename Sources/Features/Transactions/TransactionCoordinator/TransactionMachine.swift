@@ -13,7 +13,7 @@ public struct TransactionMachine: CoordinatorMachine {
     public enum Timer: Hashable, Sendable {
         /// An ongoing transaction has to end by this deadline.
         case timeout(Name)
-        /// The requests that wait for a transaction's markers are answered by this deadline.
+        /// The requests that wait for a transaction's markers get a response by this deadline.
         case markerWait(Name)
         /// The markers of a transaction are written, but the log has refused the record that says so.
         case completion(Name)

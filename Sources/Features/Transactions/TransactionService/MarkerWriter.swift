@@ -65,7 +65,7 @@ final class MarkerWriter {
         case .success(let found): hosted = found
         case .failure(let refused): return then(refused.error)
         }
-        // A copy has no records of this cluster's transactions, and the source's are not for this cluster to end.
+        // A mirrored topic has no records of this cluster's transactions, and the source's are not for this cluster to end.
         if hosted.isReadOnly { return then(order.isOfTool ? .policyViolation : .none) }
         if let error = refusal(of: order, by: hosted) { return then(error) }
         guard order.version == .one, let offset = order.decisionOffset else {

@@ -45,7 +45,7 @@ package final class BrokerStatus: Sendable {
         /// Has no character that JSON would escape.
         package var description: String {
             switch self {
-            case .metadataUnavailable: "etcd does not answer: changes of the metadata wait for it"
+            case .metadataUnavailable: "etcd does not respond: changes of the metadata wait for it"
             case .metadataNearlyFull: "etcd is nearly full: most changes of the metadata are refused"
             case .metadataFull: "etcd has no space left: the metadata cannot change, and there is no failover"
             case .metadataStopped: "the broker does not follow the metadata in etcd any more: its log says why"

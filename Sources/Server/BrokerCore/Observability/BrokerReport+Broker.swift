@@ -18,7 +18,7 @@ extension BrokerReport {
         writer.sample(sum(\.fetchSessionPartitions))
         writer.begin(
             "kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total", .counter,
-            "Fetch sessions removed to make room for new ones.")
+            "Fetch sessions removed to make space for new ones.")
         writer.sample(sum(\.fetchSessionEvictions))
         writer.begin(
             "kafka_server_delayedoperationpurgatory_purgatorysize", .gauge,

@@ -56,14 +56,14 @@ package final class MetricsGatherer {
 
     /// Replies with the metrics of all shards.
     ///
-    /// - Parameter describe: returns the state of the cluster. Called when the shards have answered.
+    /// - Parameter describe: returns the state of the cluster. Called when the shards have responded.
     package func gather(_ describe: @escaping () -> MetricsSection, _ reply: @escaping Reply) {
         guard !shards.isEmpty else { return reply(.failure(MetricsUnavailable(reason: "The broker is starting."))) }
         waiting.append(reply)
         guard round == nil else { return }
         number += 1
         let deadline = loop.schedule(after: MetricsGatherer.timeout) { [unowned self] in
-            fail("A shard did not answer.")
+            fail("A shard did not respond.")
         }
         round = Round(number: number, reports: shards.map { _ in nil }, deadline: deadline, describe: describe)
         let (arrivals, number) = (arrivals, number)

@@ -231,7 +231,7 @@ extension FetchPlan {
     }
 }
 
-// MARK: - Answers
+// MARK: - Responses
 
 extension FetchPlan {
     /// Decides what the response means for one partition.

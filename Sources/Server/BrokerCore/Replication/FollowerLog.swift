@@ -25,7 +25,7 @@ struct FollowerLog {
     ) {
         guard case .wait(tolerance.rawValue) = instruction else { return }
         log.warning(
-            "cannot copy a partition from its leader, trying again", at: now.nanoseconds / 1_000_000,
+            "cannot replicate a partition from its leader, trying again", at: now.nanoseconds / 1_000_000,
             metadata: replica.metadata(leader, ["reason": "\(reason)"]))
     }
 
@@ -40,7 +40,7 @@ struct FollowerLog {
     /// The leader refuses whole requests.
     mutating func refused(_ reason: String, at now: MonotonicTime) {
         log.warning(
-            "a leader does not answer fetches, trying again", at: now.nanoseconds / 1_000_000,
+            "a leader does not respond to fetches, trying again", at: now.nanoseconds / 1_000_000,
             metadata: ["leader": "\(leader)", "reason": "\(reason)"])
     }
 

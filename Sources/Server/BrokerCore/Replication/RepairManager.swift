@@ -86,7 +86,7 @@ final class RepairManager {
         partition.repair.setExpected(isHopeful)
         if failed == RepairManager.hopefulRounds {
             Logger(label: "replication").error(
-                "corrupt records cannot be repaired yet: no other replica that answers has them, or the disk has no room",
+                "corrupt records cannot be repaired yet: no other reachable replica has them, or the disk has no space",
                 metadata: ["topic": "\(partition.id.topic)", "partition": .init(partition.id.partition)])
         }
         schedule(

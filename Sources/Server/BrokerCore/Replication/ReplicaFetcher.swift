@@ -167,7 +167,7 @@ final class ReplicaFetcher {
         connection.send(request, deadline: now + environment.requestTimeout) { then(try? $0.get()) }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private func handleResponse(_ result: Result<ReceivedResponse, RequestError>) {
         defer { scheduleStep() }

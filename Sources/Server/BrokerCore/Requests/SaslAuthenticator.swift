@@ -128,7 +128,7 @@ final class SaslAuthenticator: RequestServer {
         return true
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private func handle(_ step: SaslServer.Step, of exchange: SaslServer, _ reply: Reply?, _ session: ClientSession) {
         switch step {

@@ -125,9 +125,9 @@ package final class ClientSession: ConnectionHandler {
     /// Returns a number for the request that is served now, one higher than that of the request before.
     func nextRequestNumber() -> UInt64 { order.takeNumber() }
 
-    // MARK: Answers
+    // MARK: Responses
 
-    /// Writes the response to the oldest unanswered request.
+    /// Writes the response to the oldest outstanding request.
     ///
     /// - Parameter throttle: the pause that other quotas than that of request time demand.
     package func respond(_ reply: Reply, _ response: some KafkaResponse, throttle: Throttle = Throttle()) {

@@ -2,7 +2,7 @@ import Partitions
 import Replication
 import Runtime
 
-/// The unanswered produce requests of one connection, oldest first.
+/// The outstanding produce requests of one connection, oldest first.
 ///
 /// Their objects lie in a ring and are used again, so that a connection that produces steadily allocates nothing for its requests.
 struct ProduceQueue {

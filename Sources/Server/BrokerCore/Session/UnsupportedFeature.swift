@@ -15,7 +15,7 @@ enum UnsupportedFeature: Sendable, Equatable {
     case longRequest(Int32)
     /// A request that exceeds the lower limit of a connection that has not logged in.
     case longLogin(Int32)
-    /// Records for a topic that a mirror copies.
+    /// Records for a topic that a mirror fetches.
     case mirroredTopic(String, mirror: String)
     /// Bytes that are not a request of Kafka's protocol, or a malformed request; with the reason.
     case unreadable(String)
@@ -48,7 +48,7 @@ enum UnsupportedFeature: Sendable, Equatable {
         case .version: "a client uses a version of an API that is not served yet"
         case .handshake(let failure): "TLS with a client fails: \(failure)"
         case .api: "a client uses an API that is not served"
-        case .mirroredTopic: "a producer waits for a topic that is still a copy from another cluster"
+        case .mirroredTopic: "a producer waits for a topic that is still mirrored from another cluster"
         case .longRequest: "a client sends a request that is too long"
         case .longLogin: "a client sends a request that is too long before it has logged in"
         case .unreadable: "a client sends a malformed request"
@@ -62,13 +62,13 @@ enum UnsupportedFeature: Sendable, Equatable {
         case .http: "metrics and health are served on the addresses in martlet.http.listeners"
         case .version(_, let version, let served) where version < served.lowerBound:
             "update the client; Kafka 4 refuses it too"
-        case .version: "let the client ask for the versions with ApiVersions"
+        case .version: "let the client request the versions with ApiVersions"
         case .handshake(.plaintext): "set security.protocol=SSL or SASL_SSL at the client"
         case .handshake(.certificate): "check the client's certificate against the listener's trust store"
         case .handshake(.other): "check that the client trusts the broker's certificate, and has TLS 1.2 or 1.3"
         case .api: "see README.md for what is served"
         case .mirroredTopic(_, let mirror):
-            "write to the source, or end the copying by 'martlet mirror promote \(mirror)'"
+            "write to the source, or end the mirroring by 'martlet mirror promote \(mirror)'"
         case .longRequest: "raise socket.request.max.bytes, or let the client send less at a time"
         case .longLogin: "raise sasl.server.max.receive.size if the client logs in with a large token"
         case .unreadable: "check that it is a Kafka client"

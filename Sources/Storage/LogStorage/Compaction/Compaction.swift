@@ -47,7 +47,7 @@ public struct Compaction: Sendable {
     }
 
     /// Adds the keys of all dirty records except those of aborted transactions. Returns the offset up to which the
-    /// table had room.
+    /// table had space.
     private func fill(
         _ map: inout OffsetMap, _ scratch: CodecScratch, _ options: CompactionOptions, _ host: some CompactionHost
     ) throws(CompactionError) -> Int64 {
@@ -129,7 +129,7 @@ public struct Compaction: Sendable {
 
 extension OffsetMap {
     /// Adds the keys of the batch's records from an offset on. Returns the offset of the first one for which there is
-    /// no room.
+    /// no space.
     fileprivate mutating func insertKeys(
         _ batch: RecordBatchView, from start: Int64, _ scratch: CodecScratch, limit: Int
     ) throws -> Int64? {

@@ -50,7 +50,7 @@ public enum CompactionError: Error, Sendable, Equatable {
 public struct CompactionResult: Sendable, Equatable {
     /// Everything below this offset is compacted now.
     public var cleanedOffset: Int64 = 0
-    /// Whether another compaction is needed, because the table of keys had no room for all of them.
+    /// Whether another compaction is needed, because the table of keys had no space for all of them.
     public var isPartial = false
     /// Bytes of the segments that were gone through, and of those that took their places.
     public var bytesBefore: Int64 = 0

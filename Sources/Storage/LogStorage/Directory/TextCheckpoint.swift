@@ -90,7 +90,7 @@ extension FileSystem {
         try removeIfPresent(path)
     }
 
-    /// As `replace`; false, with the old content in place, where the disk has no room for the new one, or the process no
+    /// As `replace`; false, with the old content in place, where the disk has no space for the new one, or the process no
     /// descriptor.
     ///
     /// - Throws: for any other error of `replace`.

@@ -94,7 +94,7 @@ extension Log {
             syncState.dirty.leaderEpochs = true
         }
         if header.hasProducerId, marker != nil || !header.attributes.isControl {
-            staged[group].replacedProducers += producers.makeRoom(for: header.producerId)
+            staged[group].replacedProducers += producers.evictIfFull(for: header.producerId)
             staged[group].replacedProducers.append((header.producerId, producers.entries[header.producerId]))
             if let completed = producers.apply(header, marker: marker), completed.isAborted {
                 segments.active.abortedTransactions.append(AbortedTransaction(completed))

@@ -46,7 +46,7 @@ public struct SegmentDeletion: Sendable {
     /// that a power loss leaves no hole in the log. For the same reason the deletions of one log must be performed in
     /// their order.
     ///
-    /// Some small files have to be written first. If the disk has no room for them, the room that the segments have
+    /// Some small files have to be written first. If the disk has no space for them, the space that the segments have
     /// reserved is released, and then their offset and time indexes are removed, which recovery can rebuild. If that is
     /// not enough this throws before any segment is renamed, and it can be tried again.
     ///

@@ -77,7 +77,7 @@ public final class Log {
 
     public var segmentCount: Int { segments.segments.count }
 
-    /// Whether compaction removes records from this log, or has done so here or on the replica that it was copied from.
+    /// Whether compaction removes records from this log, or has done so here or on the replica that it was replicated from.
     public var isCompacted: Bool { configuration.cleanupPolicy.contains(.compact) || cleanedOffset > 0 || hasGaps }
 
     /// Offsets whose records are lost to damage on the disk, as far as reads have met it since the log was opened.

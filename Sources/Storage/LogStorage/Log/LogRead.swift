@@ -96,7 +96,7 @@ public struct LogJob<Value: Sendable>: Sendable {
     /// query.
     let generation: UInt64?
 
-    /// Blocks until the disk has answered.
+    /// Blocks until the disk has done the read.
     public func run() -> LogJobResult<Value> {
         if generation == nil {
             return LogJobResult(job: self, segments: segments, outcome: .failure(segments.place.unreadable))

@@ -111,7 +111,7 @@ struct SegmentSeal: Sendable {
     let size: Int64
     let indexWrites: [IndexWrite]
 
-    /// Returns false if the disk has no room for the indexes, which then keep their old length.
+    /// Returns false if the disk has no space for the indexes, which then keep their old length.
     func perform(_ place: LogLocation) throws(FileError) -> Bool {
         do {
             // Truncating a file to its own length releases the space reserved behind its end.

@@ -2,7 +2,7 @@ import Bytes
 import Files
 import Records
 
-/// A record's timestamp and place, as ListOffsets answers it.
+/// A record's timestamp and place, as ListOffsets returns it.
 public struct TimestampedOffset: Sendable, Equatable {
     /// Milliseconds since 1970.
     public var timestamp: Int64

@@ -6,7 +6,7 @@ public enum AppendOrigin: Sendable {
     case coordinator
     /// A leader, and this is a follower: offsets and epochs stay as they are.
     case replication
-    /// Another cluster, of which this leader keeps a copy: offsets stay as they are, the log gives the leader epoch.
+    /// Another cluster, of which this leader mirrors a partition: offsets stay as they are, the log gives the leader epoch.
     case mirror
 
     var keepsOffsets: Bool { self == .replication || self == .mirror }

@@ -49,7 +49,7 @@ struct ProducerState: Sendable {
 
     /// Notes a batch whose offsets are assigned. Returns the transaction that ended, if the batch is a marker.
     mutating func apply(_ header: RecordBatchHeader, marker: EndTransactionMarker?) -> CompletedTransaction? {
-        _ = makeRoom(for: header.producerId)
+        _ = evictIfFull(for: header.producerId)
         var entry = entries[header.producerId] ?? ProducerEntry()
         defer { entries[header.producerId] = entry }
         if entry.epoch != header.producerEpoch {
@@ -90,7 +90,7 @@ struct ProducerState: Sendable {
     /// expired.
     ///
     /// - Returns: the forgotten producers.
-    mutating func makeRoom(for producer: Int64) -> [(id: Int64, entry: ProducerEntry?)] {
+    mutating func evictIfFull(for producer: Int64) -> [(id: Int64, entry: ProducerEntry?)] {
         guard entries.count >= ProducerState.capacity, entries[producer] == nil else { return [] }
         let silent = entries.lazy.filter { $0.value.transactionStart == nil }.map { ($0.value.lastTimestamp, $0.key) }
             .sorted(by: <).prefix(ProducerState.capacity / 8).map(\.1)
@@ -99,7 +99,7 @@ struct ProducerState: Sendable {
         return forgotten
     }
 
-    /// Forgets the producers of another cluster, at the end of a copy of its log.
+    /// Forgets the producers of another cluster, at the end of the mirroring of its log.
     ///
     /// - Returns: the forgotten producers.
     mutating func forgetAll() -> [(id: Int64, entry: ProducerEntry?)] {

@@ -34,7 +34,7 @@ struct LogRecoverer {
     /// The content of the leader epochs' file. Its first offset was the log's start when it was written.
     var storedEpochs = LeaderEpochCache()
     /// The highest offset at which a batch behind a gap can end. Only compaction makes gaps, and it stays below the
-    /// recovery point, unless a follower has copied them; that is known exactly after a clean stop, and does not matter
+    /// recovery point, unless a follower has replicated them; that is known exactly after a clean stop, and does not matter
     /// for a topic that is not compacted.
     var gapLimit: Int64 = .max
     /// The base offset of the first segment whose transaction index cannot be read. Batches are read again from there
@@ -146,7 +146,7 @@ struct LogRecoverer {
         return start
     }
 
-    /// Whether the first batch begins at `offset`. A follower that has copied a compacted log has its first epoch there, however
+    /// Whether the first batch begins at `offset`. A follower that has replicated a compacted log has its first epoch there, however
     /// far before it the log starts.
     private mutating func hasOnlyGap(before offset: Int64) throws(ReadFailure) -> Bool {
         guard let first = segments.firstIndex(where: { !$0.isEmpty }) else { return false }

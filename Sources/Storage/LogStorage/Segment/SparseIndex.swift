@@ -18,7 +18,7 @@ struct SparseIndexEntry<Key: FixedWidthInteger & Sendable>: Sendable, Equatable 
         value = UInt32(bigEndian: bytes.loadUnaligned(fromByteOffset: MemoryLayout<Key>.size, as: UInt32.self))
     }
 
-    /// - Parameter place: has room for `size` bytes.
+    /// - Parameter place: has space for `size` bytes.
     func store(at place: UnsafeMutableRawPointer) {
         place.storeBytes(of: key.bigEndian, as: Key.self)
         place.storeBytes(of: value.bigEndian, toByteOffset: MemoryLayout<Key>.size, as: UInt32.self)
@@ -111,7 +111,7 @@ typealias TimeIndex = SparseIndex<Int64>
 
 extension SparseIndex {
     /// The last entry that satisfies `isBelow`, and its index. `isBelow` must be true for a prefix of the entries.
-    /// `file` is called only if the entries in memory do not answer.
+    /// `file` is called only if the entries in memory do not suffice.
     func floor(
         _ file: () throws(ReadFailure) -> any File, _ mode: ReadMode, where isBelow: (Entry) -> Bool
     ) throws(ReadFailure) -> (index: Int, entry: Entry)? {

@@ -41,7 +41,7 @@ public struct SegmentRepair: Sendable {
 
     private var path: String { place.path(baseOffset, .log, LogFiles.temporarySuffix) }
 
-    /// Stores what another replica has answered to a fetch from `nextOffset`.
+    /// Stores what another replica has returned for a fetch from `nextOffset`.
     ///
     /// - Returns: false if there is no batch, or one is damaged too, or has offsets or a leader epoch that this log never had there.
     /// - Throws: if the repaired file cannot be written.

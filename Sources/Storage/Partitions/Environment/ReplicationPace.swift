@@ -9,8 +9,8 @@ public final class ReplicationPace: Sendable {
     private let maximumPause: Interval
 
     /// - Parameters:
-    ///   - credit: how much of the time without copies allows for more of them later.
-    ///   - maximumPause: the longest pause, whatever was copied. So a change of the limit takes effect after that time at the latest.
+    ///   - credit: how much of the time without fetches allows for more of them later.
+    ///   - maximumPause: the longest pause, whatever was replicated. So a change of the limit takes effect after that time at the latest.
     init(credit: Interval = .zero, maximumPause: Interval = .forever) {
         self.credit = credit
         self.maximumPause = maximumPause

@@ -36,7 +36,7 @@ extension ReplicaRoles {
         }
         let alone = replicasInSync().count { !$0.hasOthers }
         resources.log.error(
-            "a log directory has failed, is full or does not answer: its partitions are left to other brokers where these are in sync",
+            "a log directory has failed, is full or does not respond: its partitions are left to other brokers where these are in sync",
             metadata: ["directory": "\(path)", "partitions-without-others": .init(alone)])
     }
 

@@ -68,7 +68,7 @@ public final class ReplicaRoles {
 
     private func emptyAndFollow(_ hosted: HostedPartition) {
         resources.log.info(
-            "a replica of a compacted topic that is being added is copied from its beginning: it may have missed deletions",
+            "a replica of a compacted topic that is being added is fetched from its beginning: it may have missed deletions",
             metadata: ["topic": "\(hosted.id.topic)", "partition": .init(hosted.id.partition)])
         hosted.interruptions.isBeingEmptied = true
         events?.becameFollower(hosted, of: .none)

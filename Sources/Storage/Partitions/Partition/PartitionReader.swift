@@ -10,7 +10,7 @@ extension HostedPartition {
     /// Begins one look at the partition for a fetch.
     ///
     /// - Parameters:
-    ///   - budget: bytes that the response still has room for.
+    ///   - budget: bytes that the response still has space for.
     ///   - atLeastOneBatch: return the first batch even where it is larger than the limits (KIP-74).
     public func reader(
         _ wanted: FetchPartition, _ options: FetchOptions, budget: Int, atLeastOneBatch: Bool

@@ -128,7 +128,7 @@ struct TickOutcomes {
     }
 }
 
-// MARK: - Log directories without room, or that have failed
+// MARK: - Log directories without space, or that have failed
 
 extension PartitionResources {
     private static let reminderInterval = Interval.seconds(10)

@@ -4,7 +4,7 @@ struct PartitionStatus {
     var repair = RepairPhase.none
     /// Whether this leader has no contact with etcd or any other in-sync replica. Another broker may lead by now.
     var isIsolated = false
-    /// Set if the topic is, or was, a copy from another cluster.
+    /// Set if the topic is, or was, mirrored from another cluster.
     var mirrorFence: MirrorWriteFence?
     /// Whether the log is being emptied because it may have missed deletions. It follows no leader meanwhile.
     var isBeingEmptied = false

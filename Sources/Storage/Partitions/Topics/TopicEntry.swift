@@ -44,7 +44,7 @@ public final class TopicEntry {
         guard let mirror = mirrors.topics[id]?.mirror else { return }
         let refusal = ProduceErrorDetails(
             message:
-                "The topic is a copy that the mirror \(mirror) keeps, and takes records after 'martlet mirror promote \(mirror)'."
+                "The topic is mirrored by \(mirror), and takes records after 'martlet mirror promote \(mirror)'."
         )
         for index in partitions.indices {
             partitions[index].mirrorTerms = mirrors.firstOwnOffset(of: id, Int32(index)).map {
@@ -75,7 +75,7 @@ public struct PartitionRoute {
     var isOffline = false
     /// The newest leader epoch in which this run of the broker has begun to follow the leader.
     var followedEpoch = LeaderEpoch.unknown
-    /// nil unless the partition is, or was, a copy from another cluster.
+    /// nil unless the partition is, or was, mirrored from another cluster.
     var mirrorTerms: MirrorWriteFence.Terms? { didSet { hosted?.mirrorAppender.apply(mirrorTerms) } }
     /// The partition's state in the metadata.
     public internal(set) var state: PartitionState

@@ -60,7 +60,7 @@ public final class TopicTable {
 
     /// The partition if this shard has it; otherwise the error for clients.
     ///
-    /// - Parameter mustLead: whether only the leader can answer.
+    /// - Parameter mustLead: whether only the leader can respond.
     public func served(
         _ topicID: UUID, _ partition: Int32, mustLead: Bool = true
     ) -> Result<HostedPartition, NotServed> {

@@ -307,7 +307,7 @@ final class SimulatedNetwork {
             total += read
             if read < destination.count { break }
         }
-        // There is room for more.
+        // There is space for more.
         end.other?.change()
         if total > 0 { return .bytes(total) }
         return end.incoming.hasEnded ? .ended : .wantsInput
@@ -332,7 +332,7 @@ final class SimulatedNetwork {
         }
     }
 
-    /// Sends as many bytes as there is room for, or fewer; `read` gives them.
+    /// Sends as many bytes as there is space for, or fewer; `read` gives them.
     private func write(
         _ descriptor: Int32, upTo wanted: Int, _ read: (Int) -> ArraySlice<UInt8>?
     ) -> TransportResult {

@@ -168,7 +168,7 @@ struct RequestChannelTests {
         channel.opened(into: &writer)
         #expect(receive(try versions(5, 4, metadata: 0...9), &channel, &writer).hasPrefix("violation"))
         #expect(receive(try versions(0, 4, metadata: 0...9), &channel, &writer) == "negotiated")
-        #expect(receive([0, 0, 0, 1], &channel, &writer) == "violation: a response that nobody asked for")
+        #expect(receive([0, 0, 0, 1], &channel, &writer) == "violation: a response without a request")
         _ = channel.send(request("a"), into: &writer)
         #expect(receive([0, 0, 0, 7, 0], &channel, &writer) == "violation: response 7 in place of 1")
         #expect(receive([0, 0], &channel, &writer).hasPrefix("violation"))

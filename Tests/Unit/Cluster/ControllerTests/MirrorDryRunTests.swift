@@ -17,7 +17,7 @@ struct MirrorDryRunTests {
         let predicted = cluster.controller.dryRun(mirror: "m", settings, with: survey, using: &cluster.random)
         #expect(predicted.problem == nil && predicted.topics.map(\.name) == ["a.b"])
         #expect(predicted.remarks.count == 2)
-        #expect(predicted.remarks.last == "topic huge is not copied: it has more than 10000 partitions")
+        #expect(predicted.remarks.last == "topic huge is not mirrored: it has more than 10000 partitions")
 
         try cluster.take(cluster.controller.changeMirror(MirrorCommand(.create, "m", settings: settings.texts)).records)
         #expect(cluster.controller.align(mirror: "m", with: survey, using: &cluster.random).reply == predicted.remarks)

@@ -51,15 +51,15 @@ extension Diagnosis {
         observe("broker", "\(node.id) at \(node.endpoint)\(isReached ? "" : ": no response")")
         if let failure = node.failure {
             find(
-                .error, "broker.unreachable", "\(name) advertises \(node.endpoint), where no broker answers",
+                .error, "broker.unreachable", "\(name) advertises \(node.endpoint), where no broker responds",
                 why: "Clients cannot use its partitions: \(failure).", fix: "if it runs, the address is wrong: \(fix)")
         } else if let other = node.clusterId, other != cluster.id {
             find(
-                .error, "broker.other", "\(name) advertises \(node.endpoint), where another cluster answers",
+                .error, "broker.other", "\(name) advertises \(node.endpoint), where another cluster responds",
                 why: "Clients write to and read from cluster \(other) instead.", fix: fix)
         } else if node.isItself == false {
             find(
-                .error, "broker.other", "\(name) advertises \(node.endpoint), where another broker answers",
+                .error, "broker.other", "\(name) advertises \(node.endpoint), where another broker responds",
                 why: "That broker refuses all requests for the partitions of \(name).", fix: fix)
         } else if node.endpoint.isLoopback, !cluster.bootstrap.contains(where: \.isLoopback) {
             find(
@@ -99,7 +99,7 @@ extension Diagnosis {
                     directory.isFull ? .error : .warning, "broker.directory.space",
                     "\(byteCountText(space.usable)) of \(byteCountText(space.total)) are free for \(name)",
                     why: "When the disk is full, producers are refused.",
-                    fix: "make room there, or have topics keep less: martlet config set --topic NAME retention.ms=N")
+                    fix: "make space there, or have topics keep less: martlet config set --topic NAME retention.ms=N")
             }
         }
     }
@@ -107,14 +107,14 @@ extension Diagnosis {
     private mutating func examineLogs(of node: ClusterFacts.Node) {
         guard node.closedLogs > 0 else { return }
         let full = node.directories.filter(\.isFull).map(\.path)
-        let cause = full.isEmpty ? "" : ": no room in \(full.joined(separator: ", "))"
+        let cause = full.isEmpty ? "" : ": no space in \(full.joined(separator: ", "))"
         find(
             .error, "broker.logs.closed",
             "\(grouped(node.closedLogs)) of \(counted(node.replicaCount, "log")) of broker \(node.id) are not open\(cause)",
             why: "Clients that write to or read these partitions get KAFKA_STORAGE_ERROR.",
             fix: full.isEmpty
                 ? "see in the broker's log why they cannot be opened"
-                : "make room there (martlet topic delete NAME): the broker opens them by itself within seconds")
+                : "make space there (martlet topic delete NAME): the broker opens them by itself within seconds")
     }
 
     private mutating func examineDamage(of node: ClusterFacts.Node) {
@@ -180,7 +180,7 @@ extension Diagnosis {
             find(
                 .warning, "partitions.behind",
                 "partitions with replicas that are not in sync: \(named(partitions.behind))",
-                why: "Their records have fewer copies than configured.",
+                why: "Their records have fewer replicas than configured.",
                 fix: "start the missing brokers; martlet cluster brokers shows them, and which lag behind")
         }
         if !partitions.single.isEmpty {

@@ -134,11 +134,11 @@ extension Diagnosis {
         guard let space = directory.space, space.total > 0 else { return }
         let freeSpace = "\(byteCountText(space.usable)) of \(byteCountText(space.total))"
         let fix =
-            "make room there, or keep less: --set log.retention.bytes=N for each partition, --set log.retention.hours=N"
+            "make space there, or keep less: --set log.retention.bytes=N for each partition, --set log.retention.hours=N"
         if space.usable < Diagnosis.leastSpace {
             find(
                 .error, "disk.full", "\(freeSpace) are free for \(directory.path)",
-                why: "Producers are refused until there is room.", fix: fix)
+                why: "Producers are refused until there is space.", fix: fix)
         } else if space.usable < space.total / 20 {
             find(
                 .warning, "disk.space", "\(freeSpace) are free for \(directory.path)",
@@ -158,7 +158,7 @@ extension Diagnosis {
         if each.overflow || overflow || needed > space.total {
             find(
                 .warning, "disk.retention",
-                "\(counted(directory.partitionCount, "partition")) may keep more than \(directory.path) has room for",
+                "\(counted(directory.partitionCount, "partition")) may keep more than \(directory.path) has space for",
                 why: """
                     Each keeps up to log.retention.bytes and one segment, which is \(byteCountText(each.partialValue)): \
                     together more than \(byteCountText(space.total)).

@@ -21,7 +21,7 @@ extension Diagnosis {
         switch problem {
         case .unavailable:
             find(
-                .error, "etcd.unavailable", "etcd does not answer \(brokers)", why: standstill,
+                .error, "etcd.unavailable", "etcd does not respond to \(brokers)", why: standstill,
                 fix: """
                     sudo systemctl start etcd on its machines, more than half of which must run; check it from a broker's \
                     machine: etcdctl --endpoints HOST:2379 endpoint health
@@ -29,7 +29,7 @@ extension Diagnosis {
         case .nearlyFull:
             find(
                 .error, "etcd.space", "etcd is nearly full",
-                why: "New topics and settings are refused, so that room remains for changes of leaders.",
+                why: "New topics and settings are refused, so that space remains for changes of leaders.",
                 fix: Diagnosis.freeingSpace)
         case .full:
             find(

@@ -76,7 +76,7 @@ extension Diagnosis {
             find(
                 .warning, "processors.shards",
                 "martlet.shards is \(shards), with \(counted(machine.processors, "processor"))",
-                why: "Threads that share a processor wait for each other, which delays answers.",
+                why: "Threads that share a processor wait for each other, which delays responses.",
                 fix: "remove martlet.shards, or --set martlet.shards=\(max(machine.processors - 1, 1))")
         }
     }

@@ -26,7 +26,7 @@ extension Diagnosis {
         }
         if let member = facts.openEtcd {
             find(
-                .warning, "etcd.open", "etcd at \(member) answers without a login",
+                .warning, "etcd.open", "etcd at \(member) responds without a login",
                 why: "Whoever can connect to it can read and change all topics, users and ACLs.",
                 fix: "martlet secure --etcd etcds://\(member)/NAME prints the commands that turn logins on")
         }

@@ -14,7 +14,7 @@ package struct ClusterFacts: Sendable {
         var failure: ClientError?
         /// The ID of the cluster that the broker belongs to.
         var clusterId: String?
-        /// Whether the broker that answers at the address is this one; nil if unknown.
+        /// Whether the broker that responds at the address is this one; nil if unknown.
         var isItself: Bool?
         var features: [ClusterFeature] = []
         var directories: [DescribedLogDirectory] = []

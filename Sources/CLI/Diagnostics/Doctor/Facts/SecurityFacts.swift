@@ -11,6 +11,6 @@ package struct SecurityFacts {
     /// The certificates that the broker presents.
     var certificates: [Certificate] = []
     var authorities: [Certificate] = []
-    /// A member of etcd that answers without a login.
+    /// A member of etcd that responds without a login.
     var openEtcd: HostPort?
 }

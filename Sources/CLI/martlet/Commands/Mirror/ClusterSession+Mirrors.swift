@@ -15,7 +15,7 @@ extension ClusterSession {
                     session.refuse(
                         "mirrors run in Martlet's brokers, and \(options.bootstrap.argumentText) is not one of them",
                         advice:
-                            "--bootstrap names Martlet, and --from the source. 'martlet mirror run' copies into Apache Kafka."
+                            "--bootstrap names Martlet, and --from the source. 'martlet mirror run' mirrors into Apache Kafka."
                     )
                 })
         }
@@ -24,7 +24,7 @@ extension ClusterSession {
     /// A session for a tool, which prints what that reports and ends the command if it fails.
     func mirrorSession() -> MirrorSession {
         let notice = WaitNotice(terminal)
-        var progress = ProgressLine(session: self, verb: "copied")
+        var progress = ProgressLine(session: self, verb: "mirrored")
         func show(_ event: MirrorSession.Event) {
             switch event {
             case .message(let line):

@@ -13,14 +13,14 @@ struct ImportCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "import", abstract: "Move in from Apache Kafka, with a check-list before the switch",
             discussion: """
-                Prints what will be copied, how long that takes, and what has to be done by hand. Then it creates a mirror of all \
+                Prints what will be mirrored, how long that takes, and what has to be done by hand. Then it creates a mirror of all \
                 topics, with their records at the same offsets, the offsets of groups, ACLs, quotas and schemas, and takes over \
                 the brokers' settings that mean something here. The brokers stay in step with the source until 'martlet mirror \
                 promote import'. Nothing is changed at the source. Run it again to see what is still to do.
                 """,
             examples: [
                 Example("only the check-list", "martlet import --from kafka:9092 --dry-run"),
-                Example("begin to copy", "martlet import --from kafka:9092"),
+                Example("begin to mirror", "martlet import --from kafka:9092"),
                 Example(
                     "from a secured cluster, at 50 MiB a second",
                     "martlet import --from kafka:9093 --from-config kafka.properties --throttle 50M"),
@@ -34,7 +34,7 @@ struct ImportCommand: ParsableCommand {
     @Option(valueName: "NAME", help: "The mirror's name.")
     var name = "import"
     @OptionGroup(title: "Source options") var source: SourceOptions
-    @OptionGroup(title: "What is copied; here --acls all and --follow-deletions are the default") var options:
+    @OptionGroup(title: "What is mirrored; here --acls all and --follow-deletions are the default") var options:
         MirrorOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -56,7 +56,7 @@ struct ImportCommand: ParsableCommand {
                 "\(address) is this cluster itself", advice: "--bootstrap names the cluster to move into.")
         }
         if let known = facts.status?[.source], known != address {
-            return session.refuse("the mirror \(name) copies from \(known)", advice: "Choose another --name.")
+            return session.refuse("the mirror \(name) fetches from \(known)", advice: "Choose another --name.")
         }
         let list = CheckList(facts, hint: session.hint)
         let isClear = list.diagnosis.isHealthy(isStrict: false)
@@ -100,7 +100,7 @@ struct ImportCommand: ParsableCommand {
             counted(status.schemas, "schema"),
         ]
         guard status.mirrorState != .promoted else {
-            session.write("mirror \(name): promoted. The switch is done, and nothing is copied any more.\n")
+            session.write("mirror \(name): promoted. The switch is done, and nothing is mirrored any more.\n")
             return session.finish()
         }
         let isKnown = status.rows.allSatisfy { $0.partition.lag != nil }
@@ -112,7 +112,7 @@ struct ImportCommand: ParsableCommand {
             \(notes.map { "  \($0.printable)\n" }.joined())
             Next:
               1. Do what the list above says.
-              2. See how far the copy is:  \(session.hint("martlet mirror status"))
+              2. See how far the mirror is:  \(session.hint("martlet mirror status"))
               3. Compare all records, if you like:  \(session.hint("martlet mirror verify \(name)"))
               4. Stop the clients at the source, and switch:  \(session.hint("martlet mirror promote \(name)"))
               5. Start the clients with this cluster's address.

@@ -9,9 +9,9 @@ import PlainText
 struct MirrorCreateCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "create", abstract: "Have the brokers copy topics of another cluster, from now on",
+            commandName: "create", abstract: "Have the brokers mirror topics of another cluster, from now on",
             discussion: """
-                Topics that match later are copied too. A topic that this cluster has already is left alone. The brokers keep \
+                Topics that match later are mirrored too. A topic that this cluster has already is left alone. The brokers keep \
                 what --from-config has for TLS and the login in the cluster's metadata.
                 """,
             examples: [
@@ -29,7 +29,7 @@ struct MirrorCreateCommand: ParsableCommand {
     @Option(valueName: "NAME", help: "The mirror's name; the default is the source's host.")
     var name: String?
     @OptionGroup(title: "Source options") var source: SourceOptions
-    @OptionGroup(title: "What is copied") var options: MirrorOptions
+    @OptionGroup(title: "What is mirrored") var options: MirrorOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
@@ -39,7 +39,8 @@ struct MirrorCreateCommand: ParsableCommand {
                 let mirroredNames = status.topics.filter { !$0.isPromoted }.map(\.name)
                 session.write(
                     "created mirror \(mirror.name): "
-                        + (mirroredNames.isEmpty ? "no topic is copied yet\n" : "copying \(named(mirroredNames))\n"))
+                        + (mirroredNames.isEmpty ? "no topic is mirrored yet\n" : "mirroring \(named(mirroredNames))\n")
+                )
                 for remark in status.remarks + status.contextLines {
                     session.terminal.writeError("note: \(remark.printable)\n")
                 }
@@ -53,7 +54,7 @@ struct MirrorCreateCommand: ParsableCommand {
 struct MirrorPauseCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "pause", abstract: "Stop copying for a while; the copies can still be read",
+            commandName: "pause", abstract: "Pause a mirror; its topics can still be read",
             examples: [Example("pause a mirror", "martlet mirror pause kafka.example")],
             seeAlso: ["martlet mirror resume"])
     }
@@ -89,25 +90,25 @@ struct MirrorResumeCommand: ParsableCommand {
 struct MirrorAlterCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "alter", abstract: "Change what a mirror copies, how fast, or how it reaches its source",
+            commandName: "alter", abstract: "Change what a mirror fetches, how fast, or how it reaches its source",
             discussion:
-                "What is not given stays as it is. A topic that no longer matches is still copied, until it is promoted.",
+                "What is not given stays as it is. A topic that no longer matches is still mirrored, until it is promoted.",
             examples: [
                 Example("slow it down", "martlet mirror alter kafka.example --throttle 10M"),
                 Example("give it a new password", "martlet mirror alter kafka.example --from-config source.properties"),
-                Example("copy further topics", "martlet mirror alter kafka.example 'orders*' 'payments*'"),
+                Example("mirror further topics", "martlet mirror alter kafka.example 'orders*' 'payments*'"),
                 Example("lift the limit", "martlet mirror alter kafka.example --unset bytes.per.second"),
             ], seeAlso: ["martlet mirror status"])
     }
 
     @Argument(valueName: "MIRROR", help: "The mirror.")
     var name: String
-    @Argument(isRequired: false, valueName: "PATTERN", help: "All topics that it is to copy.")
+    @Argument(isRequired: false, valueName: "PATTERN", help: "All topics that it is to mirror.")
     var topics: [String]
     @Option(valueName: "KEY", help: "Remove a setting that 'martlet mirror status --json' shows; can be repeated.")
     var unset: [String] = []
     @OptionGroup(title: "Source options") var source: SourceOptions
-    @OptionGroup(title: "What is copied") var options: MirrorOptions
+    @OptionGroup(title: "What is mirrored") var options: MirrorOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
@@ -122,26 +123,27 @@ struct MirrorAlterCommand: ParsableCommand {
 struct MirrorRecopyCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "recopy", abstract: "Delete the copies of topics, so that the mirror makes them anew",
+            commandName: "recopy", abstract: "Delete mirrored topics, so that the mirror makes them anew",
             discussion: """
-                For a copy that has halted because the source has other records now. What only the copy had is lost. A topic that \
+                For a mirrored topic that has halted because the source has other records now. What only it had is lost. A topic that \
                 the mirror no longer selects, or that the source no longer has, is only deleted.
                 """,
-            examples: [Example("copy a topic anew", "martlet mirror recopy kafka.example orders")],
+            examples: [Example("mirror a topic anew", "martlet mirror recopy kafka.example orders")],
             seeAlso: ["martlet mirror status"])
     }
 
     @Argument(valueName: "MIRROR", help: "The mirror.")
     var name: String
-    @Argument(isRequired: true, valueName: "TOPIC", help: "The copies, by their names in this cluster.")
+    @Argument(isRequired: true, valueName: "TOPIC", help: "The mirrored topics, by their names in this cluster.")
     var topics: [String]
     @OptionGroup var confirmation: ConfirmationOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try confirmation.confirmDeletion(
-            of: "all that was copied into \(listed("topic", topics))", at: connection.bootstrap.argumentText)
-        try MirrorCommand(.recopy, name, topics: topics).run(connection, saying: "deleted the copy of \(named(topics))")
+            of: "all that was mirrored into \(listed("topic", topics))", at: connection.bootstrap.argumentText)
+        try MirrorCommand(.recopy, name, topics: topics).run(
+            connection, saying: "deleted \(named(topics)), to be mirrored anew")
     }
 }
 

@@ -5,34 +5,35 @@ import Mirroring
 
 extension MirrorSettings.Rules: ExpressibleByArgument {}
 
-/// The options that say what a mirror copies.
+/// The options that say what a mirror fetches.
 struct MirrorOptions: ParsableArguments {
-    @Option(valueName: "PATTERN", help: "Topics that are not copied; can be repeated.")
+    @Option(valueName: "PATTERN", help: "Topics that are not mirrored; can be repeated.")
     var exclude: [String] = []
-    @Option(valueName: "TEXT", help: "Put this in front of each copy's name, for example 'paris.'.")
+    @Option(valueName: "TEXT", help: "Put this in front of each mirrored topic's name, for example 'paris.'.")
     var prefix: String?
     @Option(
         name: .customLong("group"), valueName: "PATTERN",
-        help: "Copy the offsets of these groups, not of all; can be repeated.")
+        help: "Mirror the offsets of these groups, not of all; can be repeated.")
     var groups: [String] = []
-    @Flag(help: "Copy no offsets of groups.")
+    @Flag(help: "Mirror no offsets of groups.")
     var noGroups = false
     @Option(
         valueName: "WHICH",
-        help: "covering, the default: ACLs of what is copied, narrowed to it; all: every ACL and quota as it is; none.")
+        help:
+            "covering, the default: ACLs of what is mirrored, narrowed to it; all: every ACL and quota as it is; none.")
     var acls: MirrorSettings.Rules?
-    @Flag(help: "Copy no schemas.")
+    @Flag(help: "Mirror no schemas.")
     var noSchemas = false
     @Option(
         valueName: "NAME",
         help:
             "The context for the schemas; the default is . (as they are) in an empty registry, else the mirror's name.")
     var schemaContext: String?
-    @Option(valueName: "RATE", help: "Copy at most so many bytes a second, such as 50M.")
+    @Option(valueName: "RATE", help: "Mirror at most so many bytes a second, such as 50M.")
     var throttle: ByteRateArgument?
     @Option(
         name: .customLong("set"), valueName: "KEY=VALUE",
-        help: "A topic setting that the copies have instead of the source's.")
+        help: "A topic setting that the mirrored topics have instead of the source's.")
     var overrides: [KeyValueArgument] = []
     @Flag(help: "Delete records when the source deletes them, and not only by this cluster's retention.")
     var followDeletions = false

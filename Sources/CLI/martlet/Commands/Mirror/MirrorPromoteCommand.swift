@@ -9,23 +9,25 @@ import PlainText
 struct MirrorPromoteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "promote", abstract: "End the copying, and let the copies take records",
+            commandName: "promote", abstract: "End the mirroring, and let the topics take records",
             discussion: """
-                Stop the producers and consumers at the source first. The command waits until all records are copied, no \
-                transaction is open and the source has been quiet for a while; then it copies the offsets of groups once more, and \
+                Stop the producers and consumers at the source first. The command waits until all records are mirrored, no \
+                transaction is open and the source has been quiet for a while; then it mirrors the offsets of groups once more, and \
                 promotes. Producers that have come here early wait until then. A promotion cannot be undone, and what is written \
-                to the source afterwards is not copied.
+                to the source afterwards is not mirrored.
                 """,
             examples: [
                 Example("all topics of a mirror", "martlet mirror promote kafka.example"),
-                Example("one topic, while the others are still copied", "martlet mirror promote kafka.example orders"),
+                Example(
+                    "one topic, while the others are still mirrored", "martlet mirror promote kafka.example orders"),
                 Example("the source is lost: take what there is", "martlet mirror promote kafka.example --now"),
             ], seeAlso: ["martlet mirror status"])
     }
 
     @Argument(valueName: "MIRROR", help: "The mirror.")
     var name: String
-    @Argument(isRequired: false, valueName: "TOPIC", help: "Only these copies, by their names in this cluster.")
+    @Argument(
+        isRequired: false, valueName: "TOPIC", help: "Only these mirrored topics, by their names in this cluster.")
     var topics: [String]
     @Flag(help: "Do not wait for the source. Open transactions are aborted, and the command says what is missing.")
     var now = false
@@ -44,7 +46,7 @@ struct MirrorPromoteCommand: ParsableCommand {
     }
 
     private func show(_ status: MirrorStatus, warnings: [String], _ session: ClusterSession) {
-        var table = TextTable(["partition", "copy ends at", "missing"], indentation: 2)
+        var table = TextTable(["partition", "mirror's end", "missing"], indentation: 2)
         for (name, _, partition) in status.rows {
             table.append([name, "\(partition.verifiedOffset)", partition.lag.map { "\($0)" } ?? "unknown"])
         }

@@ -36,10 +36,10 @@ struct MirrorListCommand: ParsableCommand {
 struct MirrorStatusCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "status", abstract: "Show how far each partition is copied, and what is in the way",
+            commandName: "status", abstract: "Show how far each partition is mirrored, and what is in the way",
             discussion: """
                 'verified' is the offset up to which each batch had the right checksum when it arrived and when it was read back \
-                from the disk. 'behind' is how long ago the copy last had all that the source had.
+                from the disk. 'behind' is how long ago the mirrored partition last had all that the source had.
                 """,
             examples: [
                 Example("all mirrors", "martlet mirror status"),

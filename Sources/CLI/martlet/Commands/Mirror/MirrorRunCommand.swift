@@ -8,20 +8,20 @@ import PlainText
 struct MirrorRunCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "run", abstract: "Copy topics of another cluster for as long as this command runs",
+            commandName: "run", abstract: "Mirror topics of another cluster for as long as this command runs",
             discussion: """
                 Into Martlet this is a mirror like any other, which is paused when the command ends. The same command goes on \
                 from there.
 
-                Into Apache Kafka (-b) offsets cannot stay the same. There the command itself copies the committed records, \
+                Into Apache Kafka (-b) offsets cannot stay the same. There the command itself mirrors the committed records, \
                 each exactly once, and translates the offsets of groups. It keeps its position and the table of offsets in the \
                 target's topic __martlet-mirror-NAME, and uses that name as its transactional id. It appends to no topic that \
-                has other records, and copies no ACLs, quotas or schemas.
+                has other records, and mirrors no ACLs, quotas or schemas.
                 """,
             examples: [
-                Example("copy until Ctrl-C", "martlet mirror run --from kafka.example:9092 'orders*'"),
+                Example("mirror until Ctrl-C", "martlet mirror run --from kafka.example:9092 'orders*'"),
                 Example(
-                    "copy what there is, and end", "martlet mirror run --from kafka.example:9092 orders --until-end"),
+                    "mirror what there is, and end", "martlet mirror run --from kafka.example:9092 orders --until-end"),
                 Example(
                     "go back to Apache Kafka", "martlet mirror run --from localhost:9092 '*' -b kafka.example:9092"),
             ], seeAlso: ["martlet mirror create", "martlet mirror promote", "martlet mirror verify"])
@@ -32,10 +32,10 @@ struct MirrorRunCommand: ParsableCommand {
     var topics: [String]
     @Option(valueName: "NAME", help: "The mirror's name; the default is the source's host.")
     var name: String?
-    @Flag(help: "End when all is copied that the source had at the start.")
+    @Flag(help: "End when all is mirrored that the source had at the start.")
     var untilEnd = false
     @OptionGroup(title: "Source options") var source: SourceOptions
-    @OptionGroup(title: "What is copied") var options: MirrorOptions
+    @OptionGroup(title: "What is mirrored") var options: MirrorOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
@@ -65,7 +65,7 @@ struct MirrorRunCommand: ParsableCommand {
         case .paused(let mirrors, let reason):
             session.write(mirrors.map { $0.text(session.terminal.outputStyle, hint: session.hint) }.joined())
             session.terminal.writeError(
-                "Run the same command again to copy more; '\(session.hint("martlet mirror promote \(mirror.name) --now"))' lets the copies take records.\n"
+                "Run the same command again to mirror more; '\(session.hint("martlet mirror promote \(mirror.name) --now"))' lets the mirrored topics take records.\n"
             )
             session.finish(reason == .reachedEnd ? .success : reason == .halted ? .failure : .interrupted)
         }
@@ -76,11 +76,11 @@ struct MirrorRunCommand: ParsableCommand {
         for copy in summary.copies { table.append(["\(copy.name)", "\(copy.sourceOffset)", "\(copy.targetOffset)"]) }
         let head = [
             session.terminal.outputStyle.bold(mirror.name), "from \(mirror.settings.source)",
-            "\(byteCountText(summary.bytes)) copied", counted(summary.groupCount, "group"),
+            "\(byteCountText(summary.bytes)) mirrored", counted(summary.groupCount, "group"),
         ]
         session.write(head.joined(separator: "  ") + "\n" + (table.isEmpty ? "" : table.text))
         session.terminal.writeError(
-            "Run the same command again to copy more, as long as nothing else is written to the copies.\n")
+            "Run the same command again to mirror more, as long as nothing else is written to the mirrored topics.\n")
         session.finish(summary.isInterrupted ? .interrupted : .success)
     }
 }

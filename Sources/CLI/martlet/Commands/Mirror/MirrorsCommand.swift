@@ -3,15 +3,15 @@ import ArgumentParsing
 struct MirrorsCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "mirror", abstract: "Copy topics from another cluster, with the same offsets",
+            commandName: "mirror", abstract: "Mirror topics from another cluster, with the same offsets",
             discussion: """
-                A mirror runs in the brokers of this cluster. It copies topics with their records and settings, the offsets of \
-                groups, ACLs and schemas from Martlet or from Kafka 2.1 and later. A copy can be read at any time, and takes \
+                A mirror runs in the brokers of this cluster. It fetches topics with their records and settings, the offsets of \
+                groups, ACLs and schemas from Martlet or from Kafka 2.1 and later. A mirrored topic can be read at any time, and takes \
                 records of its own once it is promoted.
                 """,
             examples: [
                 Example(
-                    "copy all topics whose names begin with orders",
+                    "mirror all topics whose names begin with orders",
                     "martlet mirror create --from kafka.example:9092 'orders*'"),
                 Example("see how far it is", "martlet mirror status"),
                 Example(

@@ -4,7 +4,7 @@ import KafkaConnections
 import Mirroring
 import SchemaClient
 
-/// The options for reaching the cluster that is copied.
+/// The options for reaching the cluster that is mirrored.
 struct SourceOptions: ParsableArguments {
     @Option(valueName: "HOST:PORT", help: "Brokers of the source, separated by commas.")
     var from: BootstrapServers?

@@ -17,7 +17,7 @@ struct ProduceCommand: ParsableCommand {
                 record cannot be written, no later record is written to its partition; the command prints the reason \
                 and the first line that was not written, and ends with status 1. Temporary errors, such as a full \
                 disk, are retried until --delivery-timeout. --timeout limits only the wait for the cluster's first \
-                answer.
+                response.
                 A JSON line is an object with "value", and optionally "key", "partition", "timestamp" and "headers", \
                 as printed by 'martlet consume --json'. Bytes that are not text are given as "valueBase64" and \
                 "keyBase64". A value that is not a string is written as its JSON text.

@@ -34,7 +34,7 @@ struct SchemaRegisterCommand: ParsableCommand {
             throw Terminal.current().show("the schema is \(known.title) already\n")
         }
         try client.send("POST", ["subjects", subject, "versions"], query, body: body)
-        // Older registries answer a registration with the id alone.
+        // Older registries respond to a registration with the id alone.
         throw Terminal.current().show("registered \(try client.find(body, in: subject, query)?.title ?? subject)\n")
     }
 }

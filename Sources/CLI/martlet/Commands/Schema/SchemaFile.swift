@@ -62,7 +62,7 @@ struct SchemaFileOptions: ParsableArguments {
         let text = try readText(path == "-" ? "/dev/stdin" : path)
         guard let type = type ?? Language.allCases.first(where: { path.hasSuffix($0.fileExtension) }) else {
             throw SchemaFailure(
-                "the name '\(path)' does not tell the kind of schema: add --type avro, protobuf or json")
+                "the name '\(path)' does not show the kind of schema: add --type avro, protobuf or json")
         }
         return JSON(members: [
             "schemaType": .string(type.rawValue.uppercased()), "schema": .string(text),

@@ -9,7 +9,7 @@ struct TxnFindHangingCommand: ParsableCommand {
             discussion: """
                 A transaction hangs if it is open in a partition and no coordinator knows that. It never times out, so \
                 consumers with read_committed wait for ever. Without --topic all partitions are searched, internal \
-                ones too. The status is 1 if a transaction hangs, or if a partition or a coordinator cannot be asked.
+                ones too. The status is 1 if a transaction hangs, or if a partition or a coordinator cannot be reached.
                 """,
             examples: [
                 Example("in the whole cluster", "martlet txn find-hanging"),

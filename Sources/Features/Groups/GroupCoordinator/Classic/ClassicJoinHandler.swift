@@ -161,7 +161,7 @@ struct ClassicJoinHandler {
     ) {
         var member = member
         member.update(request, client)
-        // The new join replaces an earlier one that still waits. The error that answers the earlier one leaves the
+        // The new join replaces an earlier one that still waits. The error that is sent for the earlier one leaves the
         // client its id.
         if let earlier = member.joining {
             effects.reply(earlier.token, .joinGroup(.refusal(.rebalanceInProgress, member: member.id, earlier.version)))

@@ -66,8 +66,8 @@ struct ClassicMember {
     var isJoining: Bool { joining != nil }
     /// Whether a request of the member waits for its response. The member is not expected to send heartbeats meanwhile.
     var isWaiting: Bool { joining != nil || syncing != nil }
-    /// Whether the member is removed when its deadline passes. A new member is removed even while its join waits for an
-    /// answer: it does not know its id yet, and its client may be gone.
+    /// Whether the member is removed when its deadline passes. A new member is removed even while its join waits for a
+    /// response: it does not know its id yet, and its client may be gone.
     var hasSession: Bool { isNew || !isWaiting }
 
     func metadata(for name: Name) -> [UInt8]? { protocols.first { $0.name == name }?.metadata }

@@ -57,7 +57,7 @@ struct ClassicMembership {
         return .none
     }
 
-    /// Removes a member and answers its waiting requests.
+    /// Removes a member and responds to its waiting requests.
     func removeMember(
         _ id: Name, of group: ClassicGroup, _ name: Name, _ effects: inout Effects<GroupMachine>
     ) {
@@ -77,7 +77,7 @@ struct ClassicMembership {
         }
         guard let member = group[id], member.hasSession else { return }
         let reason =
-            member.isNew ? "its join was never answered" : "no heartbeat for \(member.sessionTimeout) ms"
+            member.isNew ? "its join got no response" : "no heartbeat for \(member.sessionTimeout) ms"
         history.note(.evicted, member.noted, reason, of: name, group, effects.now)
         removeMember(id, of: group, name, &effects)
         rebalancer.rebalance(name, group, because: "member \(id) was evicted: \(reason)", by: member.noted, &effects)
@@ -122,7 +122,7 @@ extension ClassicGroup {
         effects.schedule(.classicMember(name, member: id), after: member.sessionTimeout)
     }
 
-    /// Answers all waiting JoinGroup and SyncGroup requests with an error.
+    /// Responds to all waiting JoinGroup and SyncGroup requests with an error.
     func release(_ error: ErrorCode, _ effects: inout Effects<GroupMachine>) {
         for var member in orderedMembers where member.isWaiting {
             if let joining = member.joining {

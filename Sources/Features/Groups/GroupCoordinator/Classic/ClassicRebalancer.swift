@@ -154,7 +154,7 @@ struct ClassicRebalancer {
         }
     }
 
-    /// Drops all assignments, and answers the waiting SyncGroup requests with an error.
+    /// Drops all assignments, and responds to the waiting SyncGroup requests with an error.
     private func endSync(
         _ group: ClassicGroup, _ name: Name, _ error: ErrorCode, _ effects: inout Effects<GroupMachine>
     ) {

@@ -66,7 +66,7 @@ extension ConsumerGroupHeartbeatRequest {
 
     private func invalid(_ message: String) -> ConsumerRefusal { ConsumerRefusal(.invalidRequest, message) }
 
-    /// Whether the request has all fields of the member. Such a request is answered with the full assignment.
+    /// Whether the request has all fields of the member. Such a request gets the full assignment.
     var isFull: Bool {
         rebalanceTimeoutMs != -1 && topicPartitions != nil
             && (subscribedTopicNames != nil || subscribedTopicRegex != nil)

@@ -98,7 +98,7 @@ struct OffsetManager {
     ) -> OffsetFetchResponse.OffsetFetchResponseGroup {
         var response = OffsetFetchResponse.OffsetFetchResponseGroup()
         response.groupId = request.groupId
-        // A group that does not exist is answered like one without offsets.
+        // A group that does not exist is treated like one without offsets.
         let group = Name(request.groupId)
         let member = request.memberId.map { Name($0) }
         let error = store.groups[group]?.checkFetch(member: member, epoch: request.memberEpoch) ?? .none
@@ -253,7 +253,7 @@ struct OffsetManager {
     }
 }
 
-/// A partition of a request. If a request names a partition several times, it is answered once: a few bytes more in the
+/// A partition of a request. If a request names a partition several times, it gets one response: a few bytes more in the
 /// request would otherwise mean kilobytes of metadata more in the response.
 private struct RequestedPartition: Hashable {
     let topic: Name

@@ -10,7 +10,7 @@ public struct RuleAlignment {
     private let image: ClusterImage
     private let held: Set<MirroredRule>
 
-    /// - Parameter image: has the copies of the survey's topics already.
+    /// - Parameter image: has the mirrors of the survey's topics already.
     public init(of mirror: String, _ settings: MirrorSettings, _ survey: SourceSnapshot, _ image: ClusterImage) {
         (self.mirror, self.settings, self.survey, self.image) = (mirror, settings, survey, image)
         held = image.mirrors.rules(of: mirror)

@@ -94,7 +94,7 @@ public struct MirrorSettings: Sendable, Equatable {
         followsDeletions = try choice(.followsDeletions, "false", Bool.init)
         isAttended = try choice(.isAttended, "false", Bool.init)
         if rules == .all, !topics.prefix.isEmpty {
-            throw InvalidMirror("ACLs cannot be copied as they are if the topics get a prefix")
+            throw InvalidMirror("ACLs cannot be mirrored as they are if the topics get a prefix")
         }
     }
 

@@ -40,7 +40,7 @@ public struct TopicSelection: Sendable, Equatable {
                 TopicSelection.isReserved(name)
                 ? "it has the state of the source's brokers or tools"
                 : "a name that begins with __ needs a pattern such as '__*'"
-            return "topic \(name) is not copied: \(reason)"
+            return "topic \(name) is not mirrored: \(reason)"
         }
     }
 

@@ -26,7 +26,7 @@ public struct OffsetTable {
 
     /// The table of an empty target.
     ///
-    /// - Parameter former: the table of an earlier copy with the same name, which is to leave the journal.
+    /// - Parameter former: the table of an earlier mirrored topic with the same name, which is to leave the journal.
     public init(
         sourceName: String, sourceId: UUID, targetId: UUID, position: Int64, targetEnd: Int64,
         replacing former: OffsetTable? = nil

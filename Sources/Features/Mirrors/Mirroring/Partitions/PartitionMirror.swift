@@ -8,8 +8,8 @@ import Records
 /// source's start and end offsets, fetches the local log's last batch once more, and compares. So it needs nothing but
 /// the log to go on after a crash, and works with sources that know neither topic ids nor diverging epochs.
 ///
-///     unchecked → reading → comparing → following      the source has the copy's last offset
-///     unchecked → skipping → following                 the source starts behind the copy's end
+///     unchecked → reading → comparing → following      the source has the mirrored topic's last offset
+///     unchecked → skipping → following                 the source starts behind the mirrored topic's end
 ///     unchecked → following                            nothing can be compared
 ///     following → probing → following                  a response has a gap while an old transaction is open
 ///
@@ -107,12 +107,12 @@ public struct PartitionMirror {
     /// - Parameter now: milliseconds of a monotonic clock.
     public mutating func receive(sourceStart start: Int64, end: Int64, at log: Position, now: Int64) -> Verdict {
         guard start >= 0, max(start, end) < MirrorEnd.offsetLimit else {
-            return .retry("the source tells impossible offsets")
+            return .retry("the source reports impossible offsets")
         }
         guard end >= log.end else {
             let since = shortSinceMs ?? now
             shortSinceMs = since
-            let finding = "the source ends at offset \(end), and the copy at \(log.end)"
+            let finding = "the source ends at offset \(end), and the mirrored partition at \(log.end)"
             return now - since < PartitionMirror.shortnessMs
                 ? .retry(finding) : .halt("\(finding): the source has lost records")
         }
@@ -234,11 +234,12 @@ public struct PartitionMirror {
     }
 
     private static func lostEnd(ofTransactionAt offset: Int64) -> Verdict {
-        .halt("the source may have removed the end of the transaction at offset \(offset) before it was copied")
+        .halt("the source may have removed the end of the transaction at offset \(offset) before it was mirrored")
     }
 
     private static func diverged(before end: Int64) -> Verdict {
         .halt(
-            "the source has other records before offset \(end) than were copied: it has lost records, or was made anew")
+            "the source has other records before offset \(end) than were mirrored: it has lost records, or was made anew"
+        )
     }
 }

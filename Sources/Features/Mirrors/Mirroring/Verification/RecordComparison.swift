@@ -75,7 +75,7 @@ public struct RecordComparison {
         var position: Int64
         var waiting: ArraySlice<(offset: Int64, digest: RecordDigest)> = []
 
-        /// - Parameter gaps: offsets that were deleted at the source before they were copied.
+        /// - Parameter gaps: offsets that were deleted at the source before they were mirrored.
         public init(start: Int64, end: Int64, isCompacted: Bool, gaps: [Range<Int64>] = []) {
             (self.start, self.end, self.isCompacted, deleted, position) = (start, end, isCompacted, gaps, start)
         }
@@ -141,7 +141,8 @@ public struct RecordComparison {
             if offset < source.start {
                 outcome.retention += 1
             } else {
-                noteDifference(at: offset, "is deleted or aborted at the source, and still its key's value in the copy")
+                noteDifference(
+                    at: offset, "is deleted or aborted at the source, and still its key's value in the mirrored topic")
             }
         }
         unexplained = [:]
@@ -187,7 +188,8 @@ public struct RecordComparison {
                 outcome.unchecked += 1
             }
         } else {
-            noteDifference(at: offset, side == .target ? "is missing in the copy" : "is missing at the source")
+            noteDifference(
+                at: offset, side == .target ? "is missing in the mirrored topic" : "is missing at the source")
         }
     }
 }

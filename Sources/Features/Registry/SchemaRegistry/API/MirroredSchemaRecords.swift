@@ -38,7 +38,7 @@ struct MirroredSchemaRecords {
         }
         let added = try MirroredSchemaRecords(over: call.image).unknown(in: records)
         guard !added.isEmpty else { return call.respond(.object([])) }
-        return call.respond(.object([]), storing: added, "copied \(added.count) records of another registry")
+        return call.respond(.object([]), storing: added, "mirrored \(added.count) records of another registry")
     }
 
     /// The records that change something.
@@ -79,7 +79,7 @@ struct MirroredSchemaRecords {
             throw RegistryError(
                 .notPermitted,
                 "\(version.key) has the id \(id.number) here, and \(version.id.number) at the source; "
-                    + "delete that subject here permanently, and it is copied anew")
+                    + "delete that subject here permanently, and it is mirrored anew")
         }
     }
 }

@@ -63,7 +63,7 @@ struct Registrations {
             ]))
     }
 
-    /// A schema that the subject already has is answered in any mode, so that producers can start.
+    /// A schema that the subject already has is returned in any mode, so that producers can start.
     func register() throws(RegistryError) -> RegistryDecision {
         try call.requireValid(subject)
         guard !subject.isContext, subject.wholeContext != .allContexts else {

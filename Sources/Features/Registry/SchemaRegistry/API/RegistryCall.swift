@@ -5,7 +5,7 @@ import ProtobufSchemas
 import SchemaCore
 import TextFormats
 
-/// What the handler of a route is given: one request, and the image to answer it from.
+/// What the handler of a route is given: one request, and the image to serve it from.
 struct RegistryCall {
     /// The values of `format` that change a schema's text.
     static let formats = ["serialized", "resolved"]
@@ -111,7 +111,7 @@ struct RegistryCall {
         var body = Array("[".utf8)
         for item in items.dropFirst(max(offset, 0)).prefix(limit > 0 ? limit : items.count) {
             guard body.count <= 32 << 20 else {
-                let message = "The list is too large: ask for its parts by offset and limit."
+                let message = "The list is too large: request its parts by offset and limit."
                 return RegistryDecision(response: RegistryResponse(RegistryError(.schemaTooLarge, message)))
             }
             if body.count > 1 { body += ",".utf8 }

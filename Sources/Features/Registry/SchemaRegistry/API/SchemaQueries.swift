@@ -2,7 +2,7 @@ import Bytes
 import MartletCollections
 import TextFormats
 
-/// Answers the requests that name a schema by its id or its GUID.
+/// Responds to the requests that name a schema by its id or its GUID.
 struct SchemaQueries {
     private let call: RegistryCall
     /// What the parameter `subject` names, or else the context.

@@ -1,7 +1,7 @@
 import MartletCollections
 import TextFormats
 
-/// Answers and changes the configuration and the mode of a subject or a context.
+/// Reads and changes the configuration and the mode of a subject or a context.
 struct Settings {
     private let call: RegistryCall
     private let scope: SubjectName

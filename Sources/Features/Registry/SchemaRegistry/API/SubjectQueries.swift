@@ -2,7 +2,7 @@ import Bytes
 import MartletCollections
 import TextFormats
 
-/// Answers the requests that list contexts, subjects and versions, or name a version.
+/// Responds to the requests that list contexts, subjects and versions, or name a version.
 struct SubjectQueries {
     private let call: RegistryCall
     private let includesDeleted: Bool

@@ -3,7 +3,7 @@ import MartletCollections
 import SchemaCore
 
 extension RegistryImage {
-    /// A line for each thing of this registry that would not work in a copy of it. This parses all schemas that are not deleted.
+    /// A line for each thing of this registry that would not work in a mirror of it. This parses all schemas that are not deleted.
     public func mirroringLimitations() -> [String] {
         let parser = SchemaParser()
         var lines: [String] = []
@@ -13,7 +13,7 @@ extension RegistryImage {
                     _ = try parser.parse(version, of: self)
                 } catch {
                     lines.append(
-                        "\(version.key) is copied, but clients cannot register it or look it up here: \(error.description)"
+                        "\(version.key) is mirrored, but clients cannot register it or look it up here: \(error.description)"
                     )
                 }
             }
@@ -21,7 +21,7 @@ extension RegistryImage {
         for scope in modes.keys.sorted() {
             guard let mode = modes[scope], mode != .readWrite else { continue }
             let owner = scope.description.isEmpty ? "the registry" : "'\(scope)'"
-            lines.append("the mode \(mode.rawValue) of \(owner) is not copied")
+            lines.append("the mode \(mode.rawValue) of \(owner) is not mirrored")
         }
         return lines
     }

@@ -4,7 +4,7 @@ import TextFormats
 
 /// What a mirror stores here so that this registry has the schemas of another one, with their ids and versions.
 ///
-/// Nothing is taken back: what the source has deleted permanently stays, because copied records may name it.
+/// Nothing is taken back: what the source has deleted permanently stays, because mirrored records may name it.
 public struct RegistryMirror {
     private let source: RegistryImage
     /// Replaces the source's default context.
@@ -17,7 +17,7 @@ public struct RegistryMirror {
     }
 
     /// Whether the source's schemas can keep their contexts: the target has none, or only some that the source has too,
-    /// and the copy would undo no deletion and no setting of a subject.
+    /// and the mirror would undo no deletion and no setting of a subject.
     public static func fitsAsItIs(_ source: RegistryImage, into target: RegistryImage) -> Bool {
         // Clients may still have an id of a permanently deleted schema in their caches.
         target.highestIDs.allSatisfy { $1 <= source.highestIDs[$0] ?? 0 }
@@ -34,9 +34,9 @@ public struct RegistryMirror {
     /// The requests that store what `target` lacks, in their order.
     ///
     /// - Parameters:
-    ///   - topics: the copies, by their names here.
-    ///   - promoted: the copies that are this cluster's own topics now. So are the subjects of their keys and values: these keep
-    ///     their settings and deletions, and only get the versions that copied records or schemas may need.
+    ///   - topics: The mirrored topics, by their names here.
+    ///   - promoted: the mirrored topics that are this cluster's own topics now. So are the subjects of their keys and values: these keep
+    ///     their settings and deletions, and only get the versions that mirrored records or schemas may need.
     /// - Throws: if an id or a version would mean two things.
     public func requests(for target: RegistryImage, topics: [String], promoted: [String]) throws(RegistryError)
         -> [RegistryRequest]
@@ -136,7 +136,7 @@ public struct RegistryMirror {
             }
     }
 
-    /// A deserializer names its topic's subject, and is answered by the first context in which that subject has the id.
+    /// A deserializer names its topic's subject, and gets the schema from the first context in which that subject has the id.
     private func requireClearLookups(of versions: [SchemaVersion], in target: RegistryImage, topics: [String])
         throws(RegistryError)
     {
@@ -149,7 +149,7 @@ public struct RegistryMirror {
                 guard let own = found.first, own.content != version.content else { continue }
                 throw RegistryError(
                     .notPermitted,
-                    "the id \(own.id.number) means two things to a reader of the copy: \(own.key) here is another schema; "
+                    "the id \(own.id.number) means two things to a reader of the mirrored topic: \(own.key) here is another schema; "
                         + "delete that subject here permanently, or give the topics a --prefix")
             }
         }

@@ -23,7 +23,7 @@ public struct RegistrySurvey: Sendable {
     /// The most that the responses of one reading may have together.
     private static let maximumBytes = 512 << 20
     private static let queriesAtOnce = 8
-    /// Confluent's registry answers with at most so many schemas.
+    /// Confluent's registry responds with at most so many schemas.
     private static let pageSize = 1_000
 
     /// What the last complete listing has found.
@@ -90,7 +90,7 @@ public struct RegistrySurvey: Sendable {
         let json = response.status == 200 ? try? JSON(response.body) : nil
         let failure = RegistryError(
             .forwardingFailed,
-            "it answers GET \(path(of: query)) with status \(response.status)"
+            "it responds to GET \(path(of: query)) with status \(response.status)"
                 + ([401, 403].contains(response.status) ? "; the login is basic.auth.user.info in --from-config" : "")
                 + (response.status == 200 ? ", but not as a schema registry does" : ""))
         switch query {
@@ -110,7 +110,7 @@ public struct RegistrySurvey: Sendable {
                     .schemas(context, includesDeleted: includesDeleted, offset: offset, limit: limit / 10))
             }
             guard let page = json?.elements else { throw failure }
-            // A registry that does not know these parameters answers the same again.
+            // A registry that does not know these parameters returns the same again.
             if try receive(page, includesDeleted: includesDeleted), page.count == limit {
                 queries.append(
                     .schemas(context, includesDeleted: includesDeleted, offset: offset + limit, limit: limit))

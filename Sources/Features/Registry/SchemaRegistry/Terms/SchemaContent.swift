@@ -59,7 +59,7 @@ public struct SchemaContent: Equatable, Sendable {
     public internal(set) var references: [SchemaReference] = []
     var contract: DataContract
 
-    /// Reads the members that requests, answers and the records of `_schemas` have in common. A missing text is empty.
+    /// Reads the members that requests, responses and the records of `_schemas` have in common. A missing text is empty.
     ///
     /// - Throws: `RegistryError` if the schema type is unknown, a member has the wrong type, or a reference is
     ///   incomplete.

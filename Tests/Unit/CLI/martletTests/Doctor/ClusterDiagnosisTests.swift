@@ -106,7 +106,7 @@ struct ClusterDiagnosisTests {
         var diagnosis = Diagnosis()
         diagnosis.examine(facts)
         #expect(
-            diagnosis.findings.map(\.what).contains("6 of 10 logs of broker 1 are not open: no room in /data"))
+            diagnosis.findings.map(\.what).contains("6 of 10 logs of broker 1 are not open: no space in /data"))
     }
 
     @Test func whatIsDamagedIsNamedWithTheWayPastIt() throws {

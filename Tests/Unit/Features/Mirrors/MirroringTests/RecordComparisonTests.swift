@@ -50,7 +50,7 @@ private func digest(_ text: String) -> RecordDigest {
         #expect([outcome.equal, outcome.retention, outcome.compaction, outcome.different] == [2, 2, 1, 3])
         #expect(
             outcome.examples.map { "\($0.offset) \($0.finding)" } == [
-                "3 is missing in the copy", "6 differs in timestamp", "8 is missing at the source",
+                "3 is missing in the mirrored topic", "6 differs in timestamp", "8 is missing at the source",
             ])
         #expect(comparison.backlog(of: .source) + comparison.backlog(of: .target) == 0)
     }
