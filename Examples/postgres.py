@@ -14,7 +14,7 @@ USER = "postgres" if os.geteuid() == 0 else None
 
 
 def start_postgres(example, name, *settings):
-    """Starts a server as the part `name`, waits until it answers, and returns its connection string.
+    """Starts a server as the part `name`, waits until it responds, and returns its connection string.
 
     The server has no TCP port and asks for no password: its socket is in a folder that only the owner can enter.
     """

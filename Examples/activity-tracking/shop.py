@@ -35,7 +35,7 @@ def show_product(product):
 
 @app.post("/events")
 def collect():
-    """Answers 204 only when the broker has the event. After a 5xx, or no answer, the page sends it again."""
+    """Responds with 204 only when the broker has the event. After a 5xx, or no response, the page sends it again."""
     if not isinstance(request.json, dict):
         return "An event is a JSON object.\n", 400
     # The clocks of browsers are often wrong.

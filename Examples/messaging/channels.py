@@ -19,7 +19,7 @@ TEMPLATES = {
 
 
 class Refused(Exception):
-    """The receiver has answered that it did not take the message."""
+    """The receiver has responded that it did not take the message."""
 
     def __init__(self, answer, temporary):
         super().__init__(answer)

@@ -1,6 +1,6 @@
 """The outside world: a mail server and a web server, which add a line to $DATA/inbox for each message.
 
-While the file $DATA/outage exists they refuse messages. While $DATA/stall exists they take them but do not answer.
+While the file $DATA/outage exists they refuse messages. While $DATA/stall exists they take them but do not respond.
 """
 import asyncio
 import email.policy

@@ -124,7 +124,7 @@ class Sender:
     def stop(self, *_):
         """Lets a handover finish, so that a planned stop leaves nothing unsure."""
         self.is_stopping = True
-        signal.alarm(10)  # Ends the process even if the receiver or the broker never answers.
+        signal.alarm(10)  # Ends the process even if the receiver or the broker never responds.
 
     def has_due_message(self):
         return self.schedule and self.schedule[0][0] <= time.time()

@@ -15,8 +15,8 @@ from client import CLIENT
 
 SERVICE = "shop"
 PRICES = {"/tea": "4.50", "/coffee": "6.00"}
-REQUESTS = Counter("shop_requests", "Requests that were answered.", ["status"])
-DURATION = Histogram("shop_request_seconds", "The time that an answer took.")
+REQUESTS = Counter("shop_requests", "Requests that got a response.", ["status"])
+DURATION = Histogram("shop_request_seconds", "The time that a response took.")
 DROPPED = Counter("shop_dropped_records", "Records that the broker refused, or that found the send queue full.")
 
 producer = Producer(CLIENT | {"enable.idempotence": True, "message.timeout.ms": 0, "compression.type": "zstd"})
@@ -46,7 +46,7 @@ class Shop(BaseHTTPRequestHandler):
 
     def log_request(self, status):
         REQUESTS.labels(int(status)).inc()
-        logging.log(logging.INFO if status < 400 else logging.WARNING, "%s answered with %d", self.requestline, status)
+        logging.log(logging.INFO if status < 400 else logging.WARNING, "%s responded with %d", self.requestline, status)
 
 
 logging.basicConfig(level=logging.INFO, format="%(message)s", handlers=[TopicHandler()])

@@ -12,7 +12,7 @@ INTRODUCTION = """\
 
 This page is made by `make compatibility` from `wire-accept.txt` and `wire-cluster-accept.txt` in `Tests/Acceptance`: do not edit it.
 
-Martlet's answers to some 570 scenarios of raw requests (framing, ApiVersions, Metadata, Produce, idempotence, Fetch and
+Martlet's responses to some 570 scenarios of raw requests (framing, ApiVersions, Metadata, Produce, idempotence, Fetch and
 fetch sessions, offsets, topics, configuration, the cluster's own APIs, and groups: coordinators, the classic protocol, the
 consumer protocol of KIP-848, and committed offsets) are compared with those of Apache Kafka 4.3.1, field by field. These
 are the differences that are known and meant; any other fails the tests. A line goes when the feature that it waits for
@@ -27,7 +27,7 @@ messages, and throttle times.
 Not among the scenarios, and different:
 
 * A running broker cannot be unregistered (Kafka lets it be, and it stops working).
-* DeleteRecords is answered when every replica that could be elected has deleted the records. While an eligible leader replica is down it times out,
+* DeleteRecords gets a response when every replica that could be elected has deleted the records. While an eligible leader replica is down it times out,
   although the running replicas have deleted them.
 * A fetch session belongs to the shard of the connection that opened it. From a new connection it may get FETCH_SESSION_ID_NOT_FOUND, as after an
   eviction, and the client opens another one.
@@ -46,7 +46,7 @@ Logins by SASL:
   refuses at the first, which tells everybody which users there are. The text of a refusal never says why.
 * PLAIN accepts the users of SCRAM, and needs TLS unless `martlet.sasl.plain.without.tls=true`.
 * GSSAPI and OAuth tokens without a signature are not served. Settings for SASL change at a restart only.
-* In the middle of a login any request but SaslAuthenticate closes the connection; Kafka answers ILLEGAL_SASL_STATE first.
+* In the middle of a login any request but SaslAuthenticate closes the connection; Kafka responds with ILLEGAL_SASL_STATE first.
 * Before a login a frame may have 32 KiB, not 512, unless `sasl.server.max.receive.size` is set.
 * A user's name and a salt have at most 1,024 bytes. The owner of a delegation token must be a `User`. There are at most 20,000 tokens,
   2,000 of one requester, each with 2,048 bytes of principals; a further one gets POLICY_VIOLATION.
@@ -54,7 +54,7 @@ Logins by SASL:
 With an authorizer ([the comparison](../Tests/Acceptance/test_authorization_matrix.py) has each difference):
 
 * A fetch session serves only the user who has opened it.
-* A rule or filter with a wrong code is answered by itself, where Kafka fails the whole request or closes the connection.
+* A rule or filter with a wrong code fails by itself, where Kafka fails the whole request or closes the connection.
 * A topic that is named twice without the right to it is refused for the lack of that right.
 """
 
@@ -86,7 +86,7 @@ def document():
     for section, rows in sections(ACCEPTED.read_text() + ACCEPTED_IN_A_CLUSTER.read_text()):
         parts.append(f"\n{section}\n\n| Why | Part of the response | Scenarios |\n|---|---|---|\n")
         for (reason, part), group in groupby(rows, key=lambda row: (row[2], row[1])):
-            part = "the whole answer" if part == "*" else f"`{part}`"
+            part = "the whole response" if part == "*" else f"`{part}`"
             scenarios = ", ".join(f"`{row[0]}`" for row in group)
             parts.append(f"| {reason} | {part} | {scenarios} |\n")
     return "".join(parts)

@@ -27,7 +27,7 @@ MINUTE = 60_000
 
 class Shop(Running):
     def request(self, part, path, body=None):
-        """The status and the text of the answer; None and "" if there is none."""
+        """The status and the text of the response; None and "" if there is none."""
         port = json.loads((self.data / "ports.json").read_text())[f"{part.upper()}_PORT"]
         with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
             try:
@@ -138,7 +138,7 @@ def test_the_page(shop):
 
 
 def click_until(shop, done):
-    """Sends each event twice, as a page does that missed the answer. Returns the number of events."""
+    """Sends each event twice, as a page does that missed the response. Returns the number of events."""
     count = 0
     while not done.wait(0.02):
         shop.track(view("/sale", count))

@@ -65,7 +65,7 @@ class Messaging(Running):
 
     @contextmanager
     def stalled_handover(self, requests):
-        """Inside, one of the messages has arrived, and the sender waits for the answer."""
+        """Inside, one of the messages has arrived, and the sender waits for the response."""
         (self.data / "stall").touch()
         self.ask(requests)
         eventually(lambda: self.arrivals().keys() & requests, "a handover")

@@ -10,7 +10,7 @@ from reserved_ports import reserve_port
 from running import Running, eventually
 
 pytestmark = pytest.mark.nightly
-TEAPOT = ["kitchen warning: the teapot is empty", "shop warning: GET /teapot HTTP/1.1 answered with 404"]
+TEAPOT = ["kitchen warning: the teapot is empty", "shop warning: GET /teapot HTTP/1.1 responded with 404"]
 ODD = ["unknown unknown: odd \ufffd text", 'unknown unknown: ["odd"]', "1 None: odd   ?"]
 NOT_FOUND = 'shop_requests_total{status="404",instance="shop"}'
 
@@ -23,7 +23,7 @@ class MetricsAndLogs(Running):
         """Has both producers log a line, and returns these lines."""
         self.shell(f"""logger --tcp -n 127.0.0.1 -P $SYSLOG_PORT -t test '{word} "{number}"'
             curl -s 127.0.0.1:$SHOP_PORT/{word}/{number}""")
-        return [f'test notice: {word} "{number}"', f"shop warning: GET /{word}/{number} HTTP/1.1 answered with 404"]
+        return [f'test notice: {word} "{number}"', f"shop warning: GET /{word}/{number} HTTP/1.1 responded with 404"]
 
     def search(self, store, words):
         lines = self.shell(f"python search.py --limit 10000 {words} || echo failed").splitlines()

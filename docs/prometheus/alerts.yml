@@ -6,7 +6,7 @@ groups:
         expr: 'up{job="martlet"} == 0'
         for: 1m
         labels: {severity: page}
-        annotations: {summary: 'the broker does not answer'}
+        annotations: {summary: 'the broker does not respond'}
       - alert: DirectoryOffline
         expr: 'kafka_log_logmanager_offlinelogdirectorycount > 0'
         for: 0s
@@ -26,7 +26,7 @@ groups:
         expr: 'kafka_server_replicamanager_underreplicatedpartitions > 0'
         for: 10m
         labels: {severity: ticket}
-        annotations: {summary: 'records have fewer copies than they should: martlet cluster brokers shows which broker is dead or lags behind'}
+        annotations: {summary: 'records have fewer replicas than they should: martlet cluster brokers shows which broker is dead or lags behind'}
       - alert: BrokerFenced
         expr: 'max(kafka_controller_kafkacontroller_fencedbrokercount) > 0'
         for: 5m
@@ -36,17 +36,17 @@ groups:
         expr: 'martlet_etcd_problem{problem="unavailable"} > 0'
         for: 1m
         labels: {severity: page}
-        annotations: {summary: 'etcd does not answer this broker: if a broker dies now, no other takes over'}
+        annotations: {summary: 'etcd does not respond to this broker: if a broker dies now, no other takes over'}
       - alert: EtcdNearlyFull
         expr: 'max(martlet_etcd_problem{problem="nearly_full"}) > 0'
         for: 1m
         labels: {severity: page}
-        annotations: {summary: 'etcd is nearly full, and new topics and settings are refused: martlet doctor says how to make room'}
+        annotations: {summary: 'etcd is nearly full, and new topics and settings are refused: martlet doctor says how to make space'}
       - alert: EtcdFull
         expr: 'max(martlet_etcd_problem{problem="full"}) > 0'
         for: 0s
         labels: {severity: page}
-        annotations: {summary: 'etcd has no space left, and there is no failover: martlet doctor says how to make room'}
+        annotations: {summary: 'etcd has no space left, and there is no failover: martlet doctor says how to make space'}
       - alert: EtcdNotFollowed
         expr: 'martlet_etcd_problem{problem="not_followed"} > 0'
         for: 0s
@@ -61,7 +61,7 @@ groups:
         expr: 'rate(kafka_network_requestmetrics_errors_total{error="KAFKA_STORAGE_ERROR"}[5m]) > 0'
         for: 1m
         labels: {severity: page}
-        annotations: {summary: 'no room, or a failed disk'}
+        annotations: {summary: 'no space, or a failed disk'}
       - alert: DiskFillsInHours
         expr: 'predict_linear(martlet_log_directory_usable_bytes[1h], 4 * 3600) < 0 and martlet_log_directory_usable_bytes / martlet_log_directory_size_bytes < 0.5'
         for: 10m
@@ -91,17 +91,17 @@ groups:
         expr: 'martlet_mirror_partitions{state="halted"} > 0'
         for: 0s
         labels: {severity: page}
-        annotations: {summary: 'the source of a mirror has other records than were copied: see martlet mirror status'}
+        annotations: {summary: 'the source of a mirror has other records than were mirrored: see martlet mirror status'}
       - alert: MirrorBehind
         expr: 'martlet_mirror_behind_seconds > 300'
         for: 5m
         labels: {severity: ticket}
-        annotations: {summary: 'a copy lacks more than five minutes of its source'}
+        annotations: {summary: 'a mirrored topic lacks more than five minutes of its source'}
       - alert: MirrorFailing
         expr: 'martlet_mirror_failing > 0'
         for: 5m
         labels: {severity: ticket}
-        annotations: {summary: 'new topics, rules, schemas or offsets of groups are not copied: see martlet mirror status'}
+        annotations: {summary: 'new topics, rules, schemas or offsets of groups are not mirrored: see martlet mirror status'}
       - alert: LogsUncleanable
         expr: 'kafka_log_logcleanermanager_uncleanable_partitions_count > 0'
         for: 0s

@@ -1,4 +1,4 @@
-// An event waits in localStorage until the shop has answered for it, so it outlives the page and an outage.
+// An event waits in localStorage until the shop has acknowledged it, so it outlives the page and an outage.
 const visitor = localStorage.visitor ??= `browser-${crypto.randomUUID()}`;
 
 export function track(action, product = null) {
