@@ -15,7 +15,7 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * Java's clients with their defaults. One process serves all measurements, and so is warm. It answers each line with one:
+ * Java's clients with their defaults. One process serves all measurements, and so is warm. It responds to each line with one:
  *
  *     run PORT TOPIC PRODUCERS SECONDS RATE    as transact.c; the last number is the time of commitTransaction, which also sends
  *     fill PORT TOPIC PRODUCERS TRANSACTIONS   of 100 records into partition 0, every tenth aborted; the committed records

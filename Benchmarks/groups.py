@@ -3,7 +3,7 @@
 
     Benchmarks/groups.py [--rounds N] [--kafka DIR] [--shards N] [--cells simple-1,simple-10,…]
 
-Each round runs every cell on Martlet in the page-cache class, on Martlet as it is by default (an answer is synced first)
+Each round runs every cell on Martlet in the page-cache class, on Martlet as it is by default (a response is synced first)
 and, where --kafka (or KAFKA_HOME) names one, on Apache Kafka with its defaults, which is the page-cache class; in turn, and
 then in reverse. Every connection commits for a group of its own: *simple* ones are nobody's, as those of tools; behind
 *group* stands a member of a classic group, and a generation. The number says how many partitions a request commits. There

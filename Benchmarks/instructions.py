@@ -45,7 +45,7 @@ class Server:
 
 @contextlib.contextmanager
 def prepared(words, folder, binary, cell, requests, acls=0):
-    """A server that has answered so many requests of the cell."""
+    """A server that has responded to so many requests of the cell."""
     with tempfile.TemporaryDirectory(dir=folder) as data:
         server = Server(words, binary, data, acls)
         try:

@@ -1,7 +1,7 @@
 /* The least that a broker has to do, in C: the denominator of Martlet's figures.
  *
  * One epoll thread. Produce v7: receive, CRC-32C over each batch, base offset stamped, one pwritev for all that one read
- * brought, one send of all answers. Fetch v4: a header by send(MSG_MORE) and the batch by sendfile. One file, no index, no
+ * brought, one send of all responses. Fetch v4: a header by send(MSG_MORE) and the batch by sendfile. One file, no index, no
  * idempotence, no metadata: anything more a broker does shows as a ratio above 1.
  *
  *     limit PORT FILE RECORDS_PER_BATCH
@@ -54,7 +54,7 @@ static void send_all(int descriptor, const char *bytes, size_t count, int flags)
     }
 }
 
-/* The batch of a produce frame, staged; the answer, appended to the output. */
+/* The batch of a produce frame, staged; the response, appended to the output. */
 static void produce(char *frame, struct iovec *pieces, int *count, int64_t *staged) {
     char *p = frame + 8;
     p += 2 + get16(p);                 /* client id */

@@ -63,7 +63,7 @@ static size_t build_request(char *frame, const char *kind, const char *topic, co
 struct connection {
     int descriptor;
     size_t to_send;          /* of the requests begun: bytes that the socket has not taken */
-    uint32_t left;           /* of the answer that is coming */
+    uint32_t left;           /* of the response that is coming */
     char length[4];
     int length_used, waiting;
 };

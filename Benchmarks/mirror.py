@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
-"""A mirror beside MirrorMaker 2, from the same Apache Kafka: how fast a backlog is copied, at what cost, and how late a record comes.
+"""A mirror beside MirrorMaker 2, from the same Apache Kafka: how fast a backlog is mirrored, at what cost, and how late a record comes.
 
     Benchmarks/mirror.py [--rounds N] [--megabytes M] [--seconds S]
 
 Targets: *martlet* in the page-cache class, *synced* as it is by default, and *mm2*, which writes to a second Apache Kafka. All have their
 defaults otherwise. The CPU is that of the whole broker for Martlet; for mm2 it is told with and without that of the second Kafka.
 
-In each round all targets are stopped while 8 partitions are filled with records of 1 KiB, and then copy them one after the other. Then each
-gets 10 MB/s, timed from the source's acknowledgement to a reader of the copy. A first round warms, and does not count.
+In each round all targets are stopped while 8 partitions are filled with records of 1 KiB, and then mirror them one after the other. Then each
+gets 10 MB/s, timed from the source's acknowledgement to a reader of the mirrored topic. A first round warms, and does not count.
 """
 import argparse
 import collections
@@ -94,7 +94,7 @@ def catch_up(target, end, megabytes):
 
 
 def lateness(source, target, batch, seconds):
-    """Milliseconds from each acknowledgement until a reader of the copy has the batch."""
+    """Milliseconds from each acknowledgement until a reader of the mirrored topic has the batch."""
     topic, pace = f"live-{target.name}", len(batch) / 10e6
     reader, writer, count = raw.Raw(target.broker), wire.Connection(source.port), int(seconds / pace)
     first, acknowledged, seen = end_of(reader, topic, 1), [], []

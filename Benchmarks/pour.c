@@ -1,8 +1,8 @@
-/* Sends one request over and over on each of some connections, and compares every answer with the one that it must have.
+/* Sends one request over and over on each of some connections, and compares every response with the one that it must have.
  *
  *     pour PORT IN_FLIGHT REQUESTS < pairs
  *
- * The pairs are a request and its answer, each with its length in front as on the wire; there is a connection for each.
+ * The pairs are a request and its response, each with its length in front as on the wire; there is a connection for each.
  * REQUESTS are those of all connections together. Prints the seconds that it took.
  */
 #include <arpa/inet.h>
@@ -21,7 +21,7 @@ struct connection {
     char *request, *answer;
     size_t request_size, answer_size;
     size_t to_send;   /* of the request that is under way */
-    size_t received;  /* of the answer that is coming */
+    size_t received;  /* of the response that is coming */
     int waiting;
 };
 
@@ -52,7 +52,7 @@ static int send_some(struct connection *c, int descriptor, int in_flight, long *
     }
 }
 
-/* The number of answers that are complete, -1 for one that is not as it must be. */
+/* The number of responses that are complete, -1 for one that is not as it must be. */
 static long take(struct connection *c, const char *bytes, size_t count) {
     long done = 0;
     while (count > 0) {

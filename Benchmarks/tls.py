@@ -4,7 +4,7 @@
     Benchmarks/tls.py [--rounds N] [--scale X] [--suite NAME]
 
 Both brokers are in the page-cache class, and have TLS 1.3 with the same cipher suite and certificates on P-256. Both are
-warmed; each round runs every cell on both, in turn and then in reverse. A handshake counts when ApiVersions is answered over
+warmed; each round runs every cell on both, in turn and then in reverse. A handshake counts when ApiVersions gets a response over
 its connection. The clients share the machine, so the broker's CPU says more than the rate.
 It needs 5 GB of disk.
 """

@@ -72,7 +72,7 @@ static void request(struct producer *producer, int api) {
     producer->api = api;
 }
 
-/* Takes the answer. A request that came too early is sent again at once. */
+/* Takes the response. A request that came too early is sent again at once. */
 static int succeeded(struct producer *producer) {
     unsigned char answer[1024];
     for (ssize_t size = 0, got; size < 4 || size < 4 + (answer[2] << 8 | answer[3]); size += got) {

@@ -109,7 +109,7 @@ class Connection:
         return bytes(parts)
 
     def pour(self, requests, in_flight=4):
-        """Sends the requests and checks every answer."""
+        """Sends the requests and checks every response."""
         slots = threading.Semaphore(in_flight)
         failed = []
 

@@ -6,7 +6,7 @@ import Metadata
 @testable import EtcdGateway
 @testable import EtcdStore
 
-/// What etcd's gateway answers, and the values of the metadata log in it.
+/// The responses of etcd's gateway, and the values of the metadata log in it.
 enum EtcdResponses {
     static func run(_ input: inout FuzzInput) {
         let choice = input.byte()

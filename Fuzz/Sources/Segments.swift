@@ -90,7 +90,7 @@ enum Segments {
         return recovered.map { Log($0) }
     }
 
-    /// What readers get is whole batches with right checksums, in the order of their offsets, which are answered.
+    /// What readers get is whole batches with right checksums, in the order of their offsets, which are returned.
     private static func read(_ log: Log) -> [ClosedRange<Int64>] {
         require(log.logStartOffset <= log.logEndOffset, "\(log.logStartOffset) is behind \(log.logEndOffset)")
         var next = log.logStartOffset

@@ -1,4 +1,4 @@
-"""Users with rules, a broker that enforces them, and its answers in a form in which two brokers can be compared."""
+"""Users with rules, a broker that enforces them, and its responses in a form in which two brokers can be compared."""
 import collections
 import contextlib
 import enum
@@ -184,7 +184,7 @@ def row_order(row):
     return [each for each in row.values() if isinstance(each, str)] if isinstance(row, dict) else [], repr(row)
 
 
-# Most users get the same few answers.
+# Most users get the same few responses.
 parse = functools.lru_cache(group_protocol.parse)
 
 
@@ -234,11 +234,11 @@ class Stage:
         return comparable(self.ask(user, request), request.frame, self.topics)
 
     def arrange(self, api, version, **values):
-        """The answer to a request of the administrator, which has to succeed."""
+        """The response to a request of the administrator, which has to succeed."""
         return self.request(api, version, **values).done(self.login("admin"))
 
     def until(self, condition, user, api, version, **values):
-        """The first answer that meets the condition."""
+        """The first response that meets the condition."""
         deadline = time.monotonic() + 30
         while not condition(answer := self.ask(user, self.request(api, version, **values))):
             assert time.monotonic() < deadline, answer
@@ -246,7 +246,7 @@ class Stage:
         return answer
 
     def settle(self):
-        """Kafka answers a change before it applies it. Once a second change shows, all its parts have applied the first."""
+        """Kafka responds to a change before it applies it. Once a second change shows, all its parts have applied the first."""
         self.marks += 1
         principal = f"Mark:{self.marks}"
         self.arrange("CreateAcls", 3, creations=[rule("token", "describe", "mark", principal=principal)])

@@ -15,9 +15,9 @@ TOPIC_CONFIG, BROKER_CONFIG, LOGGER_CONFIG, METRICS_CONFIG, GROUP_CONFIG = 2, 4,
 
 
 class Scenario:
-    """A request, the versions in which it is sent, and the rights that make a difference to its answer.
+    """A request, the versions in which it is sent, and the rights that make a difference to its response.
 
-    `then` are requests of the administrator after each: their answers show what the request has done, and they undo it.
+    `then` are requests of the administrator after each: their responses show what the request has done, and they undo it.
     """
 
     def __init__(self, name, versions, needs, then=(), **values):

@@ -1,4 +1,4 @@
-"""What takes several requests, or rules that change. A story yields its steps: a name, and what the broker has answered."""
+"""What takes several requests, or rules that change. A story yields its steps: a name, and the broker's response."""
 from authorization import (
     ALLOW, ANY, APART, CLUSTER, DENY, LITERAL, MATCH, PREFIXED, RULED, Operation, Resource, comparable, known, rule, rule_filter)
 from authorization_scenarios import BITS, EXISTING, LONG, await_assignment, create, fetch, named, owner, produce, subscribe

@@ -1,7 +1,7 @@
 """Frames for a broker that are valid, or nearly: `python frames.py HOST PORT --seed S --frames N` sends them.
 
 Each burst goes over a connection that may be new: some valid requests, then one that was changed. The valid ones must
-be answered, in order, by what the notation says. After the changed one the connection is half closed: the broker answers
+get a response, in order, by what the notation says. After the changed one the connection is half closed: the broker responds
 or closes it, soon, and takes the next connection.
 
 The seed decides all choices; the ids of topics, which the broker makes up, are asked for. A failure leaves the last
@@ -277,7 +277,7 @@ class Fuzzer:
         return {key: (first, last) for key, first, last in rows}
 
     def ask(self, key, version, body):
-        """The body of the answer to a request of a classic version."""
+        """The body of the response to a request of a classic version."""
         with socket.create_connection(self.address, WAIT_SECONDS) as asking:
             asking.sendall(frame_of(struct.pack(">hhih", key, version, 1, 0) + body))
             return receive_exactly(asking, struct.unpack(">i", receive_exactly(asking, 4))[0])[4:]
@@ -344,12 +344,12 @@ class Fuzzer:
         for key, version, correlation in expected:
             answer = peer.receive()
             if answer is None:
-                self.counts["answers lost"] += 1
+                self.counts["responses lost"] += 1
                 raise ConnectionError
             self.counts["frames"] += 1
-            self.counts["answers"] += 1
+            self.counts["responses"] += 1
             if struct.unpack_from(">i", answer)[0] != correlation:
-                raise Failure(f"an answer out of order to {self.apis[key][0].name} {version}")
+                raise Failure(f"a response out of order to {self.apis[key][0].name} {version}")
             if self.dice.random() < 0.05:
                 self.check(key, version, answer)
 
@@ -359,18 +359,18 @@ class Fuzzer:
         try:
             notation.Reader(response, version, answer, at=5 if is_flexible else 4).all()
         except (AssertionError, struct.error) as error:
-            raise Failure(f"an answer that is none of {response.name} {version}: {error}; {answer.hex()}") from error
-        self.counts["answers read"] += 1
+            raise Failure(f"a response that is none of {response.name} {version}: {error}; {answer.hex()}") from error
+        self.counts["responses read"] += 1
 
     def take_last(self, peer, changed):
-        """What follows is an answer or nothing, and then the end."""
+        """What follows is a response or nothing, and then the end."""
         # A fetch may wait as long as it was changed to; nobody waits for it.
         may_wait = changed[4:6] == struct.pack(">h", FETCH)
         try:
             if peer.receive(0.05 if may_wait else WAIT_SECONDS) is not None:
-                self.counts["answers to changed frames"] += 1
+                self.counts["responses to changed frames"] += 1
                 while peer.receive(0.05 if may_wait else WAIT_SECONDS) is not None:
-                    self.counts["answers to changed frames"] += 1
+                    self.counts["responses to changed frames"] += 1
         except TimeoutError:
             if not may_wait:
                 raise
@@ -409,7 +409,7 @@ class Peer:
             raise ConnectionError("the broker closed the connection") from error
 
     def receive(self, seconds=WAIT_SECONDS):
-        """The next answer without its length, None at the end."""
+        """The next response without its length, None at the end."""
         while True:
             if len(self.buffer) >= 4:
                 size = struct.unpack_from(">i", self.buffer)[0]

@@ -96,13 +96,13 @@ def frame(api, version, values, correlation=1, client="groups"):
 
 
 def parse(api, version, answer):
-    """The values of an answer, by name."""
+    """The values of a response, by name."""
     message = APIS[api][1]
     return Reader(message, version, answer, at=5 if version >= message.flexible else 4).all()
 
 
 class Connection:
-    """One connection; questions are answered in the order in which they were asked."""
+    """One connection; responses come in the order in which they were requested."""
 
     def __init__(self, streams):
         self.reader, self.writer = streams
@@ -123,7 +123,7 @@ class Connection:
         return await self.reader.readexactly(length)
 
     async def pour(self, frames, in_flight=16):
-        """Sends many requests, some of them at a time; yields the answers as they are."""
+        """Sends many requests, some of them at a time; yields the responses as they are."""
         waiting = 0
         for content in frames:
             self.writer.write(content)

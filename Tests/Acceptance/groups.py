@@ -453,7 +453,7 @@ class Group:
 def committed(broker, group, partitions):
     """What the broker says is committed.
 
-    A consumer asks: librdkafka's admin client crashes when the answer sends it to look for the coordinator again.
+    A consumer asks: librdkafka's admin client crashes when the response sends it to look for the coordinator again.
     """
     found = with_coordinator(broker, group, lambda consumer: consumer.committed(
         [TopicPartition(*each) for each in partitions], timeout=PATIENCE_SECONDS))
@@ -467,7 +467,7 @@ def commit(broker, group, offsets):
 
 
 def with_coordinator(broker, group, ask):
-    """The answer to a consumer of the group; a broker that has just started may not be the coordinator yet."""
+    """The response to a consumer of the group; a broker that has just started may not be the coordinator yet."""
     consumer = Consumer({"bootstrap.servers": broker.address, "group.id": group, "reconnect.backoff.max.ms": 500})
     deadline = time.monotonic() + PATIENCE_SECONDS
     try:

@@ -59,7 +59,7 @@ class Peer:
         return sent
 
     def answer(self):
-        """The next answer without its length; None when the broker closes the connection."""
+        """The next response without its length; None when the broker closes the connection."""
         head = self.exactly(4)
         return None if head is None else self.exactly(struct.unpack(">i", head)[0])
 
@@ -181,7 +181,7 @@ def produce(topic, content):
 
 
 def produce_error(topic, answer):
-    """The error code of the only partition of its answer."""
+    """The error code of the only partition of its response."""
     return struct.unpack_from(">h", answer, 4 + 4 + 2 + len(topic) + 4 + 4)[0]
 
 

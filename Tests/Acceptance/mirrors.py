@@ -53,7 +53,7 @@ def start(broker, topic, partition=0):
 
 
 def batches(brokers, topic, partition=0):
-    """All batches at the leader among the brokers by their first offsets, without the leader epochs, which a copy has of its own."""
+    """All batches at the leader among the brokers by their first offsets, without the leader epochs, which a mirrored topic has of its own."""
     leader = next(each for each in brokers if transactions.ends([each], topic, partition + 1)[-1] >= 0)
     connection, found, offset = raw.Raw(leader), {}, start(leader, topic, partition)
     while True:
@@ -69,7 +69,7 @@ def batches(brokers, topic, partition=0):
 
 
 def produce(broker, topic, *values, producer=(-1, -1, -1), partition=0):
-    """Sends one batch once; the answer's row. `producer` is its id, its epoch and the sequence."""
+    """Sends one batch once; the response's row. `producer` is its id, its epoch and the sequence."""
     builder = DefaultRecordBatchBuilder(2, 0, False, *producer, 1 << 20)
     for index, value in enumerate(values):
         builder.append(index, None, b"key", value.encode(), [])

@@ -60,7 +60,7 @@ class Machine:
         self.filter("iifname eth0 drop", "oifname eth0 drop")
 
     def refuse(self):
-        """Answers who talks to the broker as if it had ended. The broker itself reaches everybody."""
+        """Responds to whoever talks to the broker as if it had ended. The broker itself reaches everybody."""
         self.filter(f"tcp dport {PORT} reject with tcp reset", "accept")
 
     def filter(self, incoming, outgoing):

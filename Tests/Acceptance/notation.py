@@ -1,4 +1,4 @@
-"""The messages of Protocol/*.message: requests made at random from the notation, answers read by it."""
+"""The messages of Protocol/*.message: requests made at random from the notation, responses read by it."""
 import re
 import struct
 from dataclasses import dataclass, field

@@ -40,7 +40,7 @@ class Prometheus:
         self.process.wait(30)
 
     def get(self, path):
-        """The answer's text, None where there is none (yet)."""
+        """The response's text, None where there is none (yet)."""
         try:
             with urllib.request.urlopen(f"http://127.0.0.1:{self.port}{path}", timeout=10) as answer:
                 return answer.read().decode()

@@ -24,7 +24,7 @@ class Raw:
         return self.correlation
 
     def receive(self):
-        """The next answer: correlation id, and the bytes that follow it."""
+        """The next response: correlation id, and the bytes that follow it."""
         size = struct.unpack(">i", self.exactly(4))[0]
         answer = self.exactly(size)
         return struct.unpack_from(">i", answer)[0], answer[4:]
@@ -97,7 +97,7 @@ def fetch_request(topic, partition, offset, maximum_bytes):
 
 
 def parse_fetch(answer):
-    """The error code and the record bytes of the only partition of an answer of version 4."""
+    """The error code and the record bytes of the only partition of a response of version 4."""
     name = struct.unpack_from(">h", answer, 8)[0]
     at = 8 + 2 + name + 4 + 4
     error, _, _, aborted = struct.unpack_from(">hqqi", answer, at)

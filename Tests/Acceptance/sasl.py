@@ -78,7 +78,7 @@ class Peer(Raw):
             return False
 
     def is_closed(self):
-        """Waits for the end of the connection, or for an answer."""
+        """Waits for the end of the connection, or for a response."""
         try:
             return not self.exactly(1)
         except ConnectionError:

@@ -49,7 +49,7 @@ STORIES = {
     "a disk fills and is emptied each hour": (
         "DiskFillsInDays", {SIZE: "1000x1500", USABLE: " ".join(["400-2x59"] * 25)}, 1490, None),
     "a disk is nearly full": ("DiskNearlyFull", {SIZE: "1000x60", USABLE: "40x60"}, 15, {"logDirectory": "/data"}),
-    "a disk has room": ("DiskNearlyFull", {SIZE: "1000x60", USABLE: "60x60"}, 15, None),
+    "a disk has space": ("DiskNearlyFull", {SIZE: "1000x60", USABLE: "60x60"}, 15, None),
     "records are damaged": ("RecordsCorrupt", {CORRUPT: "0x5 1x5"}, 7, {"logDirectory": "/data"}),
     "no records are damaged": ("RecordsCorrupt", {CORRUPT: "0x10"}, 7, None),
     "a log cannot be compacted": ("LogsUncleanable", {UNCLEANABLE: "0x5 2x5"}, 7, {"logDirectory": "/data"}),
@@ -68,9 +68,9 @@ STORIES = {
     "transactions of three minutes follow one another": ("TransactionHoldsPartition", {HELD: "0+60x3 0+60x3 0+60x3"}, 11, None),
     "a transaction hangs": (
         "TransactionHangs", {"kafka_server_replicamanager_partitionswithlatetransactionscount": "0x5 1x5"}, 8, {}),
-    "a copy halts": (
+    "a mirror halts": (
         "MirrorHalted", {'martlet_mirror_partitions{mirror="m",state="halted"}': "0x5 1x5"}, 7, {"mirror": "m", "state": "halted"}),
-    "a copy waits for a moment": ("MirrorHalted", {'martlet_mirror_partitions{mirror="m",state="waiting"}': "0x5 1x5"}, 7, None),
+    "a mirror waits for a moment": ("MirrorHalted", {'martlet_mirror_partitions{mirror="m",state="waiting"}': "0x5 1x5"}, 7, None),
     "the source of a mirror is lost": ("MirrorBehind", {'martlet_mirror_behind_seconds{mirror="m"}': "0+60x20"}, 12, {"mirror": "m"}),
     "etcd is full": ("EtcdFull", {'martlet_etcd_problem{problem="full"}': "0x5 1x5"}, 7, {}),
     "there was nothing new to commit": ("GroupNeverCommits", {UNCOMMITTED: "50x120", END: "50x120"}, 60, None),

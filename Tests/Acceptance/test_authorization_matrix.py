@@ -1,6 +1,6 @@
-"""The same users, rules and requests at Martlet and at Apache Kafka with its StandardAuthorizer: the answers are the same.
+"""The same users, rules and requests at Martlet and at Apache Kafka with its StandardAuthorizer: the responses are the same.
 
-With REFERENCE=1 Kafka is compared with a second Kafka, which shows that the answers do not depend on chance.
+With REFERENCE=1 Kafka is compared with a second Kafka, which shows that the responses do not depend on chance.
 """
 import collections
 import re
@@ -30,13 +30,13 @@ ACCEPTED = [
      "a fetch session is its user's alone; Kafka tells its topics to whoever has its id"),
     ("rule_validation", r"^\{'\w+': [12]\}: ",
      "a rule with ANY or MATCH is refused alone, as INVALID_REQUEST; Kafka fails all rules with UNKNOWN_SERVER_ERROR"),
-    ("rule_validation", r"': 0\}: ", "the code 0 is answered like any unknown one; Kafka closes the connection"),
-    ("rule_filters", r"': 0\}: ", "the code 0 is answered like any unknown one; Kafka closes the connection"),
+    ("rule_validation", r"': 0\}: ", "the code 0 is treated like any unknown one; Kafka closes the connection"),
+    ("rule_filters", r"': 0\}: ", "the code 0 is treated like any unknown one; Kafka closes the connection"),
 ]
 
 
 def play_all(kind, directory):
-    """The answers, by scenario or story and by step."""
+    """The responses, by scenario or story and by step."""
     with staged(kind, directory / "closed") as stage:
         populate(stage)
         answers = {name: dict(play(stage)) for name, play in PLAYS.items()}

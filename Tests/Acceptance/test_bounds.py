@@ -306,7 +306,7 @@ def test_fetches_of_2_gib_that_nobody_reads(broker):
 def test_answers_that_nobody_reads(broker):
     clients.create_topic(broker, "wide", 2_000)
     frames = {"metadata": EVERY_TOPIC, "versions": REQUESTS[VERSIONS].frame(3), "settings": describe_configs(4, b"1", 1)}
-    with attack(broker, "10,000 requests, no answer read"):
+    with attack(broker, "10,000 requests, no response read"):
         for frame in frames.values():
             peers, (peer,) = many_peers(broker, 1)
             with peers, Peer(broker) as other:

@@ -44,7 +44,7 @@ def test_offsets_by_time(broker):
 
 
 def test_no_partition_starves_in_a_fetch_session(broker):
-    """An answer has room for one batch: each partition has its turn, also when nothing new comes."""
+    """A response has space for one batch: each partition has its turn, also when nothing new comes."""
     clients.create_topic(broker, "turns", partitions=4)
     for partition in range(4):
         clients.Kcat().produce(broker, "turns", partition, "none", range(20), clients.Progress())

@@ -26,7 +26,7 @@ LOSSES = {
     "one": lambda cluster, first, meanwhile: cluster.kill([cluster.brokers[first]], meanwhile),
     "two": lambda cluster, first, _: cluster.kill([cluster.brokers[first], cluster.brokers[(first + 1) % 3]]),
     "all": lambda cluster, first, _: cluster.kill(cluster.brokers),
-    # Clients wait for a broker that does not answer until their requests time out, which takes some of them minutes.
+    # Clients wait for a broker that does not respond until their requests time out, which takes some of them minutes.
     "paused": lambda cluster, first, _: cluster.pause(cluster.brokers[first]),
 }
 NETWORK_LOSSES = {

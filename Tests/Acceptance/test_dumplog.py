@@ -48,7 +48,7 @@ def test_dump_log(filled, kafka_tools_for, state):
         payloads = re.findall(r"payload: (\d{8}) ", output)
         assert [int(payload) for payload in payloads][:count] == list(range(count))
 
-    # Apache Kafka's own index of an active segment has room for more entries, which the tool calls corrupt.
+    # Apache Kafka's own index of an active segment has space for more entries, which the tool calls corrupt.
     if state == "stopped" or not brokers.REFERENCE:
         indexes = [file for each in partitions for ending in ("index", "timeindex") for file in files(each, ending)]
         output = run(tools, indexes, "--index-sanity-check")

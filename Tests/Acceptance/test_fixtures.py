@@ -34,7 +34,7 @@ def batches(log):
 
 
 def produce(broker, topic, partition, batch):
-    """Sends one batch as it is; the error code and the base offset of the answer."""
+    """Sends one batch as it is; the error code and the base offset of the response."""
     body = struct.pack(">hhii", -1, -1, 30_000, 1) + string(topic)
     body += struct.pack(">iii", 1, partition, len(batch)) + batch
     connection = Raw(broker)

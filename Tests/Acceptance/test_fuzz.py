@@ -17,7 +17,7 @@ from raw import Raw
 
 FRAMES = int(os.environ.get("FUZZ_FRAMES", 100_000))
 SENDERS = 4
-# So many frames a second are less than the broker answers on the slowest machine.
+# So many frames a second are less than the broker handles on the slowest machine.
 SLOWEST = 100
 MAXIMUM_RESIDENT_BYTES = 512 << 20
 ALTER_CLIENT_QUOTAS = 49

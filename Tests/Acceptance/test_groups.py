@@ -13,7 +13,7 @@ RATE = int(os.environ.get("GROUP_RATE", 1000))
 ROUNDS = int(os.environ.get("GROUP_ROUNDS", 1))
 
 
-# These two members work around races in their clients. To aiokafka, which asks again at once, Apache Kafka was seen to answer older
+# These two members work around races in their clients. To aiokafka, which asks again at once, Apache Kafka was seen to return older
 # offsets than it had acknowledged.
 MARKS = {groups.KafkaPythonMember: [pytest.mark.nightly], groups.AIOKafkaMember: [pytest.mark.nightly, pytest.mark.martlet]}
 KINDS = [pytest.param(kind, id=kind.name_of_client, marks=MARKS.get(kind, ())) for kind in groups.KINDS]

@@ -1,4 +1,4 @@
-"""What hostile members and committers cost, and what they are answered."""
+"""What hostile members and committers cost, and what they get back."""
 import asyncio
 import collections
 import itertools
@@ -37,7 +37,7 @@ async def state(connection, group):
 
 
 async def errors(connection, api, version, frames):
-    """How often the answers have which error."""
+    """How often the responses have which error."""
     return collections.Counter([
         parse(api, version, answer)["errorCode"] async for answer in connection.pour(frames, 256)])
 
@@ -221,7 +221,7 @@ def test_assignments_that_are_too_large(make_broker):
 
 
 def test_groups_and_offsets_that_are_named_20_000_times(broker):
-    """They are answered a few times: some bytes of the request would else ask for a megabyte each."""
+    """They appear in the response a few times: some bytes of the request would else ask for a megabyte each."""
     clients.create_topic(broker, "t", 1)
 
     async def story():

@@ -44,7 +44,7 @@ SEVERAL = [
 
 
 def errors(answer):
-    """All error codes in an answer."""
+    """All error codes in a response."""
     if isinstance(answer, list):
         return {error for each in answer for error in errors(each)}
     if not isinstance(answer, dict):

@@ -52,7 +52,7 @@ async def all_stable(broker, members, since):
 
 
 async def commit_a_million(broker):
-    """1,000 partitions, five times by each group. What is sent differs in the group alone, and the answers in nothing."""
+    """1,000 partitions, five times by each group. What is sent differs in the group alone, and the responses in nothing."""
     connection = await groups.Connection.open(broker)
     names = [f"loaded-{number:03}" for number in range(GROUPS)]
     for name in names:

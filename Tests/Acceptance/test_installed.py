@@ -43,10 +43,10 @@ def installed(tmp_path_factory):
 
 
 class Shell:
-    """A shell on a pseudo-terminal; Control-T makes it tell its command line, which `complete` answers with."""
+    """A shell on a pseudo-terminal; Control-T makes it tell its command line, which `complete` responds with."""
 
     def __init__(self, command, report):
-        self.report = os.open(report, os.O_RDWR)  # Also to write, or it would end between two answers.
+        self.report = os.open(report, os.O_RDWR)  # Also to write, or it would end between two responses.
         self.master, slave = pty.openpty()
         home = str(report.parent)
         environment = {"PATH": os.environ["PATH"], "TERM": "vt100", "HOME": home, "ZDOTDIR": home}

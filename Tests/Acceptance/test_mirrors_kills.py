@@ -1,4 +1,4 @@
-"""A mirror under load while source and target are killed: the copy has the same batches, each once."""
+"""A mirror under load while source and target are killed: the mirrored topic has the same batches, each once."""
 import contextlib
 import itertools
 import os
@@ -96,7 +96,7 @@ def test_kills_with_three_brokers_and_during_the_promotion(make_broker, tmp_path
             transactions.check_exactly_once(reader.up_to([len(values) + 1 for values in sent]), sent)
 
         def write_to_leader(value):
-            """The same producer, epoch and sequence as the copied batch, at whoever leads now; the offset."""
+            """The same producer, epoch and sequence as the mirrored batch, at whoever leads now; the offset."""
             rows = []
             running = [each for each in cluster.brokers if each.process.poll() is None]
             wait_until(lambda: rows.extend(mirrors.produce(each, "tail", value, producer=(7, 0, 0)) for each in running) or any(

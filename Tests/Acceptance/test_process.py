@@ -193,7 +193,7 @@ def wait_for_line(broker, text):
 
 
 def test_slow_reader_costs_bounded_memory(broker):
-    """200 answers of 1 MiB are asked for at once and not read: they wait on the disk, not in memory."""
+    """200 responses of 1 MiB are asked for at once and not read: they wait on the disk, not in memory."""
     client, progress = clients.Confluent(), clients.Progress()
     clients.create_topic(broker, "slow")
     client.produce(broker, "slow", 0, "none", range(20_000), progress)
@@ -205,7 +205,7 @@ def test_slow_reader_costs_bounded_memory(broker):
     for _ in range(20):
         assert Raw(broker).fetch("slow", 0, 0) == whole, "others are served"
     grown = broker.resident_bytes() - before
-    print(f"memory grew by {grown >> 10} KiB for 200 MiB of unread answers")
+    print(f"memory grew by {grown >> 10} KiB for 200 MiB of unread responses")
     assert grown < 64 << 20
     for correlation in asked:
         answered, answer = slow.receive()

@@ -1,4 +1,4 @@
-"""What refused requests leave behind: a broker that has had thousands of them answers a client as a fresh one does."""
+"""What refused requests leave behind: a broker that has had thousands of them responds to a client as a fresh one does."""
 import random
 import struct
 import urllib.request
@@ -34,7 +34,7 @@ def test_a_broker_that_refused_much_answers_as_a_fresh_one(make_broker):
         clients.wait_until(lambda: ask(broker, "OffsetFetch", 5, groupId="group", topics=[])["errorCode"] == 0)
     sent = abuse(abused)
     expected, found = play(fresh), play(abused)
-    print(f"{sent} requests before {len(found)} answers")
+    print(f"{sent} requests before {len(found)} responses")
     for (what, right), (_, answer) in zip(expected, found):
         assert masked(answer) == masked(right), what
     clients.wait_until(lambda: memory(ports[1]) == 0)
@@ -148,7 +148,7 @@ def bad_batches(dice):
     yield from (produce("good", batch(make(MIB // 2), codec)) for codec, make in BOMBS.values())
 
 
-# What is answered
+# Requests that get a response
 
 
 # The first of lz4 does not say how much it holds, as those do that were refused.
@@ -158,7 +158,7 @@ BATCHES += [batch(record(b"i"), 0, 77)] * 2
 
 
 def play(broker):
-    """What a client does, with what it is answered."""
+    """What a client does, with what it gets back."""
     answers = []
     with Peer(broker) as peer:
         def tell(api, version, **values):

@@ -51,7 +51,7 @@ class Ticks:
         return min(bound for bound, ticks in self.longer_than().items() if ticks == before[bound])
 
     def ask(self, what, request, answers=1):
-        """The last answer; None if the connection is closed instead."""
+        """The last response; None if the connection is closed instead."""
         before = self.longer_than()
         with Peer(self.broker) as peer:
             answer = [peer.answer() for _ in range(answers)][-1] if peer.send(request) else None
@@ -130,7 +130,7 @@ def test_each_array_as_long_as_is_served(start, has_rights):
         # Later versions name topics by their ids.
         version = min(request.versions[1], {"Produce": 12, "Fetch": 12, "OffsetCommit": 9, "OffsetFetch": 9}.get(request.name, 99))
         if request.name == "Produce":
-            # With acks=0 nothing is answered; the batches have tests of their own.
+            # With acks=0 there is no response; the batches have tests of their own.
             continue
         for path, array in request.fields(version, lambda field: field.is_array):
             # Just below each of the limits in RequestLimits.swift.
@@ -139,7 +139,7 @@ def test_each_array_as_long_as_is_served(start, has_rights):
                 if ticks.ask(what, filled(request, version, path, array, length)):
                     break
             else:
-                pytest.fail(f"{what} is not answered")
+                pytest.fail(f"{what} gets no response")
     ticks.check()
 
 

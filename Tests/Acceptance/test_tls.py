@@ -39,7 +39,7 @@ def start(make_broker, root):
 
 
 def connect(broker, context, host="localhost", session=None):
-    """A connection that has had an answer."""
+    """A connection that has had a response."""
     raw = Raw(broker)
     raw.socket = context.wrap_socket(raw.socket, server_hostname=host, session=session)
     assert raw.api_versions()[0] == 0
@@ -115,7 +115,7 @@ def test_requests_back_to_back_and_answers_that_fill_the_socket(start, root, ver
     assert [raw.receive_produce()[:2] for _ in values] == [(0, offset) for offset in range(len(values))]
     for offset in range(len(values)):
         raw.send_fetch("full", 0, offset, 8 << 20)
-    # Answers are still owed to a client that has finished sending.
+    # Responses are still owed to a client that has finished sending.
     socket.socket.shutdown(raw.socket, socket.SHUT_WR)
     for offset in range(len(values)):
         records, at = parse_fetch(raw.receive()[1])[1], 0

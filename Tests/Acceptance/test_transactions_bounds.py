@@ -42,7 +42,7 @@ def test_a_hundred_thousand_ids_take_little_memory_and_are_loaded_again(make_bro
             assert all(peer.answer()[8:10] == b"\0\0" for peer in peers)
     assert memory.growth < 100 * MIB
     broker.restart_after_kill()
-    # A coordinator that answered before it has loaded the last id would take it for a new one.
+    # A coordinator that responded before it has loaded the last id would take it for a new one.
     last, peer = initialize("checkout-service-099999"), Peer(broker)
     while (answer := last.ask(peer))["errorCode"] == group_protocol.LOADING:
         pass

@@ -1,4 +1,4 @@
-"""Every answer compared with Apache Kafka's, and the document of the differences that are meant."""
+"""Every response compared with Apache Kafka's, and the document of the differences that are meant."""
 import os
 import subprocess
 import sys

@@ -1,7 +1,7 @@
 """The same raw requests at three brokers of Martlet and at three of Apache Kafka: at a partition's leader, at its follower, at a broker
-without it, and while a broker is stopped. The answers are the same, except as wire-cluster-accept.txt says.
+without it, and while a broker is stopped. The responses are the same, except as wire-cluster-accept.txt says.
 
-With REFERENCE=1 Kafka is compared with a second Kafka, which shows that the answers do not depend on chance.
+With REFERENCE=1 Kafka is compared with a second Kafka, which shows that the responses do not depend on chance.
 """
 import re
 
@@ -44,7 +44,7 @@ def martlet(tmp_path_factory):
 
 
 def differences(wire, expected, found):
-    """For each: the step with the path in its answer, and both values."""
+    """For each: the step with the path in its response, and both values."""
     outcomes = ({"steps": [{"step": step, "result": result} for step, result in steps.items()]} for steps in (expected, found))
     for path, ours, theirs in ((path, got, wanted) for path, wanted, got in wire.compare.compare(*outcomes)):
         yield path, f"{wire.compare.show(ours, path)}, Kafka's {wire.compare.show(theirs, path)}"

@@ -13,7 +13,7 @@ RETRIED = {*group_protocol.RETRIED, NOT_ENOUGH_REPLICAS, CONCURRENT}
 
 
 def errors(answer):
-    """The error codes anywhere in an answer, but 0."""
+    """The error codes anywhere in a response, but 0."""
     if isinstance(answer, list):
         return set().union(*map(errors, answer))
     if not isinstance(answer, dict):
@@ -36,7 +36,7 @@ class Request:
         return errors(self.ask(peer))
 
     def done(self, peer):
-        """The answer without errors, after as many tries as that takes."""
+        """The response without errors, after as many tries as that takes."""
         answers = []
         clients.wait_until(lambda: answers.append(self.ask(peer)) or not errors(answers[-1]) & RETRIED)
         assert not errors(answers[-1]), answers[-1]

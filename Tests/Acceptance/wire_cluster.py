@@ -1,4 +1,4 @@
-"""Raw requests to each of three brokers, Martlet's or Apache Kafka's, with the answers in a form that can be compared.
+"""Raw requests to each of three brokers, Martlet's or Apache Kafka's, with the responses in a form that can be compared.
 
 The codec and the normalisation are those of the wire comparison, the package `wire` in WIRE_HOME.
 """
@@ -139,7 +139,7 @@ class Session:
             return connection.send(api, version, fields)
 
     def wait(self, node, api, version, fields, is_done):
-        """Repeats a request until its answer is the expected one."""
+        """Repeats a request until its response is the expected one."""
         deadline = time.monotonic() + 90
         while not is_done(answer := self.ask(node, api, version, fields)):
             assert time.monotonic() < deadline, f"{api} at {node}: {answer}"

@@ -61,7 +61,7 @@ extension LogModelRun {
         }
     }
 
-    /// The steps of a truncation. One that finds no room is repeated when there is some.
+    /// The steps of a truncation. One that finds no space is repeated when there is some.
     private mutating func perform(_ truncation: LogTruncation, _ life: LogLife) throws {
         while true {
             do {
@@ -76,7 +76,7 @@ extension LogModelRun {
                 return
             } catch let error as FileError where error.isOutOfSpace {
                 disk.capacity = nil
-                note("no room for a truncation: \(error)")
+                note("no space for a truncation: \(error)")
             }
         }
     }

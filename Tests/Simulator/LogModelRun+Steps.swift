@@ -32,7 +32,7 @@ extension LogModelRun {
         do {
             try writeCheckpoints(life, recoveryPoint: life.log.recoveryPoint, sync: generator.chance(0.3))
         } catch let error as FileError where error.isOutOfSpace {
-            note("no room for a checkpoint")
+            note("no space for a checkpoint")
         }
     }
 

@@ -127,7 +127,7 @@ package struct LogModelRun: ModelRun {
         guard life.log.failure == nil else { return }
         let remainder = try life.log.close()?.perform() ?? .none
         model.acknowledgedEnd = life.log.writtenOffset
-        guard remainder == .none else { return note("not closed for want of room") }
+        guard remainder == .none else { return note("not closed for want of space") }
         try writeCheckpoints(life, recoveryPoint: life.log.writtenOffset, sync: true)
         try life.directory.markCleanShutdown(brokerEpoch: 1)
         life.directory.release()

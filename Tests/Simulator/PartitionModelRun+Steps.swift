@@ -92,7 +92,7 @@ extension PartitionModelRun {
     private mutating func take(_ open: inout Life) throws {
         for acknowledgement in open.acknowledgements {
             guard let (index, end) = open.waiting.removeValue(forKey: acknowledgement.token.request) else {
-                throw ModelFailure("request \(acknowledgement.token.request) is answered twice")
+                throw ModelFailure("request \(acknowledgement.token.request) gets two responses")
             }
             guard case .committed = acknowledgement.outcome, configurations[index].flushMessages <= 1 else { continue }
             acknowledged += 1

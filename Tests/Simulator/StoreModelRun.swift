@@ -68,7 +68,7 @@ package struct StoreModelRun: ModelRun {
         note("opened with \(found.count) records: \(contents.notices)")
         guard found == acknowledged || found == acknowledged + unanswered else {
             throw ModelFailure(
-                "\(found.count) records, \(acknowledged.count) acknowledged, \(unanswered.count) not answered")
+                "\(found.count) records, \(acknowledged.count) acknowledged, \(unanswered.count) outstanding")
         }
         guard store.endOffset == Int64(found.count) else { throw ModelFailure("ends at \(store.endOffset)") }
         guard store.controllerEpoch >= epoch else {
@@ -119,7 +119,7 @@ package struct StoreModelRun: ModelRun {
     /// A full disk ends nothing.
     private mutating func forgive(_ error: StoreError) throws {
         guard case .disk(let failure) = error, failure.isOutOfSpace else { throw error }
-        note("no room")
+        note("no space")
     }
 
     private mutating func randomRecords() -> [EncodedRecord] {

@@ -138,7 +138,7 @@ package struct BrokerModelRun: ModelRun {
         if !isDiskBroken, generator.chance(0.3) {
             isDiskBroken = true
             let count = Int.random(in: 1...5, using: &generator)
-            note("\(count) writes find no room")
+            note("\(count) writes find no space")
             disk.withFaults { $0.script(.write, .full, times: count) }
         }
         return try !isInterrupted(afterSteps: Int.random(in: 0..<2_500, using: &generator))
@@ -200,7 +200,7 @@ package struct BrokerModelRun: ModelRun {
         guard isClean else { throw ModelFailure("stop: not everything is durable") }
         // No client asks for a wait as long as this. But changes of the metadata may wait for etcd.
         guard etcd != nil || simulation.now < began + BrokerModelRun.patience else {
-            throw ModelFailure("stop: a request was not answered in \((simulation.now - began).milliseconds) ms")
+            throw ModelFailure("stop: a request got no response in \((simulation.now - began).milliseconds) ms")
         }
         try step(atMost: .seconds(1)) { [world] in world.change { $0.connections } == 0 }
         let connections = world.change { $0.connections }

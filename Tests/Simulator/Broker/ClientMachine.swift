@@ -6,7 +6,7 @@ protocol ClientMachine: Sendable {
     /// What a request was for.
     associatedtype Purpose: Sendable
 
-    /// Whether the client closes its connection now and then without waiting for answers. What it has asked may still have its
+    /// Whether the client closes its connection now and then without waiting for responses. What it has asked may still have its
     /// effect then, later than what it asks on the next connection.
     static var breaksConnections: Bool { get }
 
@@ -25,7 +25,7 @@ protocol ClientMachine: Sendable {
     mutating func received(
         _ body: UnsafeRawBufferPointer, to request: ClientRequest<Purpose>, _ model: inout ClusterModel) throws
 
-    /// The connection has ended before these requests were answered: whether they had an effect is not known.
+    /// The connection has ended before these requests got a response: whether they had an effect is not known.
     mutating func lost(_ purposes: [Purpose], _ model: inout ClusterModel)
 }
 

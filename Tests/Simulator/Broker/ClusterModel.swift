@@ -24,7 +24,7 @@ struct ClusterModel {
         let recordCount: Int
         /// Its checksum is wrong, so the broker has to refuse it.
         let isDamaged: Bool
-        /// It may be answered by another leader than the one that has stored it.
+        /// It may be handled by another leader than the one that has stored it.
         let isIdempotent: Bool
         /// Whose copies its producer waits for: -1 for those of all in-sync replicas.
         var acks: Int16 = -1
@@ -41,7 +41,7 @@ struct ClusterModel {
     }
 
     /// Each partition has replicas on several brokers. A batch that only its leader has stored may be lost then, and a broker that
-    /// was replaced answers for a while without knowing that.
+    /// was replaced responds for a while without knowing that.
     let isReplicated: Bool
     /// Topics whose creation was acknowledged.
     private(set) var topics: [Topic] = []

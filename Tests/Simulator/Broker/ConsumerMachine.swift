@@ -82,7 +82,7 @@ struct ConsumerMachine: ClientMachine {
         }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     mutating func received(
         _ body: UnsafeRawBufferPointer, to request: ClientRequest<Purpose>, _ model: inout ClusterModel

@@ -109,7 +109,7 @@ struct GroupMemberMachine: ClientMachine {
         return try ClientRequest(request, version: 8, .committed(model.offsets[key]?.acknowledged ?? -1))
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     mutating func received(
         _ body: UnsafeRawBufferPointer, to request: ClientRequest<Purpose>, _ model: inout ClusterModel

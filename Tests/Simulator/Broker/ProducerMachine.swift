@@ -82,7 +82,7 @@ extension ClientRequest<[Int]> {
         return request
     }
 
-    /// What became of each batch of a produce. Partitions are answered in the order of the request.
+    /// What became of each batch of a produce. Partitions are listed in the order of the request.
     func outcomes(
         _ body: UnsafeRawBufferPointer, _ model: ClusterModel
     ) throws -> [(number: Int, answer: ProduceResponsePartition)] {
@@ -92,7 +92,7 @@ extension ClientRequest<[Int]> {
         }
         let expected = purpose.map { model.describe(model.batch($0).place) }
         guard answers.map({ "\($0.0)-\($0.1.index)" }) == expected else {
-            throw ModelFailure("order: a produce to \(expected) is answered with \(answers.map { ($0.0, $0.1.index) })")
+            throw ModelFailure("order: a produce to \(expected) gets \(answers.map { ($0.0, $0.1.index) })")
         }
         return Array(zip(purpose, answers.map(\.1)))
     }

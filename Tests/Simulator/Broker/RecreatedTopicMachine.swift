@@ -28,7 +28,7 @@ struct RecreatedTopicMachine: ClientMachine {
         let generation: Int
         /// Where the broker said that it is.
         var offset: Int64?
-        /// The broker has answered, so the batch will not arrive later.
+        /// The broker has responded, so the batch will not arrive later.
         var expectsResponse = false
     }
 
@@ -108,7 +108,7 @@ struct RecreatedTopicMachine: ClientMachine {
         }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     mutating func received(
         _ body: UnsafeRawBufferPointer, to request: ClientRequest<Purpose>, _ model: inout ClusterModel

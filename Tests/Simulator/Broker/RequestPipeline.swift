@@ -24,7 +24,7 @@ struct ClientRequest<Purpose: Sendable>: Sendable {
     }
 }
 
-/// The requests of one connection that have no response yet. Answers come in the order of the requests, each with the number of
+/// The requests of one connection that have no response yet. Responses come in the order of the requests, each with the number of
 /// its request, and one for each.
 struct RequestPipeline<Purpose: Sendable> {
     private var unanswered: [(correlationID: Int32, request: ClientRequest<Purpose>)] = []
@@ -46,7 +46,7 @@ struct RequestPipeline<Purpose: Sendable> {
         return writer.bytes
     }
 
-    /// The request that a frame answers, and the body of the response.
+    /// The request that a frame responds to, and the body of the response.
     mutating func received(
         _ frame: UnsafeRawBufferPointer
     ) throws -> (request: ClientRequest<Purpose>, body: UnsafeRawBufferPointer) {
@@ -57,7 +57,7 @@ struct RequestPipeline<Purpose: Sendable> {
         let header = try ResponseHeader(from: &cursor, headerVersion: version)
         guard header.correlationId == correlationID else {
             throw ModelFailure(
-                "order: answer \(header.correlationId) came in place of response \(correlationID) to \(request.key)")
+                "order: response \(header.correlationId) came in place of response \(correlationID) to \(request.key)")
         }
         return (request, cursor.rest)
     }

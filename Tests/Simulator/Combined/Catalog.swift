@@ -95,7 +95,9 @@ extension ClusterMember {
         let response = Shared<RegistryResponse?>(nil)
         broker.serveRegistry(try RegistryOperation(request)) { answer in response.change { $0 = answer } }
         _ = try driver.wait(atMost: .seconds(20)) { response.change { $0 != nil } }
-        guard let answer = response.change({ $0 }) else { throw NotYet("the registry of broker \(id) does not answer") }
+        guard let answer = response.change({ $0 }) else {
+            throw NotYet("the registry of broker \(id) does not respond")
+        }
         let text = String(decoding: answer.body, as: UTF8.self)
         guard answer.isSuccess else { throw NotYet(text) }
         return text

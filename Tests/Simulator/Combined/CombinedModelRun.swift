@@ -211,7 +211,7 @@ extension CombinedModelRun {
         elements[Int.random(in: elements.indices, using: &generator)]
     }
 
-    /// Of any topic, also of a copy or an internal one.
+    /// Of any topic, also of a mirrored topic or an internal one.
     private func anyPartition(in site: Site) throws -> TopicPartition {
         let all = try site.client.partitions().keys.sorted()
         guard !all.isEmpty else { throw NotYet("a broker knows no topic") }
@@ -326,23 +326,23 @@ extension CombinedModelRun {
         }
     }
 
-    /// A copy may miss tombstones and what the source has deleted, and may halt; it never shows what the source has aborted.
+    /// A mirrored topic may miss tombstones and what the source has deleted, and may halt; it never shows what the source has aborted.
     private func compare(_ partition: TopicPartition, of source: Site, copiedTo target: Site) throws {
         let original = try source.client.bounds(of: partition)
         let topics = try target.client.send(MirrorCommand(.describe, source.name)).flatMap(\.topics)
         let statuses = topics.first { $0.name == partition.topic }?.partitions
         guard let status = statuses?.first(where: { $0.index == partition.partition }) else {
-            throw NotYet("\(target.name) has no copy of \(partition)")
+            throw NotYet("\(target.name) has no mirror of \(partition)")
         }
         if status.mirroringState == .halted {
-            driver.note("the copy of \(partition) has halted: \(status.problem ?? "")")
+            driver.note("the mirror of \(partition) has halted: \(status.problem ?? "")")
             try target.client.send(MirrorCommand(.recopy, source.name, topics: [partition.topic]))
-            throw NotYet("the copy of \(partition) halts: \(status.problem ?? "")")
+            throw NotYet("the mirror of \(partition) halts: \(status.problem ?? "")")
         }
         let bounds = try target.client.bounds(of: partition)
         guard bounds.upperBound >= original.upperBound else {
             throw NotYet(
-                "the copy of \(partition) has \(bounds) of \(original): \(status.problem ?? "\(status.mirroringState)")"
+                "the mirror of \(partition) has \(bounds) of \(original): \(status.problem ?? "\(status.mirroringState)")"
             )
         }
         try readReplicas(of: partition, bounds, in: target) { history, read, place in

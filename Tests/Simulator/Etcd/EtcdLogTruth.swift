@@ -11,7 +11,7 @@ final class EtcdLogTruth {
     private var images: [Int64: ClusterImage] = [0: .empty]
     /// The values of all stored proposals.
     private var stored: Set<String> = []
-    /// Proposals that were answered with "not stored".
+    /// Proposals that got "not stored".
     private var refused: Set<String> = []
     private(set) var failure: ModelFailure?
 

@@ -74,7 +74,7 @@ final class ModelBroker {
         }
     }
 
-    /// Checks that everything is delivered and answered.
+    /// Checks that everything is delivered and has a response.
     func checkIsCurrent(_ image: ClusterImage) throws {
         if let problem = log.problem { throw ModelFailure("\(name) has stopped: \(problem)") }
         if isProposing { throw ModelFailure("\(name) waits for the outcome of a proposal") }

@@ -26,7 +26,7 @@ package final class SimulatedEtcd: Sendable {
     /// While it is away, nobody gets a response.
     package func setAway(_ isAway: Bool) { state.withLock { $0.isAway = isAway } }
 
-    /// Whether the broker on one machine gets answers.
+    /// Whether the broker on one machine gets responses.
     package func setCutOff(_ isCutOff: Bool, _ machine: SocketAddress) {
         state.withLock { state in
             if isCutOff { state.cutOff.insert(machine.hostText) } else { state.cutOff.remove(machine.hostText) }

@@ -2,7 +2,7 @@ import Bytes
 import KafkaConnections
 import Runtime
 
-/// A broker of a test: it gets frames and answers them by the link that they came from.
+/// A broker of a test: it gets frames and responds to them by the link that they came from.
 package protocol ScriptedBroker: AnyObject {
     /// Whether connections to it can be made.
     var isUp: Bool { get }

@@ -19,7 +19,7 @@ struct DiskState: Sendable {
 
     /// How often a file's content is still needed.
     private struct Uses {
-        /// Names that can be looked up, plus open handles. At 0 the file's room is free.
+        /// Names that can be looked up, plus open handles. At 0 the file's space is free.
         var visible = 0
         /// Durable names, plus changes of names that are not durable yet. At 0 no crash can bring the file back.
         var recoverable = 0
@@ -159,7 +159,7 @@ extension DiskState {
 // MARK: - Contents
 
 extension DiskState {
-    /// Changes a file's content and keeps account of its room.
+    /// Changes a file's content and keeps account of its space.
     mutating func withContent<Value>(
         _ identifier: Identifier, modifiedAt now: Int64?, _ body: (inout SimulatedContent) -> Value
     ) -> Value? {
@@ -177,7 +177,7 @@ extension DiskState {
         contents[identifier]?.read(into: buffer, at: position) ?? 0
     }
 
-    /// How many bytes of a write at this position the room allows.
+    /// How many bytes of a write at this position the space allows.
     func room(for count: Int, at position: Int, in identifier: Identifier, capacity: Int) -> Int {
         let free = max(0, capacity - used) / SimulatedContent.pageSize * SimulatedContent.pageSize
         return max(0, min(count, (contents[identifier]?.allocatedEnd ?? 0) + free - position))

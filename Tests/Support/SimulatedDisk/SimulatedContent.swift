@@ -17,7 +17,7 @@ struct SimulatedContent: Sendable {
     private var abandoned: Set<Int> = []
     /// Every length the file had since the last sync lies between these.
     private var possibleSizes = 0...0
-    /// Where the reserved room ends, in whole pages; never before the last byte.
+    /// Where the reserved space ends, in whole pages; never before the last byte.
     private(set) var allocatedEnd = 0
 
     init() {}

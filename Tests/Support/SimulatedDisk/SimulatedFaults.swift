@@ -16,12 +16,12 @@ public struct SimulatedFaults: Sendable {
         case error(Int32)
         /// A write or read stops after this many bytes.
         case short(Int)
-        /// `readCached` answers that the disk would have to be waited for.
+        /// `readCached` reports that the disk would have to be waited for.
         case cold
 
         /// The disk cannot read or write (EIO).
         public static let broken = Effect.error(EIO)
-        /// No room is left (ENOSPC).
+        /// No space is left (ENOSPC).
         public static let full = Effect.error(ENOSPC)
     }
 

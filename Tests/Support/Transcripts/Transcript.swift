@@ -1,10 +1,10 @@
 /// A story as it was played: its text with what came of each input below it.
 public struct Transcript: Sendable {
     public private(set) var text = ""
-    /// What was answered, by chapters.
+    /// The responses, by chapters.
     public private(set) var answers: [Answer] = []
 
-    /// One answer: to which verb, in which chapter and states, with which errors anywhere in it.
+    /// One response: to which verb, in which chapter and states, with which errors anywhere in it.
     public struct Answer: Hashable, Sendable {
         public var chapter: String
         public var verb: String

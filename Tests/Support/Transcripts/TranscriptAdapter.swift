@@ -9,7 +9,7 @@ public protocol TranscriptAdapter {
     func makeMachine() -> Machine
     /// What a line asks for. The player refuses what is left of the line afterwards.
     mutating func command(_ line: inout TranscriptLine) throws(TranscriptError) -> Machine.Command
-    /// - Parameter asker: who is answered; the adapter may remember what it is told.
+    /// - Parameter asker: who gets a response; the adapter may remember what it is told.
     mutating func describe(_ reply: Machine.Reply, to asker: String) -> TranscriptReply
     func describe(_ record: Machine.Record) -> TranscriptRecord
     /// The states that a reader wants to follow, by the names of what has them.

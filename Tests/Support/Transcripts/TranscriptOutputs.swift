@@ -1,6 +1,6 @@
 import KafkaProtocol
 
-/// Something that was asked and is not answered yet.
+/// A request that has no response yet.
 struct TranscriptRequest {
     var asker: String
     var verb: String
@@ -13,11 +13,11 @@ struct TranscriptOutput {
     var text: String
     /// What it is one of many of; nil where it stands alone.
     var kind: String?
-    /// The states when the question was asked that this line answers.
+    /// The states when the request was sent that this line responds to.
     var states: [String: String]?
 }
 
-/// What came of an input so far. Many answers or records of one kind are only counted.
+/// What came of an input so far. Many responses or records of one kind are only counted.
 struct TranscriptOutputs {
     private static let mostOfAKind = 8
 

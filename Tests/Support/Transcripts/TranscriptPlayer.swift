@@ -142,7 +142,7 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
         held = []
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private mutating func answer() throws {
         for (token, outcome) in coordinator.takeResponses() {

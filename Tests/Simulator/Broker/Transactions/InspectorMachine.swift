@@ -73,7 +73,7 @@ struct InspectorMachine: ClientMachine {
         return try ClientRequest(request, version: 5, .ends(isStable: isStable))
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     mutating func received(
         _ body: UnsafeRawBufferPointer, to request: ClientRequest<Purpose>, _ model: inout ClusterModel

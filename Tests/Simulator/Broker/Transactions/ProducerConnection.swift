@@ -43,7 +43,7 @@ final class ProducerConnection: ConnectionHandler {
         flush()
     }
 
-    /// Does not wait for answers. What was sent may still arrive.
+    /// Does not wait for responses. What was sent may still arrive.
     func close() {
         end(connection == nil ? .notSent : .lost)
         connection?.close(afterFlush: true)

@@ -62,7 +62,7 @@ struct TransactionHistory {
     func offset(of group: String) -> Int { groups[group]?.last { transactions[$0].outcome?.isCommit == true } ?? -1 }
 }
 
-/// The latest answers of the brokers about what is still open.
+/// The latest responses of the brokers about what is still open.
 struct Inspection {
     /// By transactional id.
     var states: [String: String] = [:]

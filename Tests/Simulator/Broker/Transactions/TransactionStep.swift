@@ -177,7 +177,7 @@ struct TransactionAnswer {
             let response = try EndTxnResponse(from: &cursor, version: version)
             code = response.errorCode
             if version >= 5 { producer = .init(id: response.producerId, epoch: response.producerEpoch) }
-        case .marker: preconditionFailure("markers are only replayed, and nobody reads those answers")
+        case .marker: preconditionFailure("markers are only replayed, and nobody reads those responses")
         }
         guard let code else { throw ModelFailure("the response to \(request.purpose) has no partition") }
         error = ErrorCode(rawValue: code)

@@ -135,7 +135,7 @@ struct TransactionalProducerMachine {
         }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     mutating func received(
         _ answer: TransactionAnswer, to step: TransactionStep, at now: MonotonicTime, _ model: inout ClusterModel

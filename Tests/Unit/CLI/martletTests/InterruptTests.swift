@@ -4,7 +4,7 @@ import Testing
 
 /// Ctrl-C while a command waits for a broker.
 @Suite struct InterruptTests {
-    /// The command has a connection to a broker that never answers.
+    /// The command has a connection to a broker that never responds.
     @Test func aCommandEndsWithoutAnError() throws {
         let listener = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         defer { close(listener) }

@@ -42,7 +42,7 @@ struct ClientTests {
         #expect(test.loop.run { result != nil })
         #expect(test.loop.now - start <= .seconds(3))
         guard case .failure(let error)? = result else {
-            Issue.record("nobody answered, and yet it worked")
+            Issue.record("nobody responded, and yet it worked")
             return
         }
         #expect(error.message.contains("fake:9092") && error.message.contains("refused"))

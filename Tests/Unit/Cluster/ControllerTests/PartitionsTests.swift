@@ -118,7 +118,7 @@ import Testing
         let partitions = try #require(cluster.controller.image.topics["t"]).partitions
         #expect(partitions.map(\.leader) == [1, 1, 2])
         #expect(partitions.map(\.leaderEpoch) == [0, 1, 0])
-        // A request for all partitions is answered only for those with an election.
+        // A request for all partitions gets rows only for those with an election.
         let all = try elect(&cluster, 0, nil)
         #expect(all.replicaElectionResults.flatMap { $0.partitionResult.map(\.partitionId) } == [2])
     }

@@ -5,7 +5,7 @@ import TextFormats
 
 @testable import EtcdGateway
 
-/// Answers as etcd 3.4.23 and 3.6.16 give them.
+/// Responses as etcd 3.4.23 and 3.6.16 give them.
 @Suite struct AnswerTests {
     private func error(_ status: Int, _ text: String) -> GatewayError? {
         do throws(GatewayError) {

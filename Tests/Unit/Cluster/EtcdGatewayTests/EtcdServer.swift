@@ -59,7 +59,7 @@ final class EtcdServer {
             if (try? ask("/health", [])) != nil { return }
             usleep(50_000)
         }
-        throw Failure(description: "etcd does not answer")
+        throw Failure(description: "etcd does not respond")
     }
 
     /// Kills the server.

@@ -40,7 +40,7 @@ import Testing
         func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) { timers.append(action) }
     }
 
-    /// - Parameter earlier: how many answers to the recovery arrive before the late one.
+    /// - Parameter earlier: how many responses to the recovery arrive before the late one.
     @Test(arguments: 0...4) func aBrokerIsNeverAheadOfItsOwnRecovery(earlier: Int) throws {
         let direct = SimulatedEtcd().makeImmediateClient()
         let settings = EtcdMetadataLog.Settings(prefix: "/martlet/a/")

@@ -5,7 +5,7 @@ import Testing
 
 /// When etcd is nearly full, only what keeps the cluster running is proposed.
 @Suite struct SpaceTests {
-    /// An empty etcd that answers at once.
+    /// An empty etcd that responds at once.
     private final class SmallEtcd: EtcdClient, EtcdTimers {
         private final class Watch: EtcdWatch {
             func cancel() {}

@@ -5,7 +5,7 @@ import Testing
 @Suite struct GroupSettingsTests {
     private let groups = GroupSettings(LiveSettings(settings: BrokerSettings()))
 
-    /// Answers of Kafka 4.3.1.
+    /// Responses of Kafka 4.3.1.
     static let refused = [
         ("no.such", "1", "Unknown group config name: no.such"),
         (

@@ -6,7 +6,7 @@ import MartletConfiguration
 import SimulatedDisk
 import Testing
 
-/// Valid requests are answered even if malformed bytes follow them on the connection.
+/// Valid requests get a response even if malformed bytes follow them on the connection.
 @Suite struct FaultyFrameTests {
     private func start() throws -> BrokerServer {
         var input = ConfigurationInput()

@@ -154,7 +154,7 @@ import Testing
     }
 }
 
-/// A disk that refuses writes: a decision of a group must not be answered if a restart would lose it.
+/// A disk that refuses writes: a decision of a group must not get a response if a restart would lose it.
 @Suite struct GroupStorageTests {
     @Test func aCommitThatIsNotStoredIsRefusedAndTakenBack() throws {
         let disk = SimulatedFileSystem()

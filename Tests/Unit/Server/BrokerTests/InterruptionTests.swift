@@ -42,7 +42,7 @@ import Testing
         }
     }
 
-    /// DeleteRecords was answered, but the deleted segments still have their names.
+    /// DeleteRecords got a response, but the deleted segments still have their names.
     @Test func deletedRecordsDoNotComeBackWhileTheirSegmentsGo() throws {
         let files = GatedFileSystem()
         let (data, crashed) = (root.path + "/data", root.path + "/crashed")

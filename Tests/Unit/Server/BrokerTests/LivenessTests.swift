@@ -40,7 +40,7 @@ import Testing
         var unfenced: [NodeID: BrokerEpoch] = [1: 10, 2: 20, 3: 30]
         private(set) var now: Int64 = 0
 
-        /// It has had answers for a whole lease.
+        /// It has had responses for a whole lease.
         init(_ id: NodeID) {
             judge = LeaseExpiryMonitor(nodeID: id, lease: 4_000)
             for _ in 0..<10 { _ = look(alive: [1, 2, 3]) }

@@ -3,7 +3,7 @@ import KafkaProtocol
 import MartletTesting
 import Testing
 
-/// Requests that are answered with a row per partition: some rows come from this shard, some from others.
+/// Requests that get a row per partition: some rows come from this shard, some from others.
 @Suite struct PartitionRowsTests {
     @Test(arguments: [1, 3]) func offsetsAreListedInTheOrderAskedFor(shards: Int) throws {
         let broker = try TestBroker(settings: ["martlet.shards": "\(shards)"])

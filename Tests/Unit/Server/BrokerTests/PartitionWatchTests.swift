@@ -58,7 +58,7 @@ import Testing
             #expect(try clients[0].produce([1], to: "t", partition: partition).error == .none)
         }
         // After the first round every shard has received the changes; after the second, the owners have received the
-        // answers to them.
+        // responses to them.
         _ = try subscribers()
         #expect(try subscribers().allSatisfy { $0 == 0 }, "no fetch waits any more")
     }

@@ -36,7 +36,7 @@ import Testing
         let batch = WireClient.batch(value)
         var throttleMs: Int32 = 0
         let elapsed = try measure {
-            // The broker has received both requests before it answers the first.
+            // The broker has received both requests before it responds to the first.
             try client.sendProduce(batch, to: "t", partition: 1)
             try client.send(.apiVersions, version: 0) { _ in }
             throttleMs = try client.receiveProducedThrottle()

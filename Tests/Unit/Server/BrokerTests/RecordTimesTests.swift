@@ -54,7 +54,7 @@ struct RecordTimesTests {
         for _ in 0..<3 {
             let asked = times.plan(all, shardCount: 2).flatMap { $0 }
             #expect(asked.count <= RecordTimes.lookupLimit)
-            // Missing answers do not delay other lookups.
+            // Missing responses do not delay other lookups.
             seen.formUnion(asked)
         }
         #expect(seen.count == all.count)

@@ -51,7 +51,7 @@ import Testing
         for _ in 0..<2 { #expect(try client.deleteRecords(before: 2, of: "t") == ErrorCode.none) }
     }
 
-    /// A log directory without room for its checkpoints does not disturb the others.
+    /// A log directory without space for its checkpoints does not disturb the others.
     @Test func aFullDirectoryConcernsOnlyItself() throws {
         let server = try start()
         defer { server.stop() }

@@ -2,7 +2,7 @@ import KafkaMessages
 import KafkaProtocol
 import Testing
 
-/// Requests that name something twice are answered as by Apache Kafka 4.3.
+/// Requests that name something twice get a response as by Apache Kafka 4.3.
 @Suite struct RepeatedNamesTests {
     private let client: ClusterClient
 

@@ -127,7 +127,7 @@ import Testing
         try clients[1].sendDeleteTopic("t")
         for _ in 0..<6 { #expect(try clients[0].receiveProduced().error != .none) }
         try clients[2].sendCreateTopic("t", partitions: 6)
-        // When the control plane has answered this request, it has decided on the new topic.
+        // When the control plane has responded to this request, it has decided on the new topic.
         try clients[3].sendCreateTopic("checked only", partitions: 1, validateOnly: true)
         _ = try clients[3].receiveCreatedTopic()
         files.gate.open()

@@ -30,7 +30,7 @@ import Testing
         let cluster = try TestCluster(brokers: 3, settings: ["default.replication.factor": "3"], etcd: Self.etcd)
         defer { cluster.stop() }
         #expect(cluster.bootstrap.split(separator: ",").count == 3)
-        // Only the broker that is asked knows the topic for certain when it answers.
+        // Only the broker that is asked knows the topic for certain when it responds.
         try client(of: cluster, 2).createTopic("t", partitions: 1, replicas: [2, 1, 3])
         #expect(try client(of: cluster, 2).produce([1], to: "t").error == .none)
         cluster.kill(2)

@@ -133,7 +133,7 @@ import Testing
         ask(.addToAll(["a", "b"]), 2)
         ask(.add("c", 1), 3)
         ask(.addToAll(["d", "e", "f"]), 4)
-        // Each batch has room for two records.
+        // Each batch has space for two records.
         var batches: [DecidedBatch] = []
         while coordinator.hasRecords { batches.append(coordinator.takeRecords(upTo: 2 * 34)) }
         #expect(batches.map { $0.records.count } == [1, 2, 1, 3])

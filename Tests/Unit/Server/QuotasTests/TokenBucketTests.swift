@@ -75,7 +75,7 @@ import Testing
             now += 1
             return budget.permits(12)
         }
-        // The budget that was unused for longest is dropped to make room for another one.
+        // The budget that was unused for longest is dropped to make space for another one.
         #expect(spent == [true, true, true, true, true, true, true, true, false, true, true, false])
     }
 }

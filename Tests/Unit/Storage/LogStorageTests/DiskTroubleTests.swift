@@ -33,7 +33,7 @@ struct DiskTroubleTests {
         #expect(harness.log.lastStableOffset(highWatermark: 6) == 6)
         #expect(try harness.content(firstLog) == content)
         #expect(try harness.offsets() == [0...1, 2...3, 4...5])
-        // Room is back: the same batch is no duplicate.
+        // Space is back: the same batch is no duplicate.
         #expect(try harness.append(Batch(count: 2, producer: (1, 0, 6))).baseOffset == 6)
         #expect(try harness.offsets().count == 4)
         withExtendedLifetime(batches) {}
@@ -190,7 +190,7 @@ struct DiskTroubleTests {
         #expect(try harness.append(Batch()).baseOffset == 0)
     }
 
-    /// Records are deleted while a write is under way that then finds no room.
+    /// Records are deleted while a write is under way that then finds no space.
     @Test func aFailedWriteBringsNoDeletedEpochsBack() throws {
         for epoch in Int32(0)..<3 { try harness.append(Batch(), leaderEpoch: epoch) }
         var batch = Batch().bytes
@@ -205,7 +205,7 @@ struct DiskTroubleTests {
         withExtendedLifetime(batch) {}
     }
 
-    /// A transaction ends while a write is under way that then finds no room.
+    /// A transaction ends while a write is under way that then finds no space.
     @Test func aFailedWriteUnsettlesNoTransaction() throws {
         try harness.append(Batch(producer: (1, 0, 0), isTransactional: true))
         let marker = EndTransactionMarker(.commit, coordinatorEpoch: 0)
@@ -251,7 +251,7 @@ struct DiskTroubleTests {
         try harness.reopen()
         disk.withFaults { $0.coldReads = 1 }
         guard case .needsDisk = harness.log.read(from: 3, maximumBytes: 100, upTo: 200) else {
-            Issue.record("a cold read was answered")
+            Issue.record("a cold read got a response")
             return
         }
         #expect(try harness.offsets(maximumBytes: 500) == all)

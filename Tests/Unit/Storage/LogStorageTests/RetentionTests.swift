@@ -59,7 +59,7 @@ struct RetentionTests {
         #expect(harness.log.segmentCount == segments - deletion.segments.count)
     }
 
-    /// What has to be written before the segments go, the producers' snapshot, gets the room of their indexes.
+    /// What has to be written before the segments go, the producers' snapshot, gets the space of their indexes.
     @Test func allSegmentsGoWhereThereIsNoRoomLeft() throws {
         let disk = SimulatedFileSystem()
         let harness = try LogHarness(disk, "/t-0", configuration: .small)
@@ -191,7 +191,7 @@ struct RetentionTests {
         try deletion.rename()
         try deletion.remove()
         guard case .ready(.offsetOutOfRange) = harness.log.finish(job.run()) else {
-            Issue.record("a deleted segment answered")
+            Issue.record("a deleted segment responded")
             return
         }
     }

@@ -10,7 +10,7 @@ import Testing
             let tells = step(&health)
             #expect(tells == expected, why)
         }
-        check({ $0.written(0) }, tells: false, "there was room")
+        check({ $0.written(0) }, tells: false, "there was space")
         check({ $0.lacked(0) }, tells: true, "the first that finds none")
         check({ $0.lacked(0) }, tells: false, "told a moment ago")
         check({ $0.reminded(0) }, tells: false, "nothing was written")
@@ -18,7 +18,7 @@ import Testing
         check({ $0.written(0) }, tells: false, "others may still fail")
         check({ $0.lacked(0) }, tells: false, "as this one did")
         check({ $0.reminded(0) }, tells: false, "the last one failed")
-        check({ $0.written(0) }, tells: true, "there is room")
+        check({ $0.written(0) }, tells: true, "there is space")
         check({ $0.written(0) }, tells: false, "told already")
         check({ $0.lacked(0) }, tells: true, "none anew")
         check({ $0.written(0) }, tells: false, "perhaps not for long")

@@ -81,7 +81,7 @@ import Testing
         #expect(try offsets() == 10..<20)
     }
 
-    /// A question that comes while the files are being cut is answered afterwards, from what is left.
+    /// A question that comes while the files are being cut gets a response afterwards, from what is left.
     @Test func questionsWait() throws {
         try append(30)
         let found: Int64 = try wait { hosted, reply in

@@ -179,7 +179,7 @@ import Testing
         #expect(try server.ask { $0.options.memory.used } <= most)
     }
 
-    /// Beyond the budget each of many peers that do not take their output gets one more answer, however much it asks.
+    /// Beyond the budget each of many peers that do not take their output gets one more response, however much it asks.
     @Test func beyondTheBudgetOneAnswerWaitsAtATime() throws {
         var eventLoop = EventLoopOptions()
         eventLoop.memory = MemoryBudget(limit: 1 << 20)

@@ -26,7 +26,7 @@ import Testing
 
     private static let address = SocketAddress("10.0.0.1", port: 9092)
 
-    /// A client sends frames of all sizes, and a server answers each with its bytes, in three forms, behind a job of its pool.
+    /// A client sends frames of all sizes, and a server responds to each with its bytes, in three forms, behind a job of its pool.
     private func echo(seed: UInt64) throws -> (notes: [String], fingerprint: UInt64) {
         let simulation = Simulation(seed: seed)
         let notes = Notes()
@@ -115,7 +115,7 @@ import Testing
             try pool.submit {
                 guard let question = try? Rendezvous<Int>() else { return }
                 mailbox.post(question)
-                notes.add("answer \(question.wait()) after \((MonotonicTime.current() - start).milliseconds / 1_000) s")
+                notes.add("result \(question.wait()) after \((MonotonicTime.current() - start).milliseconds / 1_000) s")
                 BlockingPool.pause(.seconds(2))
                 notes.add("rested for \((MonotonicTime.current() - start).milliseconds / 1_000) s")
             }
@@ -123,7 +123,7 @@ import Testing
             handle.stop()
             handle.join()
         }
-        #expect(notes.all == ["answer 5 after 3 s", "rested for 5 s"])
+        #expect(notes.all == ["result 5 after 3 s", "rested for 5 s"])
         #expect(!simulation.step())
     }
 

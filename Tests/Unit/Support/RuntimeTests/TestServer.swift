@@ -98,7 +98,7 @@ struct TestServer {
     }
 }
 
-/// Answers each frame with the same bytes at the end of the tick, as a broker that commits first would.
+/// Responds to each frame with the same bytes at the end of the tick, as a broker that commits first would.
 final class EchoHandler: ConnectionHandler {
     let connection: Connection
     let closings: Reports<CloseReason>?

@@ -7,7 +7,7 @@ import Testing
 
 @testable import MessageGenerator
 
-/// Whatever the bytes are, a decoder answers with a message or an error, and takes memory only in proportion to them.
+/// Whatever the bytes are, a decoder returns a message or an error, and takes memory only in proportion to them.
 ///
 /// Memory is measured by a malloc that counts, in the thread of the test: the most bytes live at any time while a
 /// decoder runs.

@@ -104,7 +104,7 @@ import Testing
         #expect(try Self.unpack(packed, compression) == parts.flatMap { $0 })
     }
 
-    /// What stands behind a member, whether it is taken, and what it adds. Apache Kafka 4.3.1 answers the same, but for the
+    /// What stands behind a member, whether it is taken, and what it adds. Apache Kafka 4.3.1 returns the same, but for the
     /// last two: it takes a member that is cut to 18 bytes or fewer if that lies in the same 8 KiB as the end before.
     static let behindAGzipMember: [(what: String, bytes: [UInt8], added: [UInt8]?)] = {
         let empty = CodecTests.pack([], .gzip)
@@ -203,7 +203,7 @@ import Testing
     }
 
     @Test func zstdDeclaresMoreThanTheLimit() {
-        // A content size of 2⁶³: believed enough to refuse it, not to make room for it.
+        // A content size of 2⁶³: believed enough to refuse it, not to make space for it.
         let frame = hex("28b52ffd e0 0000000000000080 190000") + Array("abc".utf8)
         #expect(throws: CodecError.tooLarge) { try Self.unpack(frame, .zstd) }
         let lie = hex("28b52ffd a0 00000004 190000") + Array("abc".utf8)

@@ -15,9 +15,9 @@ final class FakeBroker: ScriptedBroker {
         case dropBefore
         /// The request is done, and the connection breaks before the response leaves.
         case dropAfter
-        /// Produce and Fetch: every partition is answered with this code, and nothing is done.
+        /// Produce and Fetch: every partition gets this code, and nothing is done.
         case error(ErrorCode)
-        /// Nobody answers.
+        /// Nobody responds.
         case silence
     }
 
@@ -96,7 +96,7 @@ final class FakeBroker: ScriptedBroker {
         }
     }
 
-    /// When a request is answered.
+    /// When a request gets a response.
     enum Reply {
         case now
         case later(Interval)

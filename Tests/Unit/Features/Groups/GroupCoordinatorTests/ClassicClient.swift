@@ -74,7 +74,7 @@ final class ClassicClient {
         return response
     }
 
-    /// Joins a group that answers at once, in two steps if it has no id.
+    /// Joins a group that responds at once, in two steps if it has no id.
     @discardableResult
     func join() throws -> JoinGroupResponse? {
         let response = try joinAnswer(to: sendJoin(joinRequest))

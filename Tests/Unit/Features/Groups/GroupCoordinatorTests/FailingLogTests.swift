@@ -9,8 +9,8 @@ import Transcripts
 
 /// Random requests of all kinds, valid or not, over a log that fails now and then.
 ///
-/// Whenever no write is under way, the state is that of the log, which `GroupBench` checks. In the end every request is
-/// answered.
+/// Whenever no write is under way, the state is that of the log, which `GroupBench` checks. In the end every request gets
+/// a response.
 @Suite struct FailingLogTests {
     private final class Chaos {
         let bench: GroupBench

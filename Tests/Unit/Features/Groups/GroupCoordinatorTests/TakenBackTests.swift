@@ -38,7 +38,7 @@ import Testing
         let answers = try bench.askInVain([.deleteGroup("g"), .joinGroup(client.joinRequest, client.client)])
         try bench.pass(60_000)
         guard case .success(.joinGroup(let response))? = answers.last.flatMap({ bench.outcome(of: $0) }) else {
-            Issue.record("nobody answers who joined")
+            Issue.record("a member that joined got no response")
             return
         }
         #expect(response.errorCode == ErrorCode.coordinatorNotAvailable.rawValue)

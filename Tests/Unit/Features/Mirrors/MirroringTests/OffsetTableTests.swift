@@ -11,7 +11,7 @@ private func emptyTable(replacing former: OffsetTable? = nil) -> OffsetTable {
 }
 
 extension OffsetTable {
-    /// Records that are each a range: record `n` is at `3 * n` at the source and at `2 * n` in the copy.
+    /// Records that are each a range: record `n` is at `3 * n` at the source and at `2 * n` in the mirrored topic.
     fileprivate mutating func appendSingles(_ numbers: Range<Int64>) {
         var isTaken = true
         for number in numbers where !append(source: 3 * number, target: 2 * number) { isTaken = false }

@@ -28,7 +28,7 @@ private func marker(at offset: Int64, of producer: Int64, isEmptied: Bool = fals
     return bytes
 }
 
-/// A copy and its log.
+/// A mirrored topic and its log.
 private struct Copy {
     var machine = PartitionMirror()
     var log: PartitionMirror.Position
@@ -44,7 +44,7 @@ private struct Copy {
         log = .init(start: offsets.lowerBound, end: offsets.upperBound, open: transactions)
     }
 
-    /// A copy of the offsets 0 to 9 that follows its source.
+    /// A mirrored topic of the offsets 0 to 9 that follows its source.
     static func following(open: [Int64], age: Int64 = 1_000) throws -> Copy {
         var copy = Copy(0..<10, open: open, age: age)
         copy.bounds(0..<10)
@@ -86,7 +86,7 @@ struct PartitionCopyTests {
         try copy.read(last: batch(at: 8, ["a", "b"]))
         #expect(copy.need == .records(from: 9))
         #expect(copy.answer([], of: 0..<12) == .goOn)
-        #expect(copy.need == .records(from: 9), "a full answer without the partition proves nothing")
+        #expect(copy.need == .records(from: 9), "a full response without the partition proves nothing")
         #expect(copy.answer(batch(at: 8, ["a", "b"]) + batch(at: 10, ["c"]), of: 0..<12) == .append)
         #expect(copy.need == .records(from: 10))
         copy.machine.distrust()

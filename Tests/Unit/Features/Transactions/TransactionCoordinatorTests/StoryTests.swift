@@ -5,7 +5,7 @@ import TransactionCoordinator
 import Transcripts
 
 @Suite struct TransactionStoryTests {
-    /// The error codes with which Kafka's coordinator answers each request in each state, whoever sends it.
+    /// The error codes with which Kafka's coordinator responds to each request in each state, whoever sends it.
     private static let kafkaAnswers: [String: [String: Set<Int16>]] = [
         "unknown": [
             "init": [0, 42, 50], "add": [42, 49], "verify": [49], "describe": [42, 105],

@@ -12,7 +12,7 @@ final class FakeLeader: ScriptedBroker {
     let topicID = UUID(high: 1, low: 1)
     var logs: [Int32: FakeLog] = [:]
     var epoch: Int32 = 1
-    /// Partitions that are answered with this error.
+    /// Partitions that get this error.
     var errors: [Int32: ErrorCode] = [:]
     /// Fetch requests as they came, but for those without partitions outside of a session.
     private(set) var fetches: [FetchSummary] = []

@@ -56,7 +56,7 @@ final class FakeReplica: FollowedPartition {
     private(set) var highWatermark: Int64 = 0
     /// While true, what is appended does not get durable.
     var isDiskStuck = false { didSet { if !isDiskStuck { finish() } } }
-    /// Refuses so many answers as damaged.
+    /// Refuses so many responses as damaged.
     var damagedAnswers = 0
     private(set) var cuts: [Int64] = []
     private(set) var durableOffset: Int64

@@ -85,7 +85,7 @@ import Testing
         follower.now = follower.now + FetchPlan.firstBackoff
         let again = try follower.query()
         #expect(again.parameters.sessionId == 7 && again.parameters.sessionEpoch == 0 && again.partitions.count == 2)
-        // A leader without room for sessions.
+        // A leader without space for sessions.
         follower.plan.handleResponse(sessionID: 0, at: follower.now)
         let full = try follower.query()
         #expect(full.parameters.sessionId == 0 && full.parameters.sessionEpoch == 0 && full.partitions.count == 2)

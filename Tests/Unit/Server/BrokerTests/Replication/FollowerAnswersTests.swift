@@ -5,7 +5,7 @@ import Metadata
 import Runtime
 import Testing
 
-/// What brokers answer about a partition that they do not lead. The values are those of Apache Kafka 4.3.
+/// The responses of brokers about a partition that they do not lead. The values are those of Apache Kafka 4.3.
 /// Broker 1 leads the topic `t`, broker 2 follows, and broker 3 does not have it.
 @Suite struct FollowerAnswersTests {
     private let cluster: SimulatedCluster

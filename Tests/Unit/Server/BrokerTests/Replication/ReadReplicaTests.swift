@@ -57,7 +57,7 @@ import Testing
         cluster.wait { (try? client.fetch(from: 0, of: 1, rack: "b").recordBytes) ?? 0 > 0 }
     }
 
-    /// Java's consumer ends with an exception when a fetch is answered with LEADER_NOT_AVAILABLE.
+    /// Java's consumer ends with an exception when a fetch gets LEADER_NOT_AVAILABLE.
     @Test func aBrokerWithoutAReplicaSaysSoWhileNobodyLeads() throws {
         let cluster = try Self.cluster([:])
         let client = try ClusterClient(of: cluster)

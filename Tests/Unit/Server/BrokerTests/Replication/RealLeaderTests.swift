@@ -91,7 +91,7 @@ import Testing
         let (before, after, other) = (try Rendezvous<[Int64]>(), try Rendezvous<[Int64]>(), try Rendezvous<[Int64]>())
         let (follower, partitions) = try EventLoop.start(name: "follower", receiving: Int32.self) { loop, inbox in
             var plan = FetchPlan.Settings()
-            // The leader answers a fetch without records only if something else comes.
+            // The leader responds to a fetch without records only if something else comes.
             plan.maximumWait = .seconds(3_600)
             let manager = ReplicaFetcherManager(
                 ReplicaFetcher.Environment(

@@ -124,7 +124,7 @@ struct DamageScene {
     }
 }
 
-/// How a partition answered after one of its files was damaged.
+/// How a partition responded after one of its files was damaged.
 struct DamageOutcome {
     /// What is wrong and was not named.
     var faults: [String] = []
@@ -154,7 +154,7 @@ extension LogEvent {
 }
 
 extension DamageScene {
-    /// Opens a partition as a broker does, and compares all that it answers with what it held.
+    /// Opens a partition as a broker does, and compares all that it returns with what it held.
     func examine(_ partition: TopicPartition, on disk: SimulatedFileSystem) throws -> DamageOutcome {
         let truth = try #require(truths[partition])
         var outcome = DamageOutcome()

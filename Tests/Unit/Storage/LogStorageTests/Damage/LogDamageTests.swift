@@ -50,7 +50,7 @@ struct LogDamageTests {
         }
     }
 
-    /// A base offset for which the segment's indexes have no room, though the next segment begins behind it.
+    /// A base offset for which the segment's indexes have no space, though the next segment begins behind it.
     @Test func aBatchThatNoIndexHasRoomForIsCutAtOnce() throws {
         let disk = SimulatedFileSystem(seed: 3)
         let harness = try LogHarness(disk, "/far-0")

@@ -6,7 +6,7 @@ import SimulatedDisk
 import Simulator
 import Testing
 
-/// What a log answers to whoever reads all of it.
+/// What a log returns to whoever reads all of it.
 struct ServedLog: Equatable {
     var start: Int64
     var end: Int64

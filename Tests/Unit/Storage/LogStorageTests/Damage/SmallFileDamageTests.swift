@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// Every small file of a partition and of its log directory, cut at every length and changed in every bit (or at some
-/// lengths and in some bits, see `DamageSampler`): what the log answers is what it held, or the damage is named.
+/// lengths and in some bits, see `DamageSampler`): what the log returns is what it held, or the damage is named.
 struct SmallFileDamageTests {
     private static let bits: [UInt8] = (0..<8).map { 1 << $0 }
 

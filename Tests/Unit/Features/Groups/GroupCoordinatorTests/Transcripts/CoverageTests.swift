@@ -44,7 +44,7 @@ import Transcripts
         for row in KafkaAnswer.all {
             if case .chapter = row.place { known.insert("\(row.verb) \(row.error)") }
         }
-        // Answers to `explain` mention errors of other requests.
+        // Responses to `explain` mention errors of other requests.
         let shown = answers.filter { $0.verb != "explain" }.flatMap { answer in
             (answer.errors.isEmpty ? ["NONE"] : answer.errors).map { "\(answer.verb) \($0)" }
         }

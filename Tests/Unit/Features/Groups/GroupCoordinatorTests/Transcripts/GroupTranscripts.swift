@@ -146,7 +146,7 @@ struct GroupTranscripts: TranscriptAdapter {
         return .metadataChanged(image, removedTopics: Set(delta.removedTopics.values.map { Name($0) }))
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     mutating func describe(_ reply: GroupReply, to asker: String) -> TranscriptReply {
         remember(reply, asker)

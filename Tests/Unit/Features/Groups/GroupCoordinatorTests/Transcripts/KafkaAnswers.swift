@@ -11,9 +11,9 @@ struct KafkaAnswer: Sendable {
     enum Place: Sendable {
         /// The chapter of a story.
         case chapter(String)
-        /// Another component gives this answer.
+        /// Another component gives this response.
         case elsewhere(String)
-        /// Martlet never gives this answer.
+        /// Martlet never gives this response.
         case never(String)
     }
 
@@ -59,7 +59,7 @@ struct KafkaAnswer: Sendable {
             .chapter("An id is for a member without an instance id")),
         KafkaAnswer(
             "join", .unknownMemberId, "it waited for five minutes",
-            .chapter("A new member that nobody answers for five minutes")),
+            .chapter("A new member that gets no response for five minutes")),
         KafkaAnswer("join", .unknownMemberId, "it left meanwhile", .chapter("Leaving while waiting for the join")),
         KafkaAnswer(
             "join", .inconsistentGroupProtocol, "no type, no protocol", .chapter("Requests that make no sense")),
@@ -144,7 +144,7 @@ struct KafkaAnswer: Sendable {
             KafkaAnswer(
                 "consume", .groupIdNotFound, "a classic group stays", .chapter("Groups that may not be converted")),
             KafkaAnswer("consume", .unsupportedVersion, "switched off", .chapter("Heartbeats that make no sense")),
-            KafkaAnswer("consume", .groupMaxSizeReached, "no room", .chapter("A full group of consumers")),
+            KafkaAnswer("consume", .groupMaxSizeReached, "no space", .chapter("A full group of consumers")),
             KafkaAnswer("consume", .unknownMemberId, "no member", .chapter("Members and epochs that are not right")),
             KafkaAnswer("consume", .unknownMemberId, "silent too long", .chapter("Sessions of consumers")),
             KafkaAnswer(
@@ -236,7 +236,7 @@ struct KafkaAnswer: Sendable {
 
     // MARK: Everything
 
-    /// Answers that the client's session gives instead of the group machine.
+    /// Responses that the client's session gives instead of the group machine.
     private static let sessions =
         ["join", "sync", "heartbeat", "leave", "consume", "commit", "fetch", "describe", "delete"].flatMap {
             verb in

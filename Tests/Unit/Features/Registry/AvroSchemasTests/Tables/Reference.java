@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.apache.avro.SchemaCompatibility;
 
-/** Adds the answers of Confluent and Avro to each JSON line of the input; null stands for an exception. See make.py. */
+/** Adds the results of Confluent and Avro to each JSON line of the input; null stands for an exception. See make.py. */
 public class Reference {
     public static void main(String[] arguments) throws Exception {
         var mapper = new ObjectMapper();
