@@ -41,7 +41,7 @@ def request(api, version, body):
     return struct.pack(">ihhi", 8 + 8 + len(body) - 2, api, version, 7) + wire.text("load") + body
 
 
-def ask(connection, api, version, body):
+def call(connection, api, version, body):
     connection.send(request(api, version, body))
     return connection.receive()
 
@@ -50,16 +50,16 @@ def become_member(connection, group):
     """Generation and member id of the only member of a group."""
     body = wire.text(group) + struct.pack(">ii", 300_000, 300_000) + wire.text("") + wire.text("consumer")
     body += struct.pack(">i", 1) + wire.text("range") + struct.pack(">i", 0)
-    answer = ask(connection, 11, 1, body)
-    error, generation = struct.unpack_from(">hi", answer, 4)
+    response = call(connection, 11, 1, body)
+    error, generation = struct.unpack_from(">hi", response, 4)
     assert error == 0, error
     at = 10
     for _ in range(3):
-        size = struct.unpack_from(">h", answer, at)[0]
-        member, at = answer[at + 2:at + 2 + size].decode(), at + 2 + size
+        size = struct.unpack_from(">h", response, at)[0]
+        member, at = response[at + 2:at + 2 + size].decode(), at + 2 + size
     body = wire.text(group) + struct.pack(">i", generation) + wire.text(member) + struct.pack(">i", 1)
-    answer = ask(connection, 14, 0, body + wire.text(member) + struct.pack(">i", 0))
-    assert struct.unpack_from(">h", answer, 4)[0] == 0
+    response = call(connection, 14, 0, body + wire.text(member) + struct.pack(">i", 0))
+    assert struct.unpack_from(">h", response, 4)[0] == 0
     return generation, member
 
 
@@ -79,9 +79,9 @@ def committed(partitions):
 
 def wait_for_coordinator(connection, group):
     while True:
-        answer = ask(connection, 10, 1, wire.text(group) + b"\0")
-        listed = ask(connection, 15, 0, struct.pack(">i", 1) + wire.text(group))
-        if struct.unpack_from(">h", answer, 8)[0] == 0 and struct.unpack_from(">h", listed, 8)[0] == 0:
+        response = call(connection, 10, 1, wire.text(group) + b"\0")
+        listed = call(connection, 15, 0, struct.pack(">i", 1) + wire.text(group))
+        if struct.unpack_from(">h", response, 8)[0] == 0 and struct.unpack_from(">h", listed, 8)[0] == 0:
             return
 
 

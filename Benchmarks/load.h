@@ -27,9 +27,9 @@ static size_t build_batch(char *batch, size_t size, int records) {
     char *p = batch + 61;
     size_t each = (size - 61) / (size_t)records;
     for (int i = 0; i < records; i++) {
-        size_t room = i + 1 < records ? each : size - (size_t)(p - batch);
+        size_t space = i + 1 < records ? each : size - (size_t)(p - batch);
         /* A record is its length and: attributes, timestamp, offset, key length, value length, value, headers. */
-        for (size_t value = room; value-- > 0;) {
+        for (size_t value = space; value-- > 0;) {
             char head[32], length[12];
             char *h = head;
             *h++ = 0;
@@ -39,7 +39,7 @@ static size_t build_batch(char *batch, size_t size, int records) {
             h = put_varint(h, (int64_t)value);
             size_t body = (size_t)(h - head) + value + 1;
             size_t prefix = (size_t)(put_varint(length, (int64_t)body) - length);
-            if (prefix + body > room) continue;
+            if (prefix + body > space) continue;
             memcpy(p, length, prefix); p += prefix;
             memcpy(p, head, (size_t)(h - head)); p += h - head;
             for (size_t j = 0; j < value; j++) *p++ = (char)('a' + (j * 7 + (size_t)i) % 23);

@@ -18,8 +18,8 @@
 #define LIMIT 1024
 
 struct connection {
-    char *request, *answer;
-    size_t request_size, answer_size;
+    char *request, *response;
+    size_t request_size, response_size;
     size_t to_send;   /* of the request that is under way */
     size_t received;  /* of the response that is coming */
     int waiting;
@@ -56,13 +56,13 @@ static int send_some(struct connection *c, int descriptor, int in_flight, long *
 static long take(struct connection *c, const char *bytes, size_t count) {
     long done = 0;
     while (count > 0) {
-        size_t part = c->answer_size - c->received;
+        size_t part = c->response_size - c->received;
         if (part > count) part = count;
-        if (memcmp(bytes, c->answer + c->received, part) != 0) return -1;
+        if (memcmp(bytes, c->response + c->received, part) != 0) return -1;
         bytes += part;
         count -= part;
         c->received += part;
-        if (c->received < c->answer_size) break;
+        if (c->received < c->response_size) break;
         c->received = 0;
         c->waiting--;
         done++;
@@ -80,7 +80,7 @@ int main(int argc, char **argv) {
     while (connections < LIMIT) {
         struct connection *c = &all[connections];
         if ((c->request_size = read_sized(&c->request)) == 0) break;
-        if ((c->answer_size = read_sized(&c->answer)) == 0) return 2;
+        if ((c->response_size = read_sized(&c->response)) == 0) return 2;
         int one = 1, descriptor = socket(AF_INET, SOCK_STREAM, 0);
         if (connect(descriptor, (struct sockaddr *)&address, sizeof address) < 0) return perror("connect"), 1;
         setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
@@ -96,9 +96,9 @@ int main(int argc, char **argv) {
             if (!(polls[i].revents & (POLLIN | POLLHUP))) continue;
             ssize_t got = recv(polls[i].fd, sink, sizeof sink, MSG_DONTWAIT);
             if (got <= 0) return fprintf(stderr, "closed\n"), 1;
-            long answers = take(&all[i], sink, (size_t)got);
-            if (answers < 0) return fprintf(stderr, "another answer\n"), 1;
-            done += answers;
+            long responses = take(&all[i], sink, (size_t)got);
+            if (responses < 0) return fprintf(stderr, "another response\n"), 1;
+            done += responses;
         }
     }
     clock_gettime(CLOCK_MONOTONIC, &end);

@@ -29,11 +29,11 @@ class Registry(scale.Broker):
         self.address = lines[0].rsplit("http://", 1)[1].strip()
         self.connection = http.client.HTTPConnection(self.address)
 
-    def ask(self, method, path, body=None):
+    def call(self, method, path, body=None):
         self.connection.request(method, path, body and json.dumps(body))
-        answer = self.connection.getresponse()
-        content = json.load(answer)
-        assert answer.status == 200, content
+        response = self.connection.getresponse()
+        content = json.load(response)
+        assert response.status == 200, content
         return content
 
 
@@ -73,7 +73,7 @@ def load(options, data):
         registry.stop()
         began = time.monotonic()
         registry = Registry(options.binary, data)
-        registry.ask("GET", f"/schemas/ids/{options.count}")
+        registry.call("GET", f"/schemas/ids/{options.count}")
         seconds.append(time.monotonic() - began)
         memory.append(registry.memory()[1] - empty)
     print(f"{options.count:,} schemas of {len(schema_of('AVRO', 1))} bytes: ready after {spread(seconds)} s, "
@@ -89,7 +89,7 @@ def registrations(registry, kind):
     for number in range(500):
         body = {"schemaType": kind, "schema": schema_of(kind, 5_000_000 + number)}
         began = time.monotonic()
-        registry.ask("POST", f"/subjects/{kind}-{number // 10}/versions", body)
+        registry.call("POST", f"/subjects/{kind}-{number // 10}/versions", body)
         times.append((time.monotonic() - began) * 1000)
     print(f"registering a new version, {kind}: median {statistics.median(times):.1f} ms, p99 {sorted(times)[494]:.1f} ms")
 
@@ -119,7 +119,7 @@ def validation(options, data):
         registry = Registry(options.binary, f"{data}/{kind}")
         for level in levels:
             registry.create(level, 1, f"martlet.value.schema.validation={level}")
-            registry.ask("POST", f"/subjects/{level}-value/versions", {"schemaType": kind, "schema": schema_of(kind, 1)})
+            registry.call("POST", f"/subjects/{level}-value/versions", {"schemaType": kind, "schema": schema_of(kind, 1)})
         batch, connection = wire.batch([(None, b"\0\0\0\0\1" + payload)] * each), wire.Connection(registry.port)
         costs = {level: [] for level in levels}
         for level in levels * options.rounds:

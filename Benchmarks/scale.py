@@ -71,8 +71,8 @@ class Broker:
 
     def metrics(self):
         address = next(line.rsplit("address=", 1)[1].split()[0] for line in self.lines if "metrics and health" in line)
-        with urllib.request.urlopen(f"{address}/metrics", timeout=60) as answer:
-            return answer.read()
+        with urllib.request.urlopen(f"{address}/metrics", timeout=60) as response:
+            return response.read()
 
     def stop(self):
         began = time.monotonic()

@@ -62,13 +62,13 @@ class Server:
 
     def fetch(self, count):
         """Reads the first 100 MiB again and again."""
-        head, room = struct.pack(">iiiibi", -1, 0, 1, 1 << 20, 0, 1) + wire.text("tls"), bytearray(16 << 10)
+        head, space = struct.pack(">iiiibi", -1, 0, 1, 1 << 20, 0, 1) + wire.text("tls"), bytearray(16 << 10)
         for number in range(count):
             self.connection.send(request(1, 4, head + struct.pack(">iiqi", 1, 0, 1 + number % 100 * 16 * 64, 1 << 20)))
             left = int.from_bytes(self.connection.exactly(4), "big")
             assert left > 1_040_000, left
             while left:
-                left -= self.connection.socket.recv_into(room) or sys.exit(f"{self.name} hung up")
+                left -= self.connection.socket.recv_into(space) or sys.exit(f"{self.name} hung up")
 
     def handshake(self, count):
         def one(_):

@@ -74,12 +74,12 @@ static void request(struct producer *producer, int api) {
 
 /* Takes the response. A request that came too early is sent again at once. */
 static int succeeded(struct producer *producer) {
-    unsigned char answer[1024];
-    for (ssize_t size = 0, got; size < 4 || size < 4 + (answer[2] << 8 | answer[3]); size += got) {
-        got = read(producer->descriptor, answer + size, sizeof answer - (size_t)size);
+    unsigned char response[1024];
+    for (ssize_t size = 0, got; size < 4 || size < 4 + (response[2] << 8 | response[3]); size += got) {
+        got = read(producer->descriptor, response + size, sizeof response - (size_t)size);
         if (got <= 0) errx(1, "closed");
     }
-    unsigned char *code = answer + 9 + (producer->api == PRODUCE ? 2 + strlen(topic) + 5 : 4);
+    unsigned char *code = response + 9 + (producer->api == PRODUCE ? 2 + strlen(topic) + 5 : 4);
     int error = code[0] << 8 | code[1];
     if (error == CONCURRENT_TRANSACTIONS || (error >= LOADING && error <= NOT_COORDINATOR)) {
         request(producer, producer->api);

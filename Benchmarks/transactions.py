@@ -76,8 +76,8 @@ class Server:
 
     def write(self, client, producers, seconds, rate=0):
         before = self.cpu_seconds()
-        answer = self.clients.run(client, self.broker.port, "written", producers, seconds, rate)
-        commits, taken, whole, commit = map(float, answer.split())
+        response = self.clients.run(client, self.broker.port, "written", producers, seconds, rate)
+        commits, taken, whole, commit = map(float, response.split())
         self.committed["written"] += int(commits)
         if rate:
             return {"ms p99 from when due": whole * 1e3, "ms p99 of the commit": commit * 1e3, "commits": commits}

@@ -69,18 +69,18 @@ def produce(topic, batches, acks=1):
     return struct.pack(">i", len(body)) + body
 
 
-def check_produced(answer):
+def check_produced(response):
     """Raises unless every partition of a Produce 8 response is free of errors."""
     position = 4 + 4
-    position += 2 + struct.unpack_from(">h", answer, position)[0]
-    count = struct.unpack_from(">i", answer, position)[0]
+    position += 2 + struct.unpack_from(">h", response, position)[0]
+    count = struct.unpack_from(">i", response, position)[0]
     position += 4
     for _ in range(count):
-        number, error = struct.unpack_from(">ih", answer, position)
+        number, error = struct.unpack_from(">ih", response, position)
         if error:
             raise RuntimeError(f"partition {number}: error {error}")
         position += 4 + 2 + 8 + 8 + 8
-        errors = struct.unpack_from(">i", answer, position)[0]
+        errors = struct.unpack_from(">i", response, position)[0]
         position += 4
         if errors > 0:
             raise RuntimeError(f"partition {number}: {errors} bad records")

@@ -21,8 +21,8 @@ TEMPLATES = {
 class Refused(Exception):
     """The receiver has responded that it did not take the message."""
 
-    def __init__(self, answer, temporary):
-        super().__init__(answer)
+    def __init__(self, response, temporary):
+        super().__init__(response)
         self.temporary = temporary
 
 
@@ -40,9 +40,9 @@ def send_mail(key, to, subject, text, before_handover):
     mail.set_content(text, cte="quoted-printable")
     content = mail.as_bytes(policy=mail.policy.clone(linesep="\r\n", max_line_length=998))
 
-    def check(code, answer):
+    def check(code, response):
         if not 200 <= code < 300:
-            raise smtplib.SMTPResponseException(code, answer)
+            raise smtplib.SMTPResponseException(code, response)
 
     try:
         with closing(smtplib.SMTP("127.0.0.1", int(os.environ["SMTP_PORT"]), DOMAIN, TIMEOUT_SECONDS)) as server:

@@ -100,8 +100,8 @@ class OpenSearch:
 
     def search(self, words, limit):
         query = {"match": {"message": {"query": " ".join(words), "operator": "and"}}}
-        answer = self.request("POST", "/_search", {"query": query, "sort": {"time_ms": "desc"}, "size": limit})
-        return [Line(**hit["_source"]) for hit in answer["hits"]["hits"]]
+        response = self.request("POST", "/_search", {"query": query, "sort": {"time_ms": "desc"}, "size": limit})
+        return [Line(**hit["_source"]) for hit in response["hits"]["hits"]]
 
 
 @contextmanager

@@ -12,14 +12,14 @@ enum EtcdResponses {
         let choice = input.byte()
         let bytes = [UInt8](input.rest)
         switch choice % 3 {
-        case 0: runAnswer(HTTPClientResponse(status: choice.bit(7) ? 200 : 503, body: bytes))
+        case 0: runResponse(HTTPClientResponse(status: choice.bit(7) ? 200 : 503, body: bytes))
         case 1: if case .puts(let values)? = GatewayResponse.report(bytes) { read(values) }
         default: read(bytes)
         }
     }
 
-    private static func runAnswer(_ answer: HTTPClientResponse) {
-        guard let json = try? GatewayResponse.json(answer) else { return }
+    private static func runResponse(_ result: HTTPClientResponse) {
+        guard let json = try? GatewayResponse.json(result) else { return }
         _ = (try? GatewayResponse.usage(json), try? GatewayResponse.lease(json))
         guard let response = try? GatewayResponse.response(json) else { return }
         for values in response.reads { read(values) }

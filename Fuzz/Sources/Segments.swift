@@ -157,12 +157,12 @@ enum Segments {
         }
     }
 
-    private static func settle<Value>(_ log: Log, _ answer: LogQueryResult<Value>) -> Value {
-        var answer = answer
+    private static func settle<Value>(_ log: Log, _ response: LogQueryResult<Value>) -> Value {
+        var response = response
         for _ in 0..<100 {
-            switch answer {
+            switch response {
             case .ready(let value): return value
-            case .needsDisk(let job): answer = log.finish(job.run())
+            case .needsDisk(let job): response = log.finish(job.run())
             case .failed(let error): fatalError("the disk fails: \(error)")
             }
         }

@@ -213,25 +213,25 @@ class Stage:
     def request(self, api, version, **values):
         return Request(api, version, **self.filled(values))
 
-    def ask(self, user, request):
+    def call(self, user, request):
         login = self.login(user)
         login.send(request.frame)
-        content = login.answer()
+        content = login.read_response()
         if content is None:
             self.logins.pop(user).close()
             return {"closed": True}
-        answer = parse(request.api, request.version, content)
+        response = parse(request.api, request.version, content)
         if request.api == "CreateTopics":
-            made = {row["topicId"]: row["name"] for row in answer["topics"] if any(row.get("topicId", b""))}
+            made = {row["topicId"]: row["name"] for row in response["topics"] if any(row.get("topicId", b""))}
             self.topics |= made
             self.known |= {("topicId", name): each for each, name in made.items()}
-        return answer
+        return response
 
     def observe(self, user, api, version, **values):
         return self.outcome(user, self.request(api, version, **values))
 
     def outcome(self, user, request):
-        return comparable(self.ask(user, request), request.frame, self.topics)
+        return comparable(self.call(user, request), request.frame, self.topics)
 
     def arrange(self, api, version, **values):
         """The response to a request of the administrator, which has to succeed."""
@@ -240,17 +240,17 @@ class Stage:
     def until(self, condition, user, api, version, **values):
         """The first response that meets the condition."""
         deadline = time.monotonic() + 30
-        while not condition(answer := self.ask(user, self.request(api, version, **values))):
-            assert time.monotonic() < deadline, answer
+        while not condition(response := self.call(user, self.request(api, version, **values))):
+            assert time.monotonic() < deadline, response
             time.sleep(0.002)
-        return answer
+        return response
 
     def settle(self):
         """Kafka responds to a change before it applies it. Once a second change shows, all its parts have applied the first."""
         self.marks += 1
         principal = f"Mark:{self.marks}"
         self.arrange("CreateAcls", 3, creations=[rule("token", "describe", "mark", principal=principal)])
-        self.until(lambda answer: answer["resources"], "admin", "DescribeAcls", 3, **rule_filter(principalFilter=principal))
+        self.until(lambda response: response["resources"], "admin", "DescribeAcls", 3, **rule_filter(principalFilter=principal))
 
     def grant(self, **rules):
         """Adds the rules of these users."""

@@ -152,8 +152,8 @@ def populate(stage):
         identity = stage.known["memberId", name] = stage.arrange("JoinGroup", 3, **join(name))["memberId"]
         stage.arrange("SyncGroup", 3, **member(name), assignments=[{"memberId": identity, "assignment": b"share"}])
         await_assignment(stage, "admin", subscribe(consumers, subscribedTopicNames=[name]))
-        answer = stage.arrange("InitProducerId", 4, transactionalId=name, transactionTimeoutMs=LONG)
-        stage.known["producerId", name] = answer["producerId"]
+        response = stage.arrange("InitProducerId", 4, transactionalId=name, transactionTimeoutMs=LONG)
+        stage.known["producerId", name] = response["producerId"]
         stage.arrange("AddPartitionsToTxn", 3, **add_partitions(name, EXISTING))
         token = stage.arrange("CreateDelegationToken", 3, **owner(name))
         stage.known |= {(field, name): token[field] for field in ("tokenId", "hmac")}
@@ -164,14 +164,14 @@ def await_assignment(stage, user, subscription):
     """Joins a consumer group; the ids of the first topics that are assigned."""
     epoch = 0
 
-    def is_assigned(answer):
+    def is_assigned(response):
         nonlocal epoch
-        assert not errors(answer), answer
-        epoch = answer["memberEpoch"]
-        return answer["assignment"] and answer["assignment"]["topicPartitions"]
+        assert not errors(response), response
+        epoch = response["memberEpoch"]
+        return response["assignment"] and response["assignment"]["topicPartitions"]
 
-    answer = stage.until(is_assigned, user, "ConsumerGroupHeartbeat", 1, **subscription, memberEpoch=lambda _: epoch)
-    return {row["topicId"] for row in answer["assignment"]["topicPartitions"]}
+    response = stage.until(is_assigned, user, "ConsumerGroupHeartbeat", 1, **subscription, memberEpoch=lambda _: epoch)
+    return {row["topicId"] for row in response["assignment"]["topicPartitions"]}
 
 
 S = Scenario

@@ -15,9 +15,9 @@ def fetch_session(stage):
         for epoch, (step, rules) in enumerate(steps.items()):
             stage.let_guest(*rules)
             request = stage.request("Fetch", version, sessionId=session, sessionEpoch=epoch, topics=[] if epoch else fetch(EXISTING))
-            answer = stage.ask("guest", request)
-            session = answer["sessionId"]
-            yield f"v{version} {step}", comparable(answer, request.frame, stage.topics)
+            response = stage.call("guest", request)
+            session = response["sessionId"]
+            yield f"v{version} {step}", comparable(response, request.frame, stage.topics)
         yield f"v{version} of another user", stage.observe("nobody", "Fetch", version, sessionId=session, sessionEpoch=len(steps))
 
 
@@ -25,7 +25,7 @@ def produce_without_acknowledgement(stage):
     for user in "almighty", "nobody":
         with stage.login(user) as login:
             login.send(stage.request("Produce", 9, **produce([RULED]) | {"acks": 0}).frame + stage.request("ApiVersions", 0).frame)
-            yield user, {"closed": login.answer() is None}
+            yield user, {"closed": login.read_response() is None}
         del stage.logins[user]
 
 
@@ -48,10 +48,10 @@ def automatic_creation(stage):
         "denied-cluster": [describe, rule("topic", "create", None, DENY), rule("cluster", "create")]}
     for name, rules in steps.items():
         stage.let_guest(*rules)
-        answer = stage.observe("guest", "Metadata", 12, topics=named([name]), allowAutoTopicCreation=True)
-        if TOPIC_AUTHORIZATION_FAILED not in errors(answer):
-            stage.until(lambda answer: not errors(answer), "admin", "Metadata", 12, topics=named([name]))
-        yield name, answer
+        response = stage.observe("guest", "Metadata", 12, topics=named([name]), allowAutoTopicCreation=True)
+        if TOPIC_AUTHORIZATION_FAILED not in errors(response):
+            stage.until(lambda response: not errors(response), "admin", "Metadata", 12, topics=named([name]))
+        yield name, response
     yield "made", stage.observe("admin", "Metadata", 12, topics=named(steps))
 
 
@@ -78,7 +78,7 @@ def near_misses(stage):
 def own_token(stage):
     stage.let_guest()
     request = stage.request("CreateDelegationToken", 3, renewers=[{"principalType": "User", "principalName": RULED}], **owner(None))
-    hmac = stage.ask("guest", request)["hmac"]
+    hmac = stage.call("guest", request)["hmac"]
     stage.settle()
     for user in "guest", RULED, "nobody":
         owners = [{"principalType": "User", "principalName": "guest"}]
@@ -100,9 +100,9 @@ def rule_validation(stage):
         *({name: 99} for name in ("resourceType", "resourcePatternType", "operation", "permissionType")),
         {"resourceType": 0}, {"resourceType": 8},
     ]:
-        answer = stage.observe("admin", "CreateAcls", 3, creations=[good | fields, good])
+        response = stage.observe("admin", "CreateAcls", 3, creations=[good | fields, good])
         filters = [rule_filter(hostFilter=host) for host in sorted({good["host"], (good | fields)["host"]})]
-        yield str(fields), answer | {"then": stage.observe("admin", "DeleteAcls", 3, filters=filters)}
+        yield str(fields), response | {"then": stage.observe("admin", "DeleteAcls", 3, filters=filters)}
     yield "none", stage.observe("admin", "CreateAcls", 3)
 
 

@@ -89,7 +89,7 @@ class Progress:
             assert self.changed.wait_for(condition, seconds), (
                 f"sent {self.sent}, delivered {self.delivered}, failed {self.failed[:3]}")
 
-    def has_room(self):
+    def has_space(self):
         return self.outstanding < MAXIMUM_OUTSTANDING
 
 
@@ -167,7 +167,7 @@ class KafkaPython(Client):
             delivery_timeout_ms=DELIVERY_SECONDS * 1000, max_block_ms=DELIVERY_SECONDS * 1000,
             reconnect_backoff_max_ms=500)
         for number in numbers:
-            progress.wait_until(progress.has_room)
+            progress.wait_until(progress.has_space)
             sent = producer.send(
                 topic, records.value(number), records.key(number), list(records.headers(number)), partition,
                 records.timestamp(number))

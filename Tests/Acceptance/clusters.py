@@ -26,7 +26,7 @@ def run(broker, *arguments):
         [brokers.BINARY, *arguments, "--bootstrap", broker.address], text=True, capture_output=True, timeout=300)
 
 
-def ask(broker, *arguments):
+def call(broker, *arguments):
     """What a command of Martlet prints."""
     done = run(broker, *arguments)
     assert done.returncode == 0, done.stderr
@@ -134,9 +134,9 @@ class Cluster:
         while "fenced" not in run(witness, "cluster", "brokers").stdout:
             pass
 
-    def ask(self, *arguments):
-        return ask(self, *arguments)
+    def call(self, *arguments):
+        return call(self, *arguments)
 
     def heal(self):
         """Waits until every replica is in sync."""
-        self.ask("cluster", "brokers", "--wait")
+        self.call("cluster", "brokers", "--wait")

@@ -271,12 +271,12 @@ class Fuzzer:
         self.connection = None
 
     def ask_versions(self):
-        body = self.ask(API_VERSIONS, 0, b"")
+        body = self.call(API_VERSIONS, 0, b"")
         count = struct.unpack_from(">i", body, 2)[0]
         rows = (struct.unpack_from(">hhh", body, 6 + 6 * row) for row in range(count))
         return {key: (first, last) for key, first, last in rows}
 
-    def ask(self, key, version, body):
+    def call(self, key, version, body):
         """The body of the response to a request of a classic version."""
         with socket.create_connection(self.address, WAIT_SECONDS) as asking:
             asking.sendall(frame_of(struct.pack(">hhih", key, version, 1, 0) + body))
@@ -293,7 +293,7 @@ class Fuzzer:
         doomed = strange + (known if partitions > 500 else [])
         if doomed:
             names = b"".join(struct.pack(">h", len(topic["name"])) + topic["name"] for topic in doomed)
-            self.ask(20, 1, struct.pack(">i", len(doomed)) + names + struct.pack(">i", 30_000))
+            self.call(20, 1, struct.pack(">i", len(doomed)) + names + struct.pack(">i", 30_000))
         self.counts["topics removed"] += len(doomed)
 
     def ask_flexible(self, key, version, body):
@@ -325,7 +325,7 @@ class Fuzzer:
             peer.send(self.dice, content)
             if changed:
                 peer.end_input()
-            self.take_answers(peer, expected)
+            self.read_responses(peer, expected)
             if changed:
                 self.take_last(peer, changed)
         except ConnectionError as error:
@@ -340,26 +340,26 @@ class Fuzzer:
                 self.connection = None
         self.counts["frames"] += 1 if changed else 0
 
-    def take_answers(self, peer, expected):
+    def read_responses(self, peer, expected):
         for key, version, correlation in expected:
-            answer = peer.receive()
-            if answer is None:
+            response = peer.receive()
+            if response is None:
                 self.counts["responses lost"] += 1
                 raise ConnectionError
             self.counts["frames"] += 1
             self.counts["responses"] += 1
-            if struct.unpack_from(">i", answer)[0] != correlation:
+            if struct.unpack_from(">i", response)[0] != correlation:
                 raise Failure(f"a response out of order to {self.apis[key][0].name} {version}")
             if self.dice.random() < 0.05:
-                self.check(key, version, answer)
+                self.check(key, version, response)
 
-    def check(self, key, version, answer):
+    def check(self, key, version, result):
         response = self.apis[key][1]
         is_flexible = version >= response.flexible and key != API_VERSIONS
         try:
-            notation.Reader(response, version, answer, at=5 if is_flexible else 4).all()
+            notation.Reader(response, version, result, at=5 if is_flexible else 4).all()
         except (AssertionError, struct.error) as error:
-            raise Failure(f"a response that is none of {response.name} {version}: {error}; {answer.hex()}") from error
+            raise Failure(f"a response that is none of {response.name} {version}: {error}; {result.hex()}") from error
         self.counts["responses read"] += 1
 
     def take_last(self, peer, changed):
@@ -414,9 +414,9 @@ class Peer:
             if len(self.buffer) >= 4:
                 size = struct.unpack_from(">i", self.buffer)[0]
                 if len(self.buffer) >= 4 + size:
-                    answer = bytes(self.buffer[4:4 + size])
+                    response = bytes(self.buffer[4:4 + size])
                     del self.buffer[:4 + size]
-                    return answer
+                    return response
             self.socket.settimeout(seconds)
             part = self.socket.recv(1 << 16)
             if not part:

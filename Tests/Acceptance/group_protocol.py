@@ -95,10 +95,10 @@ def frame(api, version, values, correlation=1, client="groups"):
     return struct.pack(">i", len(content)) + content
 
 
-def parse(api, version, answer):
+def parse(api, version, response):
     """The values of a response, by name."""
     message = APIS[api][1]
-    return Reader(message, version, answer, at=5 if version >= message.flexible else 4).all()
+    return Reader(message, version, response, at=5 if version >= message.flexible else 4).all()
 
 
 class Connection:
@@ -111,11 +111,11 @@ class Connection:
     async def open(cls, broker):
         return cls(await asyncio.open_connection(broker.host, broker.port))
 
-    async def ask(self, api, version, **values):
+    async def call(self, api, version, **values):
         self.writer.write(frame(api, version, values))
-        return await self.answer(api, version)
+        return await self.read_response(api, version)
 
-    async def answer(self, api, version):
+    async def read_response(self, api, version):
         return parse(api, version, await self.receive())
 
     async def receive(self):
@@ -142,9 +142,9 @@ class Connection:
 async def ready(connection, group):
     """Waits until the coordinator of the group serves."""
     while True:
-        found = await connection.ask("FindCoordinator", 4, coordinatorKeys=[group])
+        found = await connection.call("FindCoordinator", 4, coordinatorKeys=[group])
         if found["coordinators"][0]["errorCode"] == NONE:
-            described = await connection.ask("DescribeGroups", 5, groups=[group])
+            described = await connection.call("DescribeGroups", 5, groups=[group])
             if described["groups"][0]["errorCode"] == NONE:
                 return
         await asyncio.sleep(0.02)
@@ -153,7 +153,7 @@ async def ready(connection, group):
 async def states(connection):
     """How many groups are in which state."""
     while True:
-        listed = await connection.ask("ListGroups", 5)
+        listed = await connection.call("ListGroups", 5)
         if listed["errorCode"] == NONE:
             return collections.Counter(row["groupState"] for row in listed["groups"])
         await asyncio.sleep(0.02)
@@ -198,13 +198,13 @@ class Member:
 class ClassicMember(Member):
     VERSION = {"JoinGroup": 5, "SyncGroup": 3, "Heartbeat": 3}
 
-    async def ask(self, connection, api, **values):
-        return await connection.ask(api, self.VERSION[api], groupId=self.group, memberId=self.id, **values)
+    async def call(self, connection, api, **values):
+        return await connection.call(api, self.VERSION[api], groupId=self.group, memberId=self.id, **values)
 
     async def step(self, connection):
         if self.generation < 0:
             return await self.join(connection)
-        error = (await self.ask(connection, "Heartbeat", generationId=self.generation))["errorCode"]
+        error = (await self.call(connection, "Heartbeat", generationId=self.generation))["errorCode"]
         if error in (REBALANCE, ILLEGAL_GENERATION, UNKNOWN_MEMBER):
             self.generation = -1
             if error == UNKNOWN_MEMBER:
@@ -214,7 +214,7 @@ class ClassicMember(Member):
     async def join(self, connection):
         self.joins += 1
         subscription = struct.pack(">hi", 0, 1) + struct.pack(">h", len(self.topic)) + self.topic.encode() + bytes(4)
-        joined = await self.ask(
+        joined = await self.call(
             connection, "JoinGroup", sessionTimeoutMs=30_000, rebalanceTimeoutMs=30_000, protocolType="consumer",
             protocols=[{"name": "range", "metadata": subscription}])
         if joined["errorCode"] in (MEMBER_ID_REQUIRED, NONE):
@@ -224,7 +224,7 @@ class ClassicMember(Member):
         if joined["errorCode"] != NONE:
             return joined["errorCode"]
         rows = [{"memberId": row["memberId"], "assignment": b"\0\0" + bytes(8)} for row in joined["members"]]
-        synced = await self.ask(connection, "SyncGroup", generationId=joined["generationId"], assignments=rows)
+        synced = await self.call(connection, "SyncGroup", generationId=joined["generationId"], assignments=rows)
         if synced["errorCode"] == NONE:
             self.generation = joined["generationId"]
         elif synced["errorCode"] == UNKNOWN_MEMBER:
@@ -246,28 +246,28 @@ class ConsumerMember(Member):
         if self.generation == 0:
             self.joins += 1
             self.owned = set()
-        answer = await connection.ask(
+        response = await connection.call(
             "ConsumerGroupHeartbeat", 1, groupId=self.group, memberId=self.id, memberEpoch=self.generation,
             rebalanceTimeoutMs=30_000, subscribedTopicNames=[self.topic], serverAssignor=self.assignor,
             topicPartitions=rows(self.owned))
-        error = answer["errorCode"]
+        error = response["errorCode"]
         if error in (UNKNOWN_MEMBER, FENCED_EPOCH):
             self.generation = 0
         if error != NONE:
             return error
-        self.generation = answer["memberEpoch"]
-        if answer["assignment"]:
+        self.generation = response["memberEpoch"]
+        if response["assignment"]:
             given = {
-                (row["topicId"], number) for row in answer["assignment"]["topicPartitions"]
+                (row["topicId"], number) for row in response["assignment"]["topicPartitions"]
                 for number in row["partitions"]}
             self.revoked += sorted(self.owned - given)
             self.owned = given
         return NONE
 
     async def leave(self, connection):
-        answer = await connection.ask(
+        response = await connection.call(
             "ConsumerGroupHeartbeat", 1, groupId=self.group, memberId=self.id, memberEpoch=-1)
-        assert answer["errorCode"] == NONE
+        assert response["errorCode"] == NONE
         self.owned = set()
 
 
@@ -296,5 +296,5 @@ def commit_frame(group, topic, offsets, metadata="", version=8, member="", gener
         "topics": [{"name": topic, "partitions": partitions}]})
 
 
-def commit_errors(answer):
-    return {row["errorCode"] for topic in answer["topics"] for row in topic["partitions"]}
+def commit_errors(response):
+    return {row["errorCode"] for topic in response["topics"] for row in topic["partitions"]}

@@ -202,10 +202,10 @@ class ConfluentMember(Member):
             return
         offsets = [TopicPartition(*place, offset) for place, offset in self.pending.items()]
         try:
-            answers = consumer.commit(offsets=offsets, asynchronous=False)
+            responses = consumer.commit(offsets=offsets, asynchronous=False)
         except KafkaException:
             return
-        self.acknowledged({(each.topic, each.partition): each.offset for each in answers if not each.error})
+        self.acknowledged({(each.topic, each.partition): each.offset for each in responses if not each.error})
 
     def on_assign(self, consumer, partitions):
         self.journal.assigned(self.name, generation_of(consumer), places(partitions))
@@ -466,14 +466,14 @@ def commit(broker, group, offsets):
     with_coordinator(broker, group, lambda consumer: consumer.commit(offsets=wanted, asynchronous=False))
 
 
-def with_coordinator(broker, group, ask):
+def with_coordinator(broker, group, call):
     """The response to a consumer of the group; a broker that has just started may not be the coordinator yet."""
     consumer = Consumer({"bootstrap.servers": broker.address, "group.id": group, "reconnect.backoff.max.ms": 500})
     deadline = time.monotonic() + PATIENCE_SECONDS
     try:
         while True:
             try:
-                return ask(consumer)
+                return call(consumer)
             except KafkaException as error:
                 if error.args[0].name() not in NO_COORDINATOR_YET or time.monotonic() > deadline:
                     raise

@@ -58,7 +58,7 @@ class Peer:
             pass
         return sent
 
-    def answer(self):
+    def read_response(self):
         """The next response without its length; None when the broker closes the connection."""
         head = self.exactly(4)
         return None if head is None else self.exactly(struct.unpack(">i", head)[0])
@@ -76,8 +76,8 @@ class Peer:
             count -= len(part)
         return b"".join(parts)
 
-    def ask(self, frame):
-        return self.answer() if self.send(frame) else None
+    def call(self, frame):
+        return self.read_response() if self.send(frame) else None
 
 
 class Memory:
@@ -180,9 +180,9 @@ def produce(topic, content):
         + struct.pack(">ih", 1, len(name)) + name + struct.pack(">iii", 1, 0, len(content)) + content)
 
 
-def produce_error(topic, answer):
+def produce_error(topic, response):
     """The error code of the only partition of its response."""
-    return struct.unpack_from(">h", answer, 4 + 4 + 2 + len(topic) + 4 + 4)[0]
+    return struct.unpack_from(">h", response, 4 + 4 + 2 + len(topic) + 4 + 4)[0]
 
 
 def gzip_bomb(size=MIB):

@@ -6,18 +6,18 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 import clusters
 import raw
 import transactions
-from transactions import ask, wait_until
+from transactions import call, wait_until
 
 SETTINGS = transactions.SETTINGS | {"auto.create.topics.enable": "false"}
 READ_ONLY = 19
 
 
 def create(source, target, *arguments, name="m"):
-    return clusters.ask(target, "mirror", "create", "--name", name, "--from", source.address, *arguments)
+    return clusters.call(target, "mirror", "create", "--name", name, "--from", source.address, *arguments)
 
 
 def status(target, name="m"):
-    return json.loads(clusters.ask(target, "mirror", "status", name, "--json"))
+    return json.loads(clusters.call(target, "mirror", "status", name, "--json"))
 
 
 def wait_for(target, condition, name="m"):
@@ -44,12 +44,12 @@ def wait_for_end(sources, target, name="m"):
 
 
 def promote(target, *arguments, name="m"):
-    return clusters.ask(target, "mirror", "promote", name, "--quiet", "0", *arguments)
+    return clusters.call(target, "mirror", "promote", name, "--quiet", "0", *arguments)
 
 
 def start(broker, topic, partition=0):
     wanted = [{"name": topic, "partitions": [{"partitionIndex": partition, "timestamp": -2}]}]
-    return ask(broker, "ListOffsets", 5, replicaId=-1, topics=wanted)["topics"][0]["partitions"][0]["offset"]
+    return call(broker, "ListOffsets", 5, replicaId=-1, topics=wanted)["topics"][0]["partitions"][0]["offset"]
 
 
 def batches(brokers, topic, partition=0):
@@ -74,8 +74,8 @@ def produce(broker, topic, *values, producer=(-1, -1, -1), partition=0):
     for index, value in enumerate(values):
         builder.append(index, None, b"key", value.encode(), [])
     data = [{"name": topic, "partitionData": [{"index": partition, "records": bytes(builder.build())}]}]
-    answer = ask(broker, "Produce", 8, transactionalId=None, acks=-1, timeoutMs=30_000, topicData=data)
-    return answer["responses"][0]["partitionResponses"][0]
+    response = call(broker, "Produce", 8, transactionalId=None, acks=-1, timeoutMs=30_000, topicData=data)
+    return response["responses"][0]["partitionResponses"][0]
 
 
 def write(broker, topic, *values, **options):
@@ -89,22 +89,22 @@ def write(broker, topic, *values, **options):
 def delete_records(broker, topic, before):
     """The error code."""
     wanted = [{"name": topic, "partitions": [{"partitionIndex": 0, "offset": before}]}]
-    return ask(broker, "DeleteRecords", 1, topics=wanted, timeoutMs=30_000)["topics"][0]["partitions"][0]["errorCode"]
+    return call(broker, "DeleteRecords", 1, topics=wanted, timeoutMs=30_000)["topics"][0]["partitions"][0]["errorCode"]
 
 
 def offsets(broker, group):
     """Offset, leader epoch and metadata by topic and partition."""
     return {
         (topic["name"], row["partitionIndex"]): (row["committedOffset"], row["committedLeaderEpoch"], row["metadata"])
-        for topic in ask(broker, "OffsetFetch", 5, groupId=group, topics=None)["topics"] for row in topic["partitions"]}
+        for topic in call(broker, "OffsetFetch", 5, groupId=group, topics=None)["topics"] for row in topic["partitions"]}
 
 
 def commit(broker, group, topic, offset, epoch=-1, metadata=""):
     row = {"partitionIndex": 0, "committedOffset": offset, "committedLeaderEpoch": epoch, "committedMetadata": metadata}
 
     def is_stored():
-        ask(broker, "FindCoordinator", 1, key=group)
-        answer = ask(broker, "OffsetCommit", 6, groupId=group, generationIdOrMemberEpoch=-1, topics=[{"name": topic, "partitions": [row]}])
-        return answer["topics"][0]["partitions"][0]["errorCode"] == 0
+        call(broker, "FindCoordinator", 1, key=group)
+        response = call(broker, "OffsetCommit", 6, groupId=group, generationIdOrMemberEpoch=-1, topics=[{"name": topic, "partitions": [row]}])
+        return response["topics"][0]["partitions"][0]["errorCode"] == 0
 
     wait_until(is_stored)

@@ -42,8 +42,8 @@ class Prometheus:
     def get(self, path):
         """The response's text, None where there is none (yet)."""
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.port}{path}", timeout=10) as answer:
-                return answer.read().decode()
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.port}{path}", timeout=10) as response:
+                return response.read().decode()
         except urllib.error.HTTPError as error:
             if error.code == 503:
                 return None
@@ -54,12 +54,12 @@ class Prometheus:
     def query(self, expression):
         """The values of an instant query, by their labels without those that Prometheus adds."""
         text = self.get("/api/v1/query?" + urllib.parse.urlencode({"query": expression}))
-        answer = json.loads(text)
-        assert answer["status"] == "success", answer
+        response = json.loads(text)
+        assert response["status"] == "success", response
         added = {"__name__", "instance", "job"}
         return {
             tuple(sorted((name, label) for name, label in row["metric"].items() if name not in added)): float(row["value"][1])
-            for row in answer["data"]["result"]}
+            for row in response["data"]["result"]}
 
     def value(self, expression):
         """The one value of a query; None where there is none."""

@@ -26,8 +26,8 @@ class Raw:
     def receive(self):
         """The next response: correlation id, and the bytes that follow it."""
         size = struct.unpack(">i", self.exactly(4))[0]
-        answer = self.exactly(size)
-        return struct.unpack_from(">i", answer)[0], answer[4:]
+        response = self.exactly(size)
+        return struct.unpack_from(">i", response)[0], response[4:]
 
     def exactly(self, count):
         parts = []
@@ -42,10 +42,10 @@ class Raw:
     def api_versions(self):
         """The error code and the keys of the APIs that the broker serves."""
         wanted = self.send(self.API_VERSIONS, 0, b"")
-        correlation, answer = self.receive()
+        correlation, response = self.receive()
         assert correlation == wanted
-        error, count = struct.unpack_from(">hi", answer)
-        return error, {struct.unpack_from(">h", answer, 6 + 6 * row)[0] for row in range(count)}
+        error, count = struct.unpack_from(">hi", response)
+        return error, {struct.unpack_from(">h", response, 6 + 6 * row)[0] for row in range(count)}
 
     def send_produce(self, topic, records):
         """Produce version 8, with one batch of these keys and values for partition 0."""
@@ -60,13 +60,13 @@ class Raw:
 
     def receive_produce(self):
         """The error code, the base offset, and the messages of the record errors by their indexes."""
-        answer = self.receive()[1]
-        at = 4 + 2 + struct.unpack_from(">h", answer, 4)[0] + 4 + 4
-        error, offset, _, _, count = struct.unpack_from(">hqqqi", answer, at)
+        response = self.receive()[1]
+        at = 4 + 2 + struct.unpack_from(">h", response, 4)[0] + 4 + 4
+        error, offset, _, _, count = struct.unpack_from(">hqqqi", response, at)
         at, messages = at + 30, {}
         for _ in range(count):
-            index, length = struct.unpack_from(">ih", answer, at)
-            messages[index] = answer[at + 6:at + 6 + length].decode()
+            index, length = struct.unpack_from(">ih", response, at)
+            messages[index] = response[at + 6:at + 6 + length].decode()
             at += 6 + length
         return error, offset, messages
 
@@ -96,14 +96,14 @@ def fetch_request(topic, partition, offset, maximum_bytes):
         + struct.pack(">iiqi", 1, partition, offset, maximum_bytes))
 
 
-def parse_fetch(answer):
+def parse_fetch(response):
     """The error code and the record bytes of the only partition of a response of version 4."""
-    name = struct.unpack_from(">h", answer, 8)[0]
+    name = struct.unpack_from(">h", response, 8)[0]
     at = 8 + 2 + name + 4 + 4
-    error, _, _, aborted = struct.unpack_from(">hqqi", answer, at)
+    error, _, _, aborted = struct.unpack_from(">hqqi", response, at)
     at += 22 + max(0, aborted) * 16
-    size = struct.unpack_from(">i", answer, at)[0]
-    return error, answer[at + 4:at + 4 + max(0, size)]
+    size = struct.unpack_from(">i", response, at)[0]
+    return error, response[at + 4:at + 4 + max(0, size)]
 
 
 def stored_codecs(broker, topic, partition):

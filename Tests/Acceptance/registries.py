@@ -11,9 +11,9 @@ SETTINGS = {"martlet.registry.listeners": "127.0.0.1:0"}
 
 
 class Refused(Exception):
-    def __init__(self, status, answer):
-        super().__init__(answer)
-        self.code, self.message = answer["error_code"], answer["message"]
+    def __init__(self, status, response):
+        super().__init__(response)
+        self.code, self.message = response["error_code"], response["message"]
         assert status in (self.code, self.code // 100)
 
 
@@ -26,41 +26,41 @@ class Registry:
         """Another one after each start."""
         return re.findall(r"the schema registry is served.*(http://[\d.:]+)", self.broker.log_text())[-1]
 
-    def ask(self, method, path, body=None):
+    def call(self, method, path, body=None):
         connection = http.client.HTTPConnection(self.url.removeprefix("http://"), timeout=120)
         try:
             connection.request(method, path, body if body is None or isinstance(body, bytes) else json.dumps(body))
             response = connection.getresponse()
-            answer = json.loads(response.read() or "null")
+            result = json.loads(response.read() or "null")
         finally:
             connection.close()
         if response.status >= 300:
-            raise Refused(response.status, answer)
-        return answer
+            raise Refused(response.status, result)
+        return result
 
     def get(self, path):
-        return self.ask("GET", path)
+        return self.call("GET", path)
 
     def refusal(self, method, path, body=None):
         """The error code; None for a success."""
         try:
-            self.ask(method, path, body)
+            self.call(method, path, body)
         except Refused as refused:
             return refused.code
 
     def register(self, subject, body):
-        return self.ask("POST", f"/subjects/{subject}/versions", body)["id"]
+        return self.call("POST", f"/subjects/{subject}/versions", body)["id"]
 
     def refusal_of(self, subject, body):
         return self.refusal("POST", f"/subjects/{subject}/versions", body)
 
     def forget(self, path):
-        self.ask("DELETE", path)
-        self.ask("DELETE", f"{path}?permanent=true")
+        self.call("DELETE", path)
+        self.call("DELETE", f"{path}?permanent=true")
 
     def records(self):
         """The keys and values of the topic."""
-        lines = clusters.ask(self.broker, "consume", "_schemas", "--from", "beginning", "--until-end", "--json").splitlines()
+        lines = clusters.call(self.broker, "consume", "_schemas", "--from", "beginning", "--until-end", "--json").splitlines()
         return [(record["key"], record["value"]) for record in map(json.loads, lines)]
 
     def copy_in(self, records):

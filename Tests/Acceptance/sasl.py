@@ -67,13 +67,13 @@ class Peer(Raw):
     def frame(self):
         return self.exactly(struct.unpack(">i", self.exactly(4))[0])
 
-    def ask(self, api, version, **values):
+    def call(self, api, version, **values):
         self.socket.sendall(group_protocol.frame(api, version, values))
         return group_protocol.parse(api, version, self.frame())
 
     def is_served(self):
         try:
-            return bool(self.ask("Metadata", 1)["brokers"])
+            return bool(self.call("Metadata", 1)["brokers"])
         except ConnectionError:
             return False
 
@@ -85,20 +85,20 @@ class Peer(Raw):
             return True
 
     def handshake(self, mechanism):
-        answer = self.ask("SaslHandshake", 0 if self.bare else 1, mechanism=mechanism)
-        if answer["errorCode"]:
-            raise Refused(answer["errorCode"], answer["mechanisms"])
+        response = self.call("SaslHandshake", 0 if self.bare else 1, mechanism=mechanism)
+        if response["errorCode"]:
+            raise Refused(response["errorCode"], response["mechanisms"])
         return self
 
     def say(self, message):
         if self.bare:
             self.socket.sendall(struct.pack(">i", len(message.encode())) + message.encode())
             return self.frame().decode()
-        answer = self.ask("SaslAuthenticate", 2, authBytes=message)
-        if answer["errorCode"]:
-            raise Refused(answer["errorCode"], answer["errorMessage"])
-        self.lifetime = answer["sessionLifetimeMs"]
-        return answer["authBytes"].decode()
+        response = self.call("SaslAuthenticate", 2, authBytes=message)
+        if response["errorCode"]:
+            raise Refused(response["errorCode"], response["errorMessage"])
+        self.lifetime = response["sessionLifetimeMs"]
+        return response["authBytes"].decode()
 
     def plain(self, user, password=PASSWORD):
         self.handshake("PLAIN").say(f"\0{user}\0{password}")
@@ -133,7 +133,7 @@ class Peer(Raw):
         """Sets the credential for SHA-256, or deletes it without a password; the error code."""
         row = {"name": user, "mechanism": 1, "iterations": 4096, "salt": os.urandom(20)}
         row["saltedPassword"] = password and hashlib.pbkdf2_hmac("sha256", password.encode(), row["salt"], 4096)
-        return self.ask("AlterUserScramCredentials", 0, **{"upsertions" if password else "deletions": [row]})["results"][0]["errorCode"]
+        return self.call("AlterUserScramCredentials", 0, **{"upsertions" if password else "deletions": [row]})["results"][0]["errorCode"]
 
 
 class Key:

@@ -74,9 +74,9 @@ class Secured(brokers.Martlet):
     def run(self, *arguments, client=None, **options):
         return martlet(*arguments, "--command-config", self.file(client or self.client()), **options)
 
-    def ask(self, *arguments, **options):
+    def call(self, *arguments, **options):
         return output(self.run(*arguments, **options))
 
     def add_users(self, *users, client=None):
         for user in users:
-            self.ask("user", "add", user, stdin=password_of(user) + "\n", client=client or self.client("PLAINTEXT"))
+            self.call("user", "add", user, stdin=password_of(user) + "\n", client=client or self.client("PLAINTEXT"))

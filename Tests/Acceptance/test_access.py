@@ -24,7 +24,7 @@ def broker(tmp_path):
     broker = Secured(tmp_path, transactions.SETTINGS | {"sasl.enabled.mechanisms": "SCRAM-SHA-512", "martlet.shards": 3})
     with broker:
         broker.add_users("admin", "alice")
-        broker.ask("topic", "create", "orders.eu", "orders.cards")
+        broker.call("topic", "create", "orders.eu", "orders.cards")
         broker.stop()
         broker.settings |= AUTHORIZER | {"martlet.audit.file": tmp_path / "audit"}
         broker.start().port = broker.ports["PLAINTEXT"]
@@ -35,7 +35,7 @@ def run(broker, line, user="admin", stdin=""):
     return broker.run(*shlex.split(line), client=broker.client(user=user), stdin=stdin)
 
 
-def ask(broker, line, **options):
+def call(broker, line, **options):
     return secured.output(run(broker, line, **options))
 
 
@@ -46,13 +46,13 @@ def audited(broker, message):
 
 def test_a_role_is_granted_explained_kept_and_revoked(broker):
     read = "consume orders.eu --group billing-1 --from beginning --until-end"
-    ask(broker, "produce orders.eu", stdin="one\n")
+    call(broker, "produce orders.eu", stdin="one\n")
     assert "martlet acl grant alice reader --group" in run(broker, "acl grant alice reader 'orders.*'").stderr
     assert run(broker, read, user="alice").returncode == 1
-    ask(broker, "acl grant alice reader --group 'billing*'")
-    ask(broker, "acl deny alice reader orders.cards")
+    call(broker, "acl grant alice reader --group 'billing*'")
+    call(broker, "acl deny alice reader orders.cards")
     broker.restart_after_kill()
-    assert ask(broker, read, user="alice") == "one\n"
+    assert call(broker, read, user="alice") == "one\n"
     for question, status, reason in [
             ("alice describe orders.eu", 0, "allow User:alice to read topic orders.*"),
             ("alice read orders.cards", 1, "deny User:alice to read topic orders.cards"),
@@ -64,30 +64,30 @@ def test_a_role_is_granted_explained_kept_and_revoked(broker):
 
 
 def test_a_denial_of_any_group_wins(broker):
-    ask(broker, "acl grant Group:staff reader orders.eu")
-    ask(broker, "acl deny Group:guests reader '*'")
+    call(broker, "acl grant Group:staff reader orders.eu")
+    call(broker, "acl deny Group:guests reader '*'")
     question = "acl explain alice read orders.eu --member-of staff"
     assert [run(broker, question + more).returncode for more in ("", " --member-of guests")] == [0, 1]
 
 
 def test_kafkas_filters_leave_subjects_alone_and_doctor_finds_rules_that_match_nothing(broker):
-    ask(broker, "acl grant ANONYMOUS admin --cluster --subject 'com.shop.*'")
+    call(broker, "acl grant ANONYMOUS admin --cluster --subject 'com.shop.*'")
     mistake = {"resourceType": 2, "resourceName": "orders.*", "principal": "User:bob", "host": "*", "operation": 3, "permissionType": 2}
     Request("CreateAcls", 3, creations=[mistake]).done(Peer(broker))
     assert "no request can match the rule to deny User:bob" in run(broker, "doctor").stdout
     Request("DeleteAcls", 3, filters=[rule_filter()]).done(Peer(broker))
-    assert json.loads(ask(broker, "acl list --json"))["pattern"] == "com.shop.*"
+    assert json.loads(call(broker, "acl list --json"))["pattern"] == "com.shop.*"
 
 
 def test_a_waiting_fetch_gets_no_record_that_was_written_after_its_right_was_revoked(broker):
-    ask(broker, "acl grant ANONYMOUS reader orders.eu")
+    call(broker, "acl grant ANONYMOUS reader orders.eu")
     reader, fetch = Peer(broker), Request(
         "Fetch", 11, replicaId=-1, maxWaitMs=600_000, minBytes=1, maxBytes=1_000,
         topics=[{"topic": "orders.eu", "partitions": [{"partitionMaxBytes": 1_000}]}])
     reader.send(fetch.frame)
-    ask(broker, "acl revoke ANONYMOUS reader orders.eu")
-    ask(broker, "produce orders.eu", stdin="secret\n")
-    assert errors(fetch.answer(reader)) == {TOPIC_AUTHORIZATION_FAILED}
+    call(broker, "acl revoke ANONYMOUS reader orders.eu")
+    call(broker, "produce orders.eu", stdin="secret\n")
+    assert errors(fetch.read_response(reader)) == {TOPIC_AUTHORIZATION_FAILED}
 
 
 def test_suggestions_are_the_fewest_rules_and_no_wider_than_what_was_done(broker):
@@ -95,12 +95,12 @@ def test_suggestions_are_the_fewest_rules_and_no_wider_than_what_was_done(broker
     broker.stop()
     broker.settings["martlet.authorizer.mode"] = "observe"
     broker.start().port = broker.ports["PLAINTEXT"]
-    ask(broker, "produce orders.eu", user="alice", stdin="one\n")
+    call(broker, "produce orders.eu", user="alice", stdin="one\n")
     for group in ("billing", "'*'", "'b*'"):
-        ask(broker, f"consume orders.eu --group {group} --from beginning --until-end", user="alice")
+        call(broker, f"consume orders.eu --group {group} --from beginning --until-end", user="alice")
     Request("Metadata", 4, topics=[{"name": "orders.cards"}]).done(Peer(broker))
     broker.add_users("bob", client=broker.client(user="alice"))
-    assert ask(broker, "acl suggest --apply").splitlines() == [
+    assert call(broker, "acl suggest --apply").splitlines() == [
         "# not suggested: allow User:ANONYMOUS to describe topic orders.cards",
         "# not suggested: allow User:alice to read group b*", "# not suggested: allow User:alice to alter cluster",
         "added: allow User:alice to read topic orders.eu", "added: allow User:alice to write topic orders.eu",
@@ -108,14 +108,14 @@ def test_suggestions_are_the_fewest_rules_and_no_wider_than_what_was_done(broker
 
 
 def test_the_audit_has_each_change_and_the_number_of_equal_refusals_but_no_secret(broker):
-    ask(broker, "acl grant alice admin 'team.*'")
+    call(broker, "acl grant alice admin 'team.*'")
     topics = [f"team.{number}" for number in range(30)]
-    ask(broker, f"topic create {' '.join(topics)}", user="alice")
-    ask(broker, "config set --broker 1 listener.name.ssl.ssl.key.password=s3cret")
+    call(broker, f"topic create {' '.join(topics)}", user="alice")
+    call(broker, "config set --broker 1 listener.name.ssl.ssl.key.password=s3cret")
     broker.add_users("bob", client=broker.client())
     broker.run("topic", "list", client=broker.client() | {"sasl.password": "wrong-s3cret"})
     for peer in [Peer(broker) for _ in range(6)] * 100:
-        peer.ask(hostile.produce("orders.eu", hostile.batch(hostile.record(b"value"))))
+        peer.call(hostile.produce("orders.eu", hostile.batch(hostile.record(b"value"))))
     broker.stop()
     assert [(line["change"], line["host"], line["rule"]) for line in audited(broker, "changed") if line["principal"] == "User:alice"] == [
         (f"create topic {name}", "127.0.0.1", "allow User:alice to do everything with topic team.*") for name in topics]
@@ -130,9 +130,9 @@ def test_the_audit_has_each_change_and_the_number_of_equal_refusals_but_no_secre
 
 
 def test_a_flood_of_refusals_is_counted_and_hides_nothing_else(broker):
-    Request("Metadata", 4, topics=[{"name": f"t{number}"} for number in range(1_000)]).ask(Peer(broker))
-    Request("DeleteAcls", 3).ask(Peer(broker))
-    ask(broker, "topic list")
+    Request("Metadata", 4, topics=[{"name": f"t{number}"} for number in range(1_000)]).call(Peer(broker))
+    Request("DeleteAcls", 3).call(Peer(broker))
+    call(broker, "topic list")
     broker.stop()
     assert sorted(line["request"] for line in audited(broker, "refused")) == ["DeleteAcls"] + ["Metadata"] * 100
     assert [(line["principal"], line["count"]) for line in audited(broker, "further refusals")] == [("User:ANONYMOUS", 900)]
@@ -160,9 +160,9 @@ def test_nothing_keeps_a_broker_observing_against_the_operator(broker):
     observe = "martlet.authorizer.mode=observe"
     assert "only be set for all brokers" in run(broker, f"config set --broker 1 {observe}").stderr
     assert "Cannot update" in run(broker, "config set --broker 1 listener.name.ssl.ssl.principal.mapping.rules=DEFAULT").stderr
-    ask(broker, f"config set --broker default {observe}")
+    call(broker, f"config set --broker default {observe}")
     assert "no ACL is enforced" in broker.log_text() and "only observed" in run(broker, "doctor").stdout
-    ask(broker, "topic describe orders.eu", user="alice")
+    call(broker, "topic describe orders.eu", user="alice")
     broker.settings["martlet.authorizer.mode"] = "enforce"
     broker.restart_after_kill()
     assert "AUTHORIZATION_FAILED" in run(broker, "topic describe orders.eu", user="alice").stderr

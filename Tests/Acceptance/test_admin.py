@@ -15,7 +15,7 @@ from tools import Tools
 
 
 def configs(tools, *arguments):
-    return tools.ask("kafka-configs", *arguments)
+    return tools.call("kafka-configs", *arguments)
 
 
 def write(path, content):
@@ -90,9 +90,9 @@ def test_client_metrics_and_groups(kafka_tools):
         kafka_tools, "--entity-type", "client-metrics", "--entity-name", "m", "--alter", "--add-config",
         "interval.ms=60000,metrics=[org.apache.kafka.consumer.],match=[client_id=a.*]")
     assert "interval.ms=60000" in configs(kafka_tools, "--entity-type", "client-metrics", "--entity-name", "m", "--describe")
-    assert kafka_tools.ask("kafka-client-metrics", "--list").split() == ["m"]
-    kafka_tools.ask("kafka-client-metrics", "--delete", "--name", "m")
-    assert kafka_tools.ask("kafka-client-metrics", "--list").split() == []
+    assert kafka_tools.call("kafka-client-metrics", "--list").split() == ["m"]
+    kafka_tools.call("kafka-client-metrics", "--delete", "--name", "m")
+    assert kafka_tools.call("kafka-client-metrics", "--list").split() == []
     # To describe it the tool asks for the list of groups first, which is not served before groups are.
     assert "Completed updating config for group g." in configs(
         kafka_tools, "--entity-type", "groups", "--entity-name", "g", "--alter", "--add-config",
@@ -121,13 +121,13 @@ def test_quotas(kafka_tools):
 
 @pytest.mark.nightly
 def test_more_partitions(kafka_tools):
-    kafka_tools.ask("kafka-topics", "--create", "--topic", "t", "--partitions", "2", "--config", "retention.ms=5000000")
-    kafka_tools.ask("kafka-topics", "--alter", "--topic", "t", "--partitions", "4")
-    described = kafka_tools.ask("kafka-topics", "--describe", "--topic", "t")
+    kafka_tools.call("kafka-topics", "--create", "--topic", "t", "--partitions", "2", "--config", "retention.ms=5000000")
+    kafka_tools.call("kafka-topics", "--alter", "--topic", "t", "--partitions", "4")
+    described = kafka_tools.call("kafka-topics", "--describe", "--topic", "t")
     assert "PartitionCount: 4" in described
     assert re.search(r"Configs: .*retention\.ms=5000000", described)
     assert described.count("Leader: 1") == 4
-    assert "InvalidPartitionsException" in kafka_tools.ask("kafka-topics", "--alter", "--topic", "t", "--partitions", "3")
+    assert "InvalidPartitionsException" in kafka_tools.call("kafka-topics", "--alter", "--topic", "t", "--partitions", "3")
 
 
 @pytest.mark.nightly
@@ -139,7 +139,7 @@ def test_directories_and_reassignment(make_broker, tmp_path):
 
     def directories():
         """The directory of t-0, with its size."""
-        output = tools.ask("kafka-log-dirs", "--describe", "--topic-list", "t")
+        output = tools.call("kafka-log-dirs", "--describe", "--topic-list", "t")
         found = json.loads(next(line for line in output.splitlines() if line.startswith("{")))
         assert [row["error"] for row in found["brokers"][0]["logDirs"]] == [None, None]
         return {row["logDir"]: part["size"] for row in found["brokers"][0]["logDirs"] for part in row["partitions"]}
@@ -149,31 +149,31 @@ def test_directories_and_reassignment(make_broker, tmp_path):
     target, = {f"{tmp_path}/one", f"{tmp_path}/two"} - {source}
     plan = write(tmp_path / "plan.json", {"version": 1, "partitions": [
         {"topic": "t", "partition": 0, "replicas": [1], "log_dirs": [target]}]})
-    assert "Successfully started moving log directory" in tools.ask(
+    assert "Successfully started moving log directory" in tools.call(
         "kafka-reassign-partitions", "--reassignment-json-file", plan, "--execute")
     for _ in range(20):
-        verified = tools.ask("kafka-reassign-partitions", "--reassignment-json-file", plan, "--verify")
+        verified = tools.call("kafka-reassign-partitions", "--reassignment-json-file", plan, "--verify")
         if "completed successfully" in verified:
             break
     assert "Reassignment of replica t-0-1 completed successfully." in verified
     assert directories() == {target: size}
-    assert "t:0:1000" in tools.ask("kafka-get-offsets", "--topic", "t")
-    assert "No partition reassignments found." in tools.ask("kafka-reassign-partitions", "--list")
+    assert "t:0:1000" in tools.call("kafka-get-offsets", "--topic", "t")
+    assert "No partition reassignments found." in tools.call("kafka-reassign-partitions", "--list")
 
 
 @pytest.mark.nightly
 def test_elections_features_and_the_quorum(kafka_tools, broker):
     clients.create_topic(broker, "t")
-    elected = kafka_tools.ask(
+    elected = kafka_tools.call(
         "kafka-leader-election", "--election-type", "preferred", "--topic", "t", "--partition", "0")
     assert "Valid replica already elected for partitions t-0" in elected
-    features = kafka_tools.ask("kafka-features", "describe")
+    features = kafka_tools.call("kafka-features", "describe")
     assert re.search(r"Feature: metadata.version\s+SupportedMinVersion: \S+\s+SupportedMaxVersion: 4.3-IV0", features)
-    assert "Local controller 1 does not support this feature" in kafka_tools.ask(
+    assert "Local controller 1 does not support this feature" in kafka_tools.call(
         "kafka-features", "upgrade", "--feature", "no.such.feature=1")
-    status = kafka_tools.ask("kafka-metadata-quorum", "describe", "--status")
+    status = kafka_tools.call("kafka-metadata-quorum", "describe", "--status")
     assert re.search(r"LeaderId:\s+1\n", status) and '"id": 1' in status.replace("'", '"') or "CurrentVoters" in status
-    assert re.search(r"^1\s+\S+\s+\d+\s+0\s.*Leader", kafka_tools.ask(
+    assert re.search(r"^1\s+\S+\s+\d+\s+0\s.*Leader", kafka_tools.call(
         "kafka-metadata-quorum", "describe", "--replication"), re.MULTILINE)
     assert "is not currently registered" in kafka_tools.run(
         "kafka-cluster", "unregister", "--bootstrap-server", broker.address, "--id", "98765")

@@ -39,9 +39,9 @@ def play_all(kind, directory):
     """The responses, by scenario or story and by step."""
     with staged(kind, directory / "closed") as stage:
         populate(stage)
-        answers = {name: dict(play(stage)) for name, play in PLAYS.items()}
+        responses = {name: dict(play(stage)) for name, play in PLAYS.items()}
     with staged(kind, directory / "open", {"allow.everyone.if.no.acl.found": "true"}) as stage:
-        return answers | {everyone_allowed.__name__: dict(everyone_allowed(stage))}
+        return responses | {everyone_allowed.__name__: dict(everyone_allowed(stage))}
 
 
 @pytest.fixture(scope="module")
@@ -76,7 +76,7 @@ def differences(expected, found, path=""):
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", [*PLAYS, everyone_allowed.__name__])
-def test_answers_are_those_of_kafka(kafka, martlet, name):
+def test_responses_are_those_of_kafka(kafka, martlet, name):
     accepted = {pattern for scenario, pattern, _ in ACCEPTED if scenario == name and not brokers.REFERENCE}
     used, steps = set(), collections.defaultdict(list)
     for step, expected in kafka[name].items():
@@ -93,12 +93,12 @@ def test_answers_are_those_of_kafka(kafka, martlet, name):
 @pytest.mark.nightly
 def test_each_right_that_a_scenario_needs_decides_by_each_kind_of_rule(kafka):
     for scenario in SCENARIOS:
-        answers = kafka[scenario.name]
-        assert not any("closed" in each for each in answers.values()), scenario.name
+        responses = kafka[scenario.name]
+        assert not any("closed" in each for each in responses.values()), scenario.name
         for resource, operation in scenario.needs:
             users = [f"v{scenario.versions[-1]} {resource}_{operation}_{verdict}" for verdict in ("allowed", "denied")]
             for kind in set(KINDS) - {"elsewhere"}:
-                assert any(answers[f"{user}_{kind}"] != answers[f"{user}_elsewhere"] for user in users), (scenario.name, users, kind)
+                assert any(responses[f"{user}_{kind}"] != responses[f"{user}_elsewhere"] for user in users), (scenario.name, users, kind)
     for story in *STORIES, everyone_allowed:
         assert len({repr(each) for each in kafka[story.__name__].values()}) > 1, story.__name__
 
@@ -120,7 +120,7 @@ def test_kafka_acls_adds_lists_and_removes(stage):
         login = tools.properties(user, {
             "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
             "sasl.jaas.config": f'{PLAIN} username="{user}" password="{PASSWORD}";'})
-        output = tools.ask("kafka-acls", "--command-config", login, *arguments.split())
+        output = tools.call("kafka-acls", "--command-config", login, *arguments.split())
         stage.settle()
         return output
 

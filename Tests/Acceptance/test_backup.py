@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 import brokers
-from clusters import Cluster, ask, etcd_path
+from clusters import Cluster, call, etcd_path
 from test_cluster_etcd import producer_id, stopped_etcd
 
 pytestmark = pytest.mark.martlet
@@ -66,7 +66,7 @@ def produce(broker, numbers):
 
 
 def consumed(broker):
-    return [int(line) for line in ask(broker, "consume", "orders", "--from", "beginning", "--until-end").split()]
+    return [int(line) for line in call(broker, "consume", "orders", "--from", "beginning", "--until-end").split()]
 
 
 def export(machines):
@@ -95,10 +95,10 @@ def test_one_broker_is_restored(make_broker):
     produce(broker, range(100))
     machine.run(*blocks("Back up a broker"))
     produce(broker, range(100, 200))
-    ask(broker, "topic", "create", "later")
+    call(broker, "topic", "create", "later")
     assert "no damage" in machine.run(*blocks("Restore one broker"))
     assert consumed(broker) == list(range(100))
-    assert "later" not in ask(broker, "topic", "list")
+    assert "later" not in call(broker, "topic", "list")
 
 
 @pytest.mark.parametrize("loss", ["empty", pytest.param("snapshot", marks=pytest.mark.nightly)])
@@ -109,7 +109,7 @@ def test_a_cluster_is_recovered_when_no_broker_runs(tmp_path, loss):
         if loss == "snapshot":
             with stopped_etcd(cluster) as data:
                 shutil.copytree(data, tmp_path / "snapshot")
-        cluster.ask("topic", "create", "orders")
+        cluster.call("topic", "create", "orders")
         produce(cluster, range(100))
         assert "in use" in machines[0].attempt(blocks("Recover a cluster offline")[0].splitlines()[-1]).stderr
         assert first.stop() == 0
@@ -145,7 +145,7 @@ def test_a_cluster_is_restored_from_backups_of_one_broker_after_the_other(tmp_pa
         pytest.skip("there is no etcdctl, neither in SERVERS_HOME nor in PATH")
     with Cluster(tmp_path) as cluster:
         machines = [Machine(broker, cluster.etcd) for broker in cluster.brokers]
-        cluster.ask("topic", "create", "orders")
+        cluster.call("topic", "create", "orders")
         for index, machine in enumerate(machines):
             produce(cluster, range(index * 100, index * 100 + 100))
             machine.run(*blocks("Back up a broker"))
@@ -168,10 +168,10 @@ def test_a_cluster_is_restored_from_backups_of_one_broker_after_the_other(tmp_pa
 def test_brokers_without_copies_are_recovered_with_the_snapshot_of_etcd(tmp_path):
     with Cluster(tmp_path) as cluster:
         machines = [Machine(broker, cluster.etcd) for broker in cluster.brokers]
-        cluster.ask("topic", "create", "orders")
+        cluster.call("topic", "create", "orders")
         with stopped_etcd(cluster) as data:
             shutil.copytree(data, tmp_path / "snapshot")
-        cluster.ask("topic", "create", "later")
+        cluster.call("topic", "create", "later")
         produce(cluster, range(100))
         for broker in cluster.brokers:
             assert broker.stop() == 0
@@ -193,12 +193,12 @@ def test_diverging_copies_need_a_choice_and_the_plan_says_what_returns(tmp_path)
     with Cluster(tmp_path) as cluster:
         machines = [Machine(broker, cluster.etcd) for broker in cluster.brokers]
         first, second, third = cluster.brokers
-        cluster.ask("topic", "create", "orders")
+        cluster.call("topic", "create", "orders")
         machines[0].run(f"echo a-long-password | martlet user add eve --bootstrap {first.address}")
         assert third.stop() == 0
         with stopped_etcd(cluster) as data:
             shutil.copytree(data, tmp_path / "snapshot")
-        ask(first, "user", "delete", "eve")
+        call(first, "user", "delete", "eve")
         produce(first, range(100))
         assert first.stop() == 0 and second.stop() == 0
         with stopped_etcd(cluster) as data:
@@ -214,5 +214,5 @@ def test_diverging_copies_need_a_choice_and_the_plan_says_what_returns(tmp_path)
         assert "the user eve returns" in machines[0].run(f"{command} --from 3 --dry-run")
         print(machines[0].run(f"{command} --from 2"))
         cluster.start(cluster.brokers)
-        assert "eve" not in ask(third, "user", "list")
+        assert "eve" not in call(third, "user", "list")
         assert consumed(cluster) == list(range(100))

@@ -42,9 +42,9 @@ def attack(broker, what, most=ONE):
 def served(broker):
     """The requests that the broker serves."""
     with Peer(broker) as peer:
-        answer = peer.ask(ASK_VERSIONS)
-    rows = struct.unpack_from(">i", answer, 6)[0]
-    return [REQUESTS[struct.unpack_from(">h", answer, 10 + 6 * row)[0]] for row in range(rows)]
+        response = peer.call(ASK_VERSIONS)
+    rows = struct.unpack_from(">i", response, 6)[0]
+    return [REQUESTS[struct.unpack_from(">h", response, 10 + 6 * row)[0]] for row in range(rows)]
 
 
 def many_peers(broker, number):
@@ -69,7 +69,7 @@ def test_sizes_that_no_request_has(broker):
         for declared in (0, -1, 3, -(1 << 31), 2**31 - 1, 100 * MIB + 1):
             with Peer(broker) as peer:
                 peer.send(struct.pack(">i", declared) + bytes(100))
-                assert peer.answer() is None, declared
+                assert peer.read_response() is None, declared
 
 
 def test_memory_of_a_frame_follows_what_came_of_it(broker):
@@ -78,7 +78,7 @@ def test_memory_of_a_frame_follows_what_came_of_it(broker):
             peer.send(struct.pack(">i", 100 * MIB) + REQUESTS[PRODUCE].header(7))
             for _ in range(128):
                 peer.send(bytes(64 << 10))
-            assert other.ask(ASK_VERSIONS)
+            assert other.call(ASK_VERSIONS)
 
 
 def versions_of(request):
@@ -103,7 +103,7 @@ def test_arrays_of_counts_without_sense(broker):
             for version in versions_of(request):
                 for frame in array_frames(request, version):
                     with Peer(broker) as peer:
-                        peer.ask(frame)
+                        peer.call(frame)
 
 
 def test_lengths_without_sense(broker):
@@ -116,7 +116,7 @@ def test_lengths_without_sense(broker):
                     length = count(declared, True) if compact else struct.pack(">I", declared)
                     value = length + bytes(1_000)
                     with Peer(broker) as peer:
-                        peer.ask(request.frame(version, {path: count(1, compact) + value if each.is_array else value}))
+                        peer.call(request.frame(version, {path: count(1, compact) + value if each.is_array else value}))
 
 
 def test_tagged_fields_without_end(broker):
@@ -129,7 +129,7 @@ def test_tagged_fields_without_end(broker):
         with attack(broker, f"20,000,000 tagged fields in {len(tags) / MIB:.0f} MiB", most):
             for frame in (in_header, in_body):
                 with Peer(broker) as peer:
-                    assert peer.ask(frame) is None
+                    assert peer.call(frame) is None
 
 
 def test_envelopes_of_a_client_without_rights(make_broker):
@@ -139,7 +139,7 @@ def test_envelopes_of_a_client_without_rights(make_broker):
     envelope = sized(REQUESTS[58].header(0) + b"\1\0\1\1" + varint(10_000) + varint(len(command)) + command)
     with Memory(broker, "envelopes without rights") as memory, Peer(broker) as peer:
         for _ in range(6):
-            assert peer.ask(envelope)
+            assert peer.call(envelope)
     assert memory.growth < ONE
 
 
@@ -156,7 +156,7 @@ TOPICS = {
 def throw_bombs(broker, topic):
     with Peer(broker) as peer:
         for name, (codec, make) in hostile.BOMBS.items():
-            error = produce_error(topic, peer.ask(produce(topic, batch(make(MIB - 4_096), codec))))
+            error = produce_error(topic, peer.call(produce(topic, batch(make(MIB - 4_096), codec))))
             assert error in (CORRUPT, TOO_LARGE, INVALID_RECORD), name
 
 
@@ -187,10 +187,10 @@ def test_bombs_that_were_stored_unseen_do_not_harm_the_cleaner(make_broker):
     with attack(broker, "bombs in a compacted topic"):
         with Peer(broker) as peer:
             for codec, make in hostile.BOMBS.values():
-                assert produce_error("bombed", peer.ask(produce("bombed", batch(make(MIB - 4_096), codec)))) == NONE
+                assert produce_error("bombed", peer.call(produce("bombed", batch(make(MIB - 4_096), codec)))) == NONE
             # The segment with the bombs is not the active one any more.
             for _ in range(2):
-                assert produce_error("bombed", peer.ask(produce("bombed", batch(record(bytes(900_000)))))) == NONE
+                assert produce_error("bombed", peer.call(produce("bombed", batch(record(bytes(900_000)))))) == NONE
         deadline = time.monotonic() + 60
         while "cannot be compacted" not in broker.log_text():
             assert time.monotonic() < deadline, "the cleaner has not come to the bombs"
@@ -204,7 +204,7 @@ def test_metadata_of_everything_again_and_again(broker):
     clients.create_topic(broker, "wide", 2_000)
     with attack(broker, "metadata of 2,000 partitions, 400 times"), Peer(broker) as peer:
         for _ in range(400):
-            assert len(peer.ask(EVERY_TOPIC)) > 50_000
+            assert len(peer.call(EVERY_TOPIC)) > 50_000
 
 
 def test_offsets_of_100_000_partitions(broker):
@@ -215,7 +215,7 @@ def test_offsets_of_100_000_partitions(broker):
         for number, is_served in ((100_000, False), (2_900, True)):
             body = struct.pack(">ibih", -1, 0, 1, 4) + b"wide" + count(number, False) + rows[:16 * number]
             with Peer(broker) as peer:
-                assert (peer.ask(sized(request.header(4) + body)) is not None) == is_served
+                assert (peer.call(sized(request.header(4) + body)) is not None) == is_served
 
 
 def describe_configs(kind, name, number):
@@ -230,8 +230,8 @@ def test_settings_of_100_000_resources(broker):
     with attack(broker, "settings of 100,000 resources"):
         for (kind, name), number in itertools.product(((2, b"t"), (4, b"1"), (32, b"group")), (100_000, 9_000)):
             with Peer(broker) as peer:
-                answer = peer.ask(describe_configs(kind, name, number))
-                assert (answer is not None) == (number == 9_000)
+                response = peer.call(describe_configs(kind, name, number))
+                assert (response is not None) == (number == 9_000)
 
 
 def test_10_000_topics_in_one_request(broker):
@@ -243,7 +243,7 @@ def test_10_000_topics_in_one_request(broker):
             ("topics",): count(10_000, True) + rows, ("timeoutMs",): struct.pack(">i", 60_000),
             ("validateOnly",): bytes([is_only_checked])})
         with attack(broker, f"10,000 topics, only checked: {is_only_checked}", most), Peer(broker) as peer:
-            assert peer.ask(frame)
+            assert peer.call(frame)
 
 
 def test_100_000_producers(make_broker):
@@ -255,12 +255,12 @@ def test_100_000_producers(make_broker):
         for _ in range(100):
             peer.send(wanted * 1_000)
             for _ in range(1_000):
-                assert peer.answer()
+                assert peer.read_response()
         for start in range(0, 100_000, 500):
             made_up = range(start, start + 500)
             peer.send(b"".join(produce("t", batch(record(b"v"), producer=producer)) for producer in made_up))
             for _ in made_up:
-                assert produce_error("t", peer.answer()) == NONE
+                assert produce_error("t", peer.read_response()) == NONE
     memory.settles(2 * KEPT)
 
 
@@ -281,7 +281,7 @@ def test_fetch_sessions_without_number(broker):
     with attack(broker, "fetch sessions"), Peer(broker) as peer:
         for what, (frame, number) in frames.items():
             for _ in range(number):
-                assert peer.ask(frame), what
+                assert peer.call(frame), what
 
 
 # Peers that do not read
@@ -292,7 +292,7 @@ def test_fetches_of_2_gib_that_nobody_reads(broker):
     load = produce("large", batch(record(bytes(4 * MIB))))
     with Peer(broker) as peer:
         for _ in range(32):
-            assert produce_error("large", peer.ask(load)) == NONE
+            assert produce_error("large", peer.call(load)) == NONE
     body = struct.pack(">iiiibih", -1, 0, 1, 2**31 - 1, 0, 1, 5) + b"large" + struct.pack(">iiqi", 1, 0, 0, 2**31 - 1)
     with attack(broker, "50 peers with 20 fetches of 2 GiB each"):
         peers, all_of_them = many_peers(broker, 50)
@@ -300,10 +300,10 @@ def test_fetches_of_2_gib_that_nobody_reads(broker):
             for peer in all_of_them:
                 peer.send(sized(REQUESTS[FETCH].header(4) + body) * 20)
             with Peer(broker) as other:
-                assert other.ask(ASK_VERSIONS)
+                assert other.call(ASK_VERSIONS)
 
 
-def test_answers_that_nobody_reads(broker):
+def test_responses_that_nobody_reads(broker):
     clients.create_topic(broker, "wide", 2_000)
     frames = {"metadata": EVERY_TOPIC, "versions": REQUESTS[VERSIONS].frame(3), "settings": describe_configs(4, b"1", 1)}
     with attack(broker, "10,000 requests, no response read"):
@@ -311,7 +311,7 @@ def test_answers_that_nobody_reads(broker):
             peers, (peer,) = many_peers(broker, 1)
             with peers, Peer(broker) as other:
                 peer.send_what_fits(frame * 10_000)
-                assert other.ask(ASK_VERSIONS)
+                assert other.call(ASK_VERSIONS)
 
 
 def test_1_000_peers_that_read_nothing(broker):
@@ -334,7 +334,7 @@ def test_2_000_frames_that_do_not_end(broker):
                 peer.send_what_fits(struct.pack(">i", 1_000_000) + bytes(900_000))
             memory.stays_the_same()
             with Peer(broker) as other:
-                assert other.ask(ASK_VERSIONS)
+                assert other.call(ASK_VERSIONS)
     memory.settles(KEPT)
 
 
@@ -346,7 +346,7 @@ def test_5_000_idle_connections(broker):
     with attack(broker, "5,000 idle connections", 50 * MIB) as memory:
         peers, all_of_them = many_peers(broker, 5_000)
         with peers:
-            assert all_of_them[-1].ask(ASK_VERSIONS)
+            assert all_of_them[-1].call(ASK_VERSIONS)
     memory.settles(KEPT)
 
 
@@ -357,7 +357,7 @@ def test_20_000_connections_come_and_go(broker):
         for _ in range(20_000):
             Peer(broker).close()
         with Peer(broker) as peer:
-            assert peer.ask(ASK_VERSIONS)
+            assert peer.call(ASK_VERSIONS)
         deadline = time.monotonic() + 60
         while len(os.listdir(descriptors)) > before + 10:
             assert time.monotonic() < deadline, "descriptors are not closed"
@@ -369,23 +369,23 @@ def test_peers_that_send_nothing_or_too_slowly_are_cut_off(make_broker):
         "martlet.connection.first.request.timeout.ms": 1_000,
         "martlet.connection.request.progress.timeout.ms": 1_000}).start()
     with attack(broker, "slow peers"), Peer(broker) as healthy:
-        assert healthy.ask(ASK_VERSIONS)
+        assert healthy.call(ASK_VERSIONS)
         silent = [Peer(broker) for _ in range(100)]
         begun = [Peer(broker) for _ in range(100)]
         for peer in begun:
-            assert peer.ask(ASK_VERSIONS)
+            assert peer.call(ASK_VERSIONS)
             peer.send(b"\0\0")
         dripping = [Peer(broker) for _ in range(100)]
         for peer in dripping:
-            assert peer.ask(ASK_VERSIONS)
+            assert peer.call(ASK_VERSIONS)
             peer.send(struct.pack(">i", MIB))
         # A byte now and then does not help.
         while any(peer.send(b"\0") for peer in dripping):
             time.sleep(0.05)
         for peer in silent + begun + dripping:
-            assert peer.answer() is None
+            assert peer.read_response() is None
             peer.close()
-        assert healthy.ask(ASK_VERSIONS), "one that is merely idle stays"
+        assert healthy.call(ASK_VERSIONS), "one that is merely idle stays"
 
 
 # Names
@@ -398,17 +398,17 @@ def test_names_that_are_paths(broker, tmp_path):
     with attack(broker, "names"), Peer(broker) as peer:
         for name in bad + good:
             row = varint(len(name) + 1) + name + struct.pack(">ih", 1, 1) + b"\1\1\0"
-            answer = peer.ask(REQUESTS[CREATE_TOPICS].frame(7, {
+            response = peer.call(REQUESTS[CREATE_TOPICS].frame(7, {
                 ("topics",): count(1, True) + row, ("timeoutMs",): struct.pack(">i", 60_000)}))
             # Behind the correlation id, tags, throttle time, count, name and topic id.
-            error = struct.unpack_from(">h", answer, 4 + 1 + 4 + 1 + len(varint(len(name) + 1)) + len(name) + 16)[0]
+            error = struct.unpack_from(">h", response, 4 + 1 + 4 + 1 + len(varint(len(name) + 1)) + len(name) + 16)[0]
             assert error == (NONE if name in good else INVALID_TOPIC), name
             # Asking for it may make it, too.
             asked = struct.pack(">ih", 1, len(name)) + name + b"\1"
-            assert peer.ask(sized(REQUESTS[METADATA].header(4) + asked))
+            assert peer.call(sized(REQUESTS[METADATA].header(4) + asked))
             if name not in good:
-                answer = peer.ask(produce(name, batch(record(b"v"))))
-                assert answer is None or produce_error(name, answer) != NONE, name
+                response = peer.call(produce(name, batch(record(b"v"))))
+                assert response is None or produce_error(name, response) != NONE, name
     made = {path.name for path in broker.data.iterdir() if path.name.endswith("-0")}
     own = ("bystander", "__consumer_offsets")
     assert {name for name in made if not name.startswith(own)} == {f"{name.decode()}-0" for name in good}

@@ -11,7 +11,7 @@ import pytest
 
 import brokers
 import clusters
-from clusters import ask
+from clusters import call
 from programs import Program
 from reserved_ports import reserve_port_range
 from test_readme import CLUSTER_TOUR, blocks, checkout
@@ -92,35 +92,35 @@ def test_the_tour_of_the_readme_goes_on_with_three_brokers(tmp_path, cluster):
 
 def replicas(cluster, topic):
     """The replicas of each partition."""
-    described = json.loads(ask(cluster, "topic", "describe", topic, "--json"))
+    described = json.loads(call(cluster, "topic", "describe", topic, "--json"))
     return [partition["replicas"] for partition in described["partitions"]]
 
 
 def metric(cluster, broker, name):
-    with urllib.request.urlopen(f"http://localhost:{cluster.http + broker - 1}/metrics", timeout=30) as answer:
-        return float(re.search(rf"^{name} (\S+)$", answer.read().decode(), re.MULTILINE)[1])
+    with urllib.request.urlopen(f"http://localhost:{cluster.http + broker - 1}/metrics", timeout=30) as response:
+        return float(re.search(rf"^{name} (\S+)$", response.read().decode(), re.MULTILINE)[1])
 
 
 def test_partitions_move_between_brokers(tmp_path, cluster):
-    ask(cluster, "topic", "create", "single", "--partitions", "4", "--replication-factor", "1")
+    call(cluster, "topic", "create", "single", "--partitions", "4", "--replication-factor", "1")
     records = "".join(f"{n},{n}\n" for n in range(5_000))
     subprocess.run(
         [brokers.BINARY, "produce", "single", "-K,", "--quiet", "--bootstrap", f"localhost:{cluster.port}"], input=records,
         text=True, check=True, timeout=60)
     before = replicas(cluster, "single")
-    planned = ask(cluster, "cluster", "move", "single", "--to", "2,3", "--dry-run")
+    planned = call(cluster, "cluster", "move", "single", "--to", "2,3", "--dry-run")
     assert planned.count("single  ") == 4 and replicas(cluster, "single") == before
-    assert "moved 4 partitions: single is on 2,3\n" in ask(cluster, "cluster", "move", "single", "--to", "2,3")
+    assert "moved 4 partitions: single is on 2,3\n" in call(cluster, "cluster", "move", "single", "--to", "2,3")
     assert replicas(cluster, "single") == [[2, 3], [3, 2], [2, 3], [3, 2]]
-    read = ask(cluster, "consume", "single", "--from", "beginning", "--until-end")
+    read = call(cluster, "consume", "single", "--from", "beginning", "--until-end")
     assert sorted(map(int, read.split())) == list(range(5_000))
-    assert "the brokers are balanced" in ask(cluster, "cluster", "balance")
-    assert "nothing has to move" in ask(cluster, "cluster", "balance")
+    assert "the brokers are balanced" in call(cluster, "cluster", "balance")
+    assert "nothing has to move" in call(cluster, "cluster", "balance")
 
 
 @pytest.mark.nightly
 def test_a_throttle_is_gone_when_the_move_has_ended_or_is_cancelled(tmp_path, cluster):
-    ask(cluster, "topic", "create", "big", "--partitions", "1", "--replication-factor", "1")
+    call(cluster, "topic", "create", "big", "--partitions", "1", "--replication-factor", "1")
     subprocess.run(
         [brokers.BINARY, "produce", "big", "--quiet", "--bootstrap", f"localhost:{cluster.port}"],
         input=("x" * 10_000 + "\n") * 400, text=True, check=True, timeout=60)
@@ -130,7 +130,7 @@ def test_a_throttle_is_gone_when_the_move_has_ended_or_is_cancelled(tmp_path, cl
 
     def throttles():
         owners = ["--topic", "big"], ["--broker", str(source)], ["--broker", str(target)]
-        return ["replication.throttled" in ask(cluster, "config", "get", *owner) for owner in owners]
+        return ["replication.throttled" in call(cluster, "config", "get", *owner) for owner in owners]
 
     with Program(brokers.BINARY, *move, "--throttle", "1", "--bootstrap", f"localhost:{cluster.port}") as moving:
         while target not in replicas(cluster, "big")[0]:
@@ -138,15 +138,15 @@ def test_a_throttle_is_gone_when_the_move_has_ended_or_is_cancelled(tmp_path, cl
         assert throttles() == [True, True, True]
         moving.process.send_signal(signal.SIGINT)
         moving.wait_for("within the limit of --throttle")
-    assert "big-0 stays where it was" in ask(cluster, "cluster", "cancel")
+    assert "big-0 stays where it was" in call(cluster, "cluster", "cancel")
     assert throttles() == [False, False, False] and replicas(cluster, "big") == [[source]]
-    assert "moved 1 partition" in ask(cluster, *move, "--throttle", "1G")
+    assert "moved 1 partition" in call(cluster, *move, "--throttle", "1G")
     assert throttles() == [False, False, False] and replicas(cluster, "big") == [[target]]
 
 
 @pytest.mark.nightly
 def test_the_other_brokers_report_a_dead_one(tmp_path, cluster):
-    ask(cluster, "topic", "create", "orders", "--partitions", "6")
+    call(cluster, "topic", "create", "orders", "--partitions", "6")
     manager, controller = "kafka_server_replicamanager_", "kafka_controller_kafkacontroller_"
     assert [metric(cluster, n, f"{controller}activecontrollercount") for n in (1, 2, 3)] == [1, 0, 0]
     assert [metric(cluster, n, f"{manager}leadercount") for n in (1, 2, 3)] == [2, 2, 2]
@@ -155,13 +155,13 @@ def test_the_other_brokers_report_a_dead_one(tmp_path, cluster):
     cluster.wait_for("Broker 3 has ended")
     while metric(cluster, 1, f"{controller}fencedbrokercount") == 0:
         pass
-    assert "fenced" in ask(cluster, "cluster", "brokers")
+    assert "fenced" in call(cluster, "cluster", "brokers")
     assert sum(metric(cluster, n, f"{manager}underreplicatedpartitions") for n in (1, 2)) == 6
     assert sum(metric(cluster, n, f"{manager}atminisrpartitioncount") for n in (1, 2)) == 6
     assert sum(metric(cluster, n, f"{manager}isrshrinks_total") for n in (1, 2)) == 6
     assert [metric(cluster, n, f"{controller}offlinepartitionscount") for n in (1, 2)] == [0, 0]
     # The broker is started again by itself.
-    assert "fenced" not in ask(cluster, "cluster", "brokers", "--wait")
+    assert "fenced" not in call(cluster, "cluster", "brokers", "--wait")
     assert sum(metric(cluster, n, f"{manager}underreplicatedpartitions") for n in (1, 2, 3)) == 0
 
 
@@ -169,11 +169,11 @@ def test_the_other_brokers_report_a_dead_one(tmp_path, cluster):
 def test_commands_say_what_a_cluster_waits_for(tmp_path):
     with clusters.Cluster(tmp_path) as three:
         first, _, last = three.brokers
-        ask(first, "topic", "create", "t", "--partitions", "1")
+        call(first, "topic", "create", "t", "--partitions", "1")
         assert "fewer than its min.insync.replicas=2" in clusters.run(first, "cluster", "move", "t", "--to", "3").stderr
         last.kill()
         three.await_fence(last)
-        assert "t-0 waits for broker 3" in ask(first, "topic", "describe", "t")
+        assert "t-0 waits for broker 3" in call(first, "topic", "describe", "t")
         for command, reason in ("brokers --wait", "broker 3 is dead"), ("move t --to 1", "there is no leader to copy t-0"):
             with Program(brokers.BINARY, "cluster", *command.split(), "--bootstrap", first.address) as waiting:
                 waiting.wait_for(f"waiting: {reason}")

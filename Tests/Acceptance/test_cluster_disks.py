@@ -9,7 +9,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 import brokers
 import records
 from clients import Confluent, Progress, wait_until
-from clusters import Cluster, ask
+from clusters import Cluster, call
 
 pytestmark = pytest.mark.martlet
 SEGMENT = "t-0/00000000000000000000.log"
@@ -66,13 +66,13 @@ def test_corrupt_records_of_a_leader_are_copied_from_a_follower(cluster):
 
 
 def test_a_new_coordinator_does_not_believe_an_offset_that_has_changed_on_its_disk(cluster):
-    cluster.ask("consume", "t", "--group", "g", "--from", "beginning", "--until-end", "--format", "{offset}")
-    ask(cluster.brokers[0], "cluster", "move", "__consumer_offsets:3", "--to", "1,2,3")
+    cluster.call("consume", "t", "--group", "g", "--from", "beginning", "--until-end", "--format", "{offset}")
+    call(cluster.brokers[0], "cluster", "move", "__consumer_offsets:3", "--to", "1,2,3")
     with open(cluster.brokers[1].data / "__consumer_offsets-3/00000000000000000000.log", "r+b") as segment:
         segment.seek(segment.read().rindex((1_000).to_bytes(8)))
         segment.write((488).to_bytes(8))
-    ask(cluster.brokers[0], "cluster", "move", "__consumer_offsets:3", "--to", "2,1,3")
-    assert re.search(r"t +0 +1000 +1000 +0 ", ask(cluster.brokers[1], "group", "describe", "g"))
+    call(cluster.brokers[0], "cluster", "move", "__consumer_offsets:3", "--to", "2,1,3")
+    assert re.search(r"t +0 +1000 +1000 +0 ", call(cluster.brokers[1], "group", "describe", "g"))
     wait_until(lambda: "corrupt records were replaced" in cluster.brokers[1].log_text())
 
 
@@ -97,7 +97,7 @@ def test_brokers_with_new_disks_do_not_erase_the_last_copy(cluster):
         broker.start()
     assert AdminClient({"bootstrap.servers": replaced[0].address}).list_topics("t").topics["t"].partitions[0].leader == -1
     assert [broker.stop() for broker in replaced] == [0, 0]
-    cluster.ask("config", "set", "--topic", "t", "unclean.leader.election.enable=true")
+    cluster.call("config", "set", "--topic", "t", "unclean.leader.election.enable=true")
     cluster.start(replaced)
     cluster.heal()
     expect(cluster, range(1_000))
@@ -128,7 +128,7 @@ def test_deleted_records_do_not_come_back_with_another_leader(cluster):
     [deletion] = admin.delete_records([TopicPartition("t", 0, 990)]).values()
     assert deletion.result().low_watermark == 990
     cluster.brokers[0].kill()
-    read = cluster.ask("consume", "t", "--from", "beginning", "--until-end", "--format", "{offset}")
+    read = cluster.call("consume", "t", "--from", "beginning", "--until-end", "--format", "{offset}")
     assert list(map(int, read.split())) == list(range(990, 1_000))
 
 
@@ -150,7 +150,7 @@ def test_others_lead_while_the_leaders_disk_is_full(tmp_path, small_disk):
 def test_a_partition_comes_back_that_was_moved_away_while_its_broker_was_down(cluster):
     first, _, last = cluster.brokers
     assert last.stop() == 0
-    ask(first, "cluster", "move", "t", "--to", "1,2")
+    call(first, "cluster", "move", "t", "--to", "1,2")
     last.start()
-    ask(first, "cluster", "move", "t", "--to", "3")
+    call(first, "cluster", "move", "t", "--to", "3")
     expect(cluster, range(1_000))

@@ -10,7 +10,7 @@ import pytest
 
 import brokers
 from clients import Confluent, wait_until
-from clusters import Cluster, Etcd, ask, run
+from clusters import Cluster, Etcd, call, run
 from raw import Raw
 from test_cluster_losses import Writer
 
@@ -80,7 +80,7 @@ def test_the_metadata_is_recovered_after_etcd_was_restored(tmp_path):
         first, second, third = cluster.brokers
         with stopped_etcd(cluster) as data:
             shutil.copytree(data, tmp_path / "backup")
-        cluster.ask("topic", "create", "later")
+        cluster.call("topic", "create", "later")
         writer = Writer(Confluent(), cluster, "later", 0)
         writer.goes_on()
         assert "nothing to recover" in run(first, "cluster", "recover").stderr
@@ -93,13 +93,13 @@ def test_the_metadata_is_recovered_after_etcd_was_restored(tmp_path):
         for broker in cluster.brokers:
             await_line(broker, "martlet cluster recover")
 
-        assert "would store" in ask(first, "cluster", "recover", "--dry-run")
+        assert "would store" in call(first, "cluster", "recover", "--dry-run")
         assert "cannot be stored" in run(second, "topic", "create", "afterwards").stderr
-        print(ask(first, "cluster", "recover"))
+        print(call(first, "cluster", "recover"))
         assert "nothing to recover" in run(first, "cluster", "recover").stderr
         writer.goes_on()
         third.start()
-        ask(second, "topic", "create", "afterwards")
+        call(second, "topic", "create", "afterwards")
         cluster.heal()
         writer.check()
 
@@ -110,13 +110,13 @@ def test_a_broker_that_is_ahead_of_the_recovered_metadata_stops(tmp_path):
     with Relay(cluster.etcd, first) as relay, cluster:
         assert third.stop() == 0
         relay.is_cut = True
-        ask(second, "config", "set", "--broker", "2", "log.retention.ms=86400000")
+        call(second, "config", "set", "--broker", "2", "log.retention.ms=86400000")
         with stopped_etcd(cluster) as data:
             shutil.rmtree(data)
         relay.is_cut = False
         wait_until(lambda: "broker 2 would store" in run(second, "cluster", "recover", "--dry-run").stdout)
 
-        assert "the recovery stops it" in ask(first, "cluster", "recover", "--from", "1")
+        assert "the recovery stops it" in call(first, "cluster", "recover", "--from", "1")
         assert second.process.wait(60) != 0
         assert "has newer metadata" in second.log_text()
         with pytest.raises(brokers.StartFailed, match="has newer metadata"):
@@ -130,8 +130,8 @@ def test_a_broker_that_alone_has_lost_etcd_sends_its_clients_away(tmp_path):
     cluster = Cluster(tmp_path)
     first, second, third = cluster.brokers
     with Relay(cluster.etcd, first) as relay, cluster:
-        cluster.ask("topic", "create", "orders")
-        ask(first, "cluster", "move", "orders", "--to", "1,2,3")
+        cluster.call("topic", "create", "orders")
+        call(first, "cluster", "move", "orders", "--to", "1,2,3")
         writer = Writer(Confluent(), first, "orders", 0)
         writer.goes_on()
         client = Raw(first)
@@ -152,7 +152,7 @@ def test_a_broker_that_alone_has_lost_etcd_sends_its_clients_away(tmp_path):
         client = Raw(first)
         client.api_versions()
         relay.is_cut = True
-        ask(second, "config", "set", "--broker", "2", "log.retention.ms=86400000")
+        call(second, "config", "set", "--broker", "2", "log.retention.ms=86400000")
         cluster.etcd.__exit__()
         # A change waits for etcd for longer than a lease lasts.
         assert "etcd" in run(first, "topic", "create", "refused").stderr

@@ -10,7 +10,7 @@ import pytest
 import brokers
 import clusters
 import groups
-from clusters import ask
+from clusters import call
 
 MEGABYTES = int(os.environ.get("GROWTH_MEGABYTES", 20))
 LIBRDKAFKA = [groups.ClassicMember, groups.ConsumerProtocolMember]
@@ -19,7 +19,7 @@ PARTITIONS = 3
 
 def write_history(broker):
     """Records of 10 kB each."""
-    ask(broker, "topic", "create", "history", "--partitions", f"{PARTITIONS}")
+    call(broker, "topic", "create", "history", "--partitions", f"{PARTITIONS}")
     with subprocess.Popen(
             [brokers.BINARY, "produce", "history", "--quiet", "--bootstrap", broker.address], stdin=subprocess.PIPE) as writer:
         for number in range(MEGABYTES * 100):
@@ -28,7 +28,7 @@ def write_history(broker):
 
 
 def history(broker):
-    read = ask(broker, "consume", "history", "--from", "beginning", "--until-end")
+    read = call(broker, "consume", "history", "--from", "beginning", "--until-end")
     return sorted(int(line.split(" ", 1)[0]) for line in read.splitlines())
 
 
@@ -44,7 +44,7 @@ def test_a_broker_grows_to_three_and_shrinks_to_one_under_its_clients(tmp_path, 
             for node, settings in [(1, {})] + [(node, {"martlet.metadata.store": etcd.store}) for node in (2, 3)]]
         with first:
             write_history(first)
-            ask(first, "topic", "create", "live", "--partitions", f"{PARTITIONS}")
+            call(first, "topic", "create", "live", "--partitions", f"{PARTITIONS}")
             readers = [groups.Group(first, kind.name_of_client, "live", PARTITIONS, kind) for kind in kinds]
             for group in readers:
                 group.grow(2)
@@ -55,25 +55,25 @@ def test_a_broker_grows_to_three_and_shrinks_to_one_under_its_clients(tmp_path, 
                     group.progress()
 
             everybody_gets_on()
-            ask(first, "cluster", "grow", "--store", etcd.store)
+            call(first, "cluster", "grow", "--store", etcd.store)
             with others[0], others[1]:
                 for topic in ("live", "history"):
-                    assert f"{topic} is on 1,2,3" in ask(first, "cluster", "move", topic, "--to", "1,2,3")
-                ask(first, "cluster", "brokers", "--wait")
+                    assert f"{topic} is on 1,2,3" in call(first, "cluster", "move", topic, "--to", "1,2,3")
+                call(first, "cluster", "brokers", "--wait")
                 everybody_gets_on()
-                assert "broker 1 has all partitions" in ask(first, "cluster", "shrink", "--to", "1")
+                assert "broker 1 has all partitions" in call(first, "cluster", "shrink", "--to", "1")
                 assert "topics with a single replica: __consumer_offsets" in clusters.run(first, "doctor").stdout
                 everybody_gets_on()
                 for broker in others:
                     assert broker.stop() == 0
             assert (first.data / "metadata-copy").exists()
-            assert "broker 1 is alone now" in ask(first, "cluster", "shrink", "--to", "1")
+            assert "broker 1 is alone now" in call(first, "cluster", "shrink", "--to", "1")
             everybody_gets_on()
             assert not (first.data / "metadata-copy").exists()
 
             # It needs no etcd any more.
             etcd.__exit__()
-            assert "created later" in ask(first, "topic", "create", "later")
+            assert "created later" in call(first, "topic", "create", "later")
             first.restart_after_kill()
             everybody_gets_on()
             sent = load.stop()

@@ -98,8 +98,8 @@ def test_nothing_is_lost_with_connections(distant_cluster, loss):
 
 def lose_while_busy(cluster, name, lose):
     read, written = f"read-{name}", f"written-{name}"
-    cluster.ask("topic", "create", read, "--partitions", f"{PARTITIONS}")
-    cluster.ask("topic", "create", written, "--partitions", f"{len(WRITERS)}")
+    cluster.call("topic", "create", read, "--partitions", f"{PARTITIONS}")
+    cluster.call("topic", "create", written, "--partitions", f"{len(WRITERS)}")
     readers = [groups.Group(cluster, f"{name}-{kind.name_of_client}", read, PARTITIONS, kind) for kind in READERS]
     producers = []
     try:

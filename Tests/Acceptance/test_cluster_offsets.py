@@ -15,7 +15,7 @@ def test_a_new_leader_names_no_end_before_its_high_watermark_has_caught_up(tmp_p
     """KIP-207: the end that consumers see never goes back."""
     with Cluster(tmp_path) as cluster:
         last, *others = cluster.brokers
-        cluster.ask("topic", "create", "t")
+        cluster.call("topic", "create", "t")
         for broker in others:
             broker.stop()
         subprocess.run([brokers.BINARY, "produce", "t", "--acks", "1", "-b", last.address], input=b"x", check=True)

@@ -17,22 +17,22 @@ pytestmark = pytest.mark.nightly
 def test_kafkas_tools_work_on_a_cluster(tmp_path):
     with Cluster(tmp_path, {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 3}) as cluster:
         tools = Tools(need("KAFKA_HOME"), cluster)
-        assert "Created topic orders" in tools.ask(
+        assert "Created topic orders" in tools.call(
             "kafka-topics", "--create", "--topic", "orders", "--partitions", 3, "--replication-factor", 3)
 
-        sent = tools.ask("kafka-verifiable-producer", "--topic", "orders", "--max-messages", 200, "--acks", -1)
+        sent = tools.call("kafka-verifiable-producer", "--topic", "orders", "--max-messages", 200, "--acks", -1)
         assert '"sent":200,"acked":200' in sent
-        read = tools.ask(
+        read = tools.call(
             "kafka-verifiable-consumer", "--topic", "orders", "--max-messages", 200, "--group-id", "billing",
             "--reset-policy", "earliest")
         counts = [json.loads(line).get("count", 0) for line in read.splitlines() if "records_consumed" in line]
         assert sum(counts) == 200 and '"success":true' in read
-        ends = re.findall(r"^orders:\d:(\d+)$", tools.ask("kafka-get-offsets", "--topic", "orders"), re.MULTILINE)
+        ends = re.findall(r"^orders:\d:(\d+)$", tools.call("kafka-get-offsets", "--topic", "orders"), re.MULTILINE)
         assert len(ends) == 3 and sum(map(int, ends)) == 200
         verify_replicas(tools, cluster)
 
         reassign(tools, tmp_path)
-        assert "Successfully completed leader election (PREFERRED)" in tools.ask(
+        assert "Successfully completed leader election (PREFERRED)" in tools.call(
             "kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions")
         assert rows(tools) == [("2", "2,1")] * 3
 
@@ -50,14 +50,14 @@ def test_kafkas_tools_work_at_followers_and_coming_replicas(tmp_path):
         broker.settings["log.dirs"] = f"{broker.directory}/a,{broker.directory}/b"
     with cluster:
         tools = Tools(need("KAFKA_HOME"), cluster)
-        assert "Created topic orders" in tools.ask("kafka-topics", "--create", "--topic", "orders", "--replica-assignment", "1:2")
-        assert tools.ask("kafka-transactions", "find-hanging", "--broker-id", 2).split()[:2] == ["Topic", "Partition"]
+        assert "Created topic orders" in tools.call("kafka-topics", "--create", "--topic", "orders", "--replica-assignment", "1:2")
+        assert tools.call("kafka-transactions", "find-hanging", "--broker-id", 2).split()[:2] == ["Topic", "Partition"]
 
         plan, wanted = tmp_path / "plan.json", [f"{broker.directory}/b" for broker in cluster.brokers]
         plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 2, 3], "log_dirs": wanted}]}))
         options = ["--reassignment-json-file", plan]
-        assert tools.ask("kafka-reassign-partitions", "--execute", *options).count("Successfully started moving log directory") == 3
-        while "still in progress" in (verified := tools.ask("kafka-reassign-partitions", "--verify", *options)):
+        assert tools.call("kafka-reassign-partitions", "--execute", *options).count("Successfully started moving log directory") == 3
+        while "still in progress" in (verified := tools.call("kafka-reassign-partitions", "--verify", *options)):
             pass
         assert verified.count("completed successfully") == 3, verified
 
@@ -78,15 +78,15 @@ def reassign(tools, place):
     partitions = [{"topic": "orders", "partition": number, "replicas": [2, 1]} for number in range(3)]
     plan.write_text(json.dumps({"version": 1, "partitions": partitions}))
     options = ["--reassignment-json-file", plan]
-    assert "Successfully started partition reassignments" in tools.ask(
+    assert "Successfully started partition reassignments" in tools.call(
         "kafka-reassign-partitions", "--execute", "--throttle", 50_000_000, *options)
-    while "still in progress" in (verified := tools.ask("kafka-reassign-partitions", "--verify", *options)):
+    while "still in progress" in (verified := tools.call("kafka-reassign-partitions", "--verify", *options)):
         pass
     assert verified.count("is completed") == 3 and "Clearing topic-level throttles on topic orders" in verified
-    assert "No partition reassignments found" in tools.ask("kafka-reassign-partitions", "--list")
+    assert "No partition reassignments found" in tools.call("kafka-reassign-partitions", "--list")
 
 
 def rows(tools, *options):
     """Leader and replicas of each partition of the topic."""
-    described = tools.ask("kafka-topics", "--describe", *options or ["--topic", "orders"])
+    described = tools.call("kafka-topics", "--describe", *options or ["--topic", "orders"])
     return re.findall(r"Topic: orders\s+Partition: \d+\s+Leader: (\S+)\s+Replicas: (\S+)", described)

@@ -108,12 +108,12 @@ def test_waiting_for_a_broker_is_said_on_a_terminal(unused):
 
 
 def test_a_topic_is_deleted_on_a_terminal_only_after_a_yes(broker):
-    for answer, options, status, left in (b"\n", [], 1, "kept\n"), (b"y\n", [], 0, ""), (None, ["--yes"], 0, ""):
+    for response, options, status, left in (b"\n", [], 1, "kept\n"), (b"y\n", [], 0, ""), (None, ["--yes"], 0, ""):
         martlet("topic", "create", "kept", broker=broker)
         with Terminal("topic", "delete", "kept", "--bootstrap", broker.address, *options, reads=True) as command:
-            if answer:
+            if response:
                 command.read_until(f"Delete the topic kept with all records, at {broker.address}? This cannot be undone. [y/N] ")
-                os.write(command.master, answer)
+                os.write(command.master, response)
             assert command.process.wait(30) == status
         assert martlet("topic", "list", broker=broker).stdout == left
 

@@ -7,7 +7,7 @@ import pytest
 import brokers
 import clients
 import records
-from clusters import Cluster, ask
+from clusters import Cluster, call
 from conftest import need
 from test_dumplog import BAD, files, run
 from tools import Tools
@@ -115,7 +115,7 @@ def test_compacted_records_do_not_stay_in_the_memory_of_a_leader(tmp_path):
     with Cluster(tmp_path, SETTINGS) as cluster:
         leader = cluster.brokers[0]
         clients.create_topic(leader, "compacted", 1, **TOPIC)
-        ask(leader, "cluster", "move", "compacted:0", "--to", "1,2,3")
+        call(leader, "cluster", "move", "compacted:0", "--to", "1,2,3")
         # The last record is so much later that it begins a segment.
         for number in (0, KEYS, 2 * KEYS, 10 * KEYS):
             clients.Confluent().produce(leader, "compacted", 0, "none", [number], clients.Progress())

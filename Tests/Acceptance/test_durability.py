@@ -123,7 +123,7 @@ def inject_sync_errors(broker):
 
 
 @pytest.mark.martlet
-def test_corrupt_middle_is_answered_for_its_range_only(broker):
+def test_corrupt_middle_is_reported_for_its_range_only(broker):
     client, progress = clients.Confluent(), clients.Progress()
     clients.create_topic(broker, "corrupt")
     client.produce(broker, "corrupt", 0, "none", range(60_000), progress)

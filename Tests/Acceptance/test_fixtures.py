@@ -40,10 +40,10 @@ def produce(broker, topic, partition, batch):
     connection = Raw(broker)
     try:
         connection.send(Raw.PRODUCE, 3, body)
-        answer = connection.receive()[1]
+        response = connection.receive()[1]
     finally:
         connection.close()
-    return struct.unpack_from(">hq", answer, 4 + len(string(topic)) + 4 + 4)
+    return struct.unpack_from(">hq", response, 4 + len(string(topic)) + 4 + 4)
 
 
 def end_of(broker, topic):

@@ -47,7 +47,7 @@ def cut(line, starts):
 def at_once(*calls):
     """The tools take seconds to begin: what does not depend on another runs at its side."""
     with ThreadPoolExecutor(2) as pool:
-        return list(pool.map(lambda call: call(), calls))
+        return list(pool.map(lambda each: each(), calls))
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS)
@@ -55,7 +55,7 @@ def test_console_consumer_goes_on_where_its_group_was(kafka_tools, broker, proto
     fill(broker, "lines")
 
     def read(count):
-        output = kafka_tools.ask(
+        output = kafka_tools.call(
             "kafka-console-consumer", "--topic", "lines", "--group", "readers", "--from-beginning", "--max-messages", count,
             "--timeout-ms", 30_000, "--consumer-property", f"group.protocol={protocol}")
         return [int(number) for number in re.findall(r"^(\d{8}) ", output, re.MULTILINE)]
@@ -77,14 +77,14 @@ def test_consumer_groups_lists_and_describes(kafka_tools, broker):
     groups.commit(broker, "alone", {("work", 0): 30})
 
     listed, all_groups, offsets, verbose, assigned, state, refused, kept = at_once(
-        lambda: kafka_tools.ask("kafka-consumer-groups", "--list", "--state", "--type"),
-        lambda: kafka_tools.ask("kafka-groups", "--list"),
-        lambda: kafka_tools.ask("kafka-consumer-groups", "--describe", "--all-groups"),
-        lambda: kafka_tools.ask("kafka-consumer-groups", "--describe", "--all-groups", "--offsets", "--verbose"),
-        lambda: kafka_tools.ask("kafka-consumer-groups", "--describe", "--all-groups", "--members", "--verbose"),
-        lambda: kafka_tools.ask("kafka-consumer-groups", "--describe", "--all-groups", "--state", "--verbose"),
-        lambda: kafka_tools.ask("kafka-consumer-groups", "--delete", "--group", "old", "--group", "new"),
-        lambda: kafka_tools.ask("kafka-consumer-groups", "--delete-offsets", "--group", "old", "--topic", "work:0"))
+        lambda: kafka_tools.call("kafka-consumer-groups", "--list", "--state", "--type"),
+        lambda: kafka_tools.call("kafka-groups", "--list"),
+        lambda: kafka_tools.call("kafka-consumer-groups", "--describe", "--all-groups"),
+        lambda: kafka_tools.call("kafka-consumer-groups", "--describe", "--all-groups", "--offsets", "--verbose"),
+        lambda: kafka_tools.call("kafka-consumer-groups", "--describe", "--all-groups", "--members", "--verbose"),
+        lambda: kafka_tools.call("kafka-consumer-groups", "--describe", "--all-groups", "--state", "--verbose"),
+        lambda: kafka_tools.call("kafka-consumer-groups", "--delete", "--group", "old", "--group", "new"),
+        lambda: kafka_tools.call("kafka-consumer-groups", "--delete-offsets", "--group", "old", "--topic", "work:0"))
 
     assert sorted((row["GROUP"], row["TYPE"], row["STATE"]) for row in table(listed)) == [
         ("alone", "Classic", "Empty"), ("new", "Consumer", "Stable"), ("old", "Classic", "Stable")]
@@ -137,7 +137,7 @@ def when(number):
 def test_reset_offsets_in_every_mode(kafka_tools, broker, tmp_path):
     fill(broker, "log")
     groups.commit(broker, "begun", {("log", 0): 30})
-    exported = kafka_tools.ask(
+    exported = kafka_tools.call(
         "kafka-consumer-groups", "--reset-offsets", "--group", "begun", "--topic", "log", "--to-current", "--export",
         "--dry-run")
     assert "log,0,30" in exported.splitlines()
@@ -162,7 +162,7 @@ def test_reset_offsets_in_every_mode(kafka_tools, broker, tmp_path):
         mode, expected = modes[name]
         groups.commit(broker, name, {("log", 0): 30})
         topic = [] if name == "from-file" else ["--topic", "log"]
-        output = kafka_tools.ask("kafka-consumer-groups", "--reset-offsets", "--group", name, *topic, *mode, "--execute")
+        output = kafka_tools.call("kafka-consumer-groups", "--reset-offsets", "--group", name, *topic, *mode, "--execute")
         printed = [(row["GROUP"], row["TOPIC"], row["PARTITION"], row["NEW-OFFSET"]) for row in table(output)]
         assert printed == [(name, "log", "0", str(expected))], output
         assert groups.committed(broker, name, [("log", 0)]) == {("log", 0): expected}
@@ -177,7 +177,7 @@ def test_a_reset_is_refused_and_a_dry_run_changes_nothing(kafka_tools, broker):
     group.grow(1)
     group.journal.wait_until(lambda: group.journal.acknowledged[("log", 0)] == COUNT, "all committed")
     dry, busy = at_once(*[
-        lambda name=name, run=run: kafka_tools.ask(
+        lambda name=name, run=run: kafka_tools.call(
             "kafka-consumer-groups", "--reset-offsets", "--group", name, "--topic", "log", "--to-earliest", run)
         for name, run in [("idle", "--dry-run"), ("busy", "--execute")]])
     assert [row["NEW-OFFSET"] for row in table(dry)] == ["0"]
@@ -193,9 +193,9 @@ def test_groups_and_offsets_are_deleted(kafka_tools, broker):
     for name in ["one", "two", "three"]:
         groups.commit(broker, name, {("kept", 0): 10, ("dropped", 0): 20})
     offsets, deleted, absent = at_once(
-        lambda: kafka_tools.ask("kafka-consumer-groups", "--delete-offsets", "--group", "one", "--topic", "dropped"),
-        lambda: kafka_tools.ask("kafka-consumer-groups", "--delete", "--group", "two", "--group", "three"),
-        lambda: kafka_tools.ask("kafka-consumer-groups", "--delete", "--group", "nobody"))
+        lambda: kafka_tools.call("kafka-consumer-groups", "--delete-offsets", "--group", "one", "--topic", "dropped"),
+        lambda: kafka_tools.call("kafka-consumer-groups", "--delete", "--group", "two", "--group", "three"),
+        lambda: kafka_tools.call("kafka-consumer-groups", "--delete", "--group", "nobody"))
     assert [row["STATUS"] for row in table(offsets, "TOPIC")] == ["Successful"], offsets
     assert re.search(r"Deletion of requested consumer groups \('(two', 'three|three', 'two)'\) was successful\.", deleted)
     assert "GroupIdNotFoundException" in absent
@@ -209,7 +209,7 @@ def test_groups_and_offsets_are_deleted(kafka_tools, broker):
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_verifiable_consumer(kafka_tools, broker, protocol):
     fill(broker, "verified", 2)
-    output = kafka_tools.ask(
+    output = kafka_tools.call(
         "kafka-verifiable-consumer", "--topic", "verified", "--group-id", "verifiers", "--max-messages", 2 * COUNT,
         "--reset-policy", "earliest", "--group-protocol", protocol)
     events = [json.loads(line) for line in output.splitlines() if line.startswith("{")]
@@ -228,9 +228,9 @@ def test_performance_tools(kafka_tools, broker):
     fill(broker, "measured", count=5000)
     clients.create_topic(broker, "there-and-back")
     consumed, latency = at_once(
-        lambda: kafka_tools.ask(
+        lambda: kafka_tools.call(
             "kafka-consumer-perf-test", "--topic", "measured", "--num-records", 5000, "--group", "perf", "--timeout", 30_000),
-        lambda: kafka_tools.ask(
+        lambda: kafka_tools.call(
             "kafka-e2e-latency", "--topic", "there-and-back", "--num-records", 200, "--producer-acks", "all",
             "--record-size", 100))
     values = dict(zip(*[line.split(", ") for line in consumed.splitlines() if ", " in line]))
@@ -256,7 +256,7 @@ def test_the_offsets_topic_is_read_by_kafkas_formatters_and_its_files_by_dump_lo
         lambda: format_offsets(kafka_tools, formatter + "OffsetsMessageFormatter"),
         lambda: format_offsets(kafka_tools, formatter + "GroupMetadataMessageFormatter"),
         lambda: kafka_tools.run("kafka-dump-log", "--offsets-decoder", "--files", ",".join(map(str, files))),
-        lambda: kafka_tools.ask("kafka-get-offsets", "--exclude-internal-topics"))
+        lambda: kafka_tools.call("kafka-get-offsets", "--exclude-internal-topics"))
     last = {each["key"]["data"]["group"]: each["value"]["data"]["offset"] for each in offsets}
     assert last == {"formatted": COUNT, "decoded": COUNT}
     generations = [each["value"]["data"] for each in metadata if each["key"]["data"]["group"] == "formatted"]
@@ -274,7 +274,7 @@ def test_the_offsets_topic_is_read_by_kafkas_formatters_and_its_files_by_dump_lo
 
 def format_offsets(tools, formatter):
     """What a formatter makes of the offsets topic, in the order of its records within a partition."""
-    output = tools.ask(
+    output = tools.call(
         "kafka-console-consumer", "--topic", "__consumer_offsets", "--from-beginning", "--formatter", formatter,
         "--timeout-ms", 8000)
     decoder, at, found = json.JSONDecoder(), 0, []

@@ -33,13 +33,13 @@ def join_frame(group, version=5, session=30_000, rebalance=30_000, member="", me
 
 
 async def state(connection, group):
-    return (await connection.ask("DescribeGroups", 5, groups=[group]))["groups"][0]["groupState"]
+    return (await connection.call("DescribeGroups", 5, groups=[group]))["groups"][0]["groupState"]
 
 
 async def errors(connection, api, version, frames):
     """How often the responses have which error."""
     return collections.Counter([
-        parse(api, version, answer)["errorCode"] async for answer in connection.pour(frames, 256)])
+        parse(api, version, response)["errorCode"] async for response in connection.pour(frames, 256)])
 
 
 def test_10_000_who_join_and_never_come_back(make_broker):
@@ -78,7 +78,7 @@ def test_3_000_who_join_and_hang_up(make_broker):
         for peer in peers:
             peer.send(content)
         for peer in peers[-100:]:
-            assert parse("JoinGroup", 3, peer.answer())["errorCode"] == FULL
+            assert parse("JoinGroup", 3, peer.read_response())["errorCode"] == FULL
         for peer in peers:
             peer.close()
         asyncio.run(ends())
@@ -97,8 +97,8 @@ def test_100_000_groups_of_committers(make_broker):
         connection = await connect(broker, *(f"group-{number:06}" for number in range(200)))
         first = commit_frame("group-000000", "t", {0: 1})
         frames = (first.replace(b"group-000000", b"group-%06d" % number) for number in range(100_000))
-        answers = {answer async for answer in connection.pour(frames, 256)}
-        assert [commit_errors(parse("OffsetCommit", 8, answer)) for answer in answers] == [{NONE}]
+        responses = {response async for response in connection.pour(frames, 256)}
+        assert [commit_errors(parse("OffsetCommit", 8, response)) for response in responses] == [{NONE}]
 
     with attack(broker, "100,000 groups by commits", 160 * MIB):
         asyncio.run(story())
@@ -111,8 +111,8 @@ def test_100_000_groups_of_joiners_come_and_go(make_broker):
         connection = await connect(broker, *(f"group-{number:06}" for number in range(200)))
         first = join_frame("group-000000", session=2_000)
         frames = (first.replace(b"group-000000", b"group-%06d" % number) for number in range(100_000))
-        async for answer in connection.pour(frames, 256):
-            assert struct.unpack_from(">h", answer, 8)[0] == MEMBER_ID_REQUIRED
+        async for response in connection.pour(frames, 256):
+            assert struct.unpack_from(">h", response, 8)[0] == MEMBER_ID_REQUIRED
         deadline = time.monotonic() + 60
         while (await groups.states(connection)).total():
             assert time.monotonic() < deadline, "they are remembered"
@@ -130,7 +130,7 @@ def test_words_that_are_too_long(broker):
 
         async def commit(group, metadata=""):
             connection.writer.write(commit_frame(group, "t", {0: 1}, metadata))
-            return commit_errors(await connection.answer("OffsetCommit", 8))
+            return commit_errors(await connection.read_response("OffsetCommit", 8))
 
         for _ in range(20):
             assert await commit("g", "m" * 4_096) == {NONE}
@@ -140,7 +140,7 @@ def test_words_that_are_too_long(broker):
             # As in Kafka, no string is longer.
             for group, metadata in (("g" * 32_768, ""), ("g" * 1_000_000, ""), ("g", "m" * 1_000_000)):
                 with Peer(broker) as peer:
-                    assert peer.ask(commit_frame(group, "t", {0: 1}, metadata)) is None
+                    assert peer.call(commit_frame(group, "t", {0: 1}, metadata)) is None
 
     with attack(broker, "long words"):
         asyncio.run(story())
@@ -164,10 +164,10 @@ def test_subscriptions_that_are_too_large(broker):
                 heartbeat_frame("g", f"long-{number}", subscribedTopicNames=long)
                 + heartbeat_frame("g", f"many-{number}", subscribedTopicNames=many))
             other.writer.write(commit_frame("g2", "t", {0: 1}))
-            assert (await connection.answer("ConsumerGroupHeartbeat", 1))["errorCode"] == SERVER_ERROR
-            assert (await connection.answer("ConsumerGroupHeartbeat", 1))["errorCode"] == NONE
-            assert commit_errors(await other.answer("OffsetCommit", 8)) == {NONE}
-        described = await connection.ask("ConsumerGroupDescribe", 1, groupIds=["g"])
+            assert (await connection.read_response("ConsumerGroupHeartbeat", 1))["errorCode"] == SERVER_ERROR
+            assert (await connection.read_response("ConsumerGroupHeartbeat", 1))["errorCode"] == NONE
+            assert commit_errors(await other.read_response("OffsetCommit", 8)) == {NONE}
+        described = await connection.call("ConsumerGroupDescribe", 1, groupIds=["g"])
         assert {row["memberId"] for row in described["groups"][0]["members"]} == {f"many-{n}" for n in range(20)}
 
     with attack(broker, "subscriptions of 5,000 topics", 64 * MIB):
@@ -186,7 +186,7 @@ def test_expressions_that_mean_harm(broker):
         connection = await connect(broker)
         for number, expression in enumerate(itertools.chain(bombs, slow)):
             connection.writer.write(heartbeat_frame("g", f"m{number}", subscribedTopicRegex=expression))
-            error = (await connection.answer("ConsumerGroupHeartbeat", 1))["errorCode"]
+            error = (await connection.read_response("ConsumerGroupHeartbeat", 1))["errorCode"]
             assert error == NONE if expression in slow else error in (NONE, SERVER_ERROR, BAD_EXPRESSION), expression
 
     with attack(broker, "expressions"):
@@ -199,18 +199,18 @@ def test_assignments_that_are_too_large(make_broker):
     async def story():
         connection = await connect(broker)
         connection.writer.write(join_frame("g", 3))
-        joined = await connection.answer("JoinGroup", 3)
+        joined = await connection.read_response("JoinGroup", 3)
         assert joined["errorCode"] == NONE
         rows = [{"memberId": joined["memberId"] if number == 0 else str(number), "assignment": bytes(MIB)} for number in range(40)]
         sync = {"groupId": "g", "generationId": joined["generationId"], "memberId": joined["memberId"]}
         with Peer(broker) as peer:
-            assert peer.ask(frame("SyncGroup", 3, sync | {"assignments": rows})) is None
-        synced = await connection.ask("SyncGroup", 3, **sync, assignments=rows[:8])
+            assert peer.call(frame("SyncGroup", 3, sync | {"assignments": rows})) is None
+        synced = await connection.call("SyncGroup", 3, **sync, assignments=rows[:8])
         assert synced["errorCode"] == SERVER_ERROR
         assert await state(connection, "g") == "PreparingRebalance"
         connection.writer.write(join_frame("g", 3, member=joined["memberId"]))
-        again = await connection.answer("JoinGroup", 3)
-        synced = await connection.ask(
+        again = await connection.read_response("JoinGroup", 3)
+        synced = await connection.call(
             "SyncGroup", 3, groupId="g", generationId=again["generationId"], memberId=joined["memberId"],
             assignments=[{"memberId": joined["memberId"], "assignment": b"fits"}])
         assert (synced["errorCode"], synced["assignment"]) == (NONE, b"fits")
@@ -227,20 +227,20 @@ def test_groups_and_offsets_that_are_named_20_000_times(broker):
     async def story():
         connection = await connect(broker)
         connection.writer.write(join_frame("g", 3, metadata=bytes(MIB // 2)))
-        joined = await connection.answer("JoinGroup", 3)
-        await connection.ask(
+        joined = await connection.read_response("JoinGroup", 3)
+        await connection.call(
             "SyncGroup", 3, groupId="g", generationId=joined["generationId"], memberId=joined["memberId"],
             assignments=[{"memberId": joined["memberId"], "assignment": b"a"}])
-        answer = await connection.ask("DescribeGroups", 5, groups=["g"] * 20_000)
-        assert [(group["groupId"], len(group["members"])) for group in answer["groups"]] == [("g", 1)] * 8
-        answer = await connection.ask("ConsumerGroupDescribe", 0, groupIds=["none"] * 20_000)
-        assert [group["groupId"] for group in answer["groups"]] == ["none"] * 8
+        response = await connection.call("DescribeGroups", 5, groups=["g"] * 20_000)
+        assert [(group["groupId"], len(group["members"])) for group in response["groups"]] == [("g", 1)] * 8
+        response = await connection.call("ConsumerGroupDescribe", 0, groupIds=["none"] * 20_000)
+        assert [group["groupId"] for group in response["groups"]] == ["none"] * 8
         connection.writer.write(commit_frame("simple", "t", {0: 1}, "m" * 4_096))
-        assert commit_errors(await connection.answer("OffsetCommit", 8)) == {NONE}
+        assert commit_errors(await connection.read_response("OffsetCommit", 8)) == {NONE}
         rows = [{"name": "t", "partitionIndexes": [0]}] * 100
-        answer = await connection.ask("OffsetFetch", 8, groups=[{"groupId": "simple", "topics": rows}] * 4)
-        assert [group["groupId"] for group in answer["groups"]] == ["simple"]
-        assert [topic["partitions"] != [] for topic in answer["groups"][0]["topics"]] == [True] + [False] * 399
+        response = await connection.call("OffsetFetch", 8, groups=[{"groupId": "simple", "topics": rows}] * 4)
+        assert [group["groupId"] for group in response["groups"]] == ["simple"]
+        assert [topic["partitions"] != [] for topic in response["groups"][0]["topics"]] == [True] + [False] * 399
 
     with attack(broker, "groups and offsets named 20,000 times"):
         asyncio.run(story())

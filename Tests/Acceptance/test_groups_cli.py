@@ -104,7 +104,7 @@ def test_describe_agrees_with_kafkas_tool(broker, kafka_tools, orders, protocol)
     commit(broker, "billing", {0: 5, 1: 10})
     with Member(broker, "billing", **{"group.protocol": protocol, "client.id": "app"}):
         (report,) = rows(ok(broker, "group", "describe", "billing", "--json"))
-        printed = kafka_tools.ask("kafka-consumer-groups", "--describe", "--group", "billing")
+        printed = kafka_tools.call("kafka-consumer-groups", "--describe", "--group", "billing")
         assert rows(ok(broker, "group", "list", "--json")) == [
             {"group": "billing", "type": protocol, "state": "Stable", "protocolType": "consumer"}]
         text = ok(broker, "group", "describe")
@@ -188,10 +188,10 @@ def test_a_plan_is_kept_in_a_file_that_kafkas_tool_reads(broker, kafka_tools, or
     assert file.read_text() == "orders,0,5\norders,1,10\n"
     ok(broker, "group", "reset-offsets", "kept", "--topic", "orders:0", "--to-latest", "--execute")
     assert committed(broker, "kept") == {0: 20, 1: 10}
-    printed = kafka_tools.ask(
+    printed = kafka_tools.call(
         "kafka-consumer-groups", "--reset-offsets", "--group", "kept", "--from-file", file, "--execute")
     assert committed(broker, "kept") == {0: 5, 1: 10}, printed
-    exported = kafka_tools.ask(
+    exported = kafka_tools.call(
         "kafka-consumer-groups", "--reset-offsets", "--group", "kept", "--topic", "orders", "--to-earliest", "--export")
     file.write_text("".join(line + "\n" for line in exported.splitlines() if line.startswith("orders,")))
     ok(broker, "group", "reset-offsets", "kept", "--from-file", str(file), "--execute")
@@ -351,19 +351,19 @@ def test_refused_joins_are_remembered_and_counted(broker, orders):
 def test_settings_of_a_group_agree_with_kafkas_tool(broker, kafka_tools):
     group = ("--entity-type", "groups", "--entity-name", "slow")
     ok(broker, "config", "set", "--group", "slow", "consumer.session.timeout.ms=50000")
-    printed = kafka_tools.ask("kafka-configs", *group, "--describe")
+    printed = kafka_tools.call("kafka-configs", *group, "--describe")
     assert "consumer.session.timeout.ms=50000 sensitive=false synonyms={DYNAMIC_GROUP_CONFIG" in printed, printed
-    kafka_tools.ask("kafka-configs", *group, "--alter", "--add-config", "consumer.heartbeat.interval.ms=6000")
-    kafka_tools.ask("kafka-configs", *group, "--alter", "--delete-config", "consumer.session.timeout.ms")
+    kafka_tools.call("kafka-configs", *group, "--alter", "--add-config", "consumer.heartbeat.interval.ms=6000")
+    kafka_tools.call("kafka-configs", *group, "--alter", "--delete-config", "consumer.session.timeout.ms")
     (setting,) = rows(ok(broker, "config", "get", "--group", "slow", "--json"))
     assert (setting["name"], setting["value"], setting["source"]) == (
         "consumer.heartbeat.interval.ms", "6000", "DYNAMIC_GROUP_CONFIG")
     all_of_them = {row["name"]: row["value"] for row in rows(ok(broker, "config", "get", "--group", "slow", "--all", "--json"))}
-    everything = kafka_tools.ask("kafka-configs", *group, "--describe", "--all")
+    everything = kafka_tools.call("kafka-configs", *group, "--describe", "--all")
     for name, value in all_of_them.items():
         assert f"{name}={value} " in everything, everything
     ok(broker, "config", "unset", "--group", "slow", "consumer.heartbeat.interval.ms")
-    assert "consumer.heartbeat.interval.ms" not in kafka_tools.ask("kafka-configs", *group, "--describe")
+    assert "consumer.heartbeat.interval.ms" not in kafka_tools.call("kafka-configs", *group, "--describe")
 
 
 class Process:

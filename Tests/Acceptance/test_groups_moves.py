@@ -38,7 +38,7 @@ class Story:
             for member in self.members:
                 assert await member.step(self.connection) == NONE
                 self.check_exclusive()
-            described = (await self.connection.ask("ConsumerGroupDescribe", 1, groupIds=[self.assignor]))["groups"][0]
+            described = (await self.connection.call("ConsumerGroupDescribe", 1, groupIds=[self.assignor]))["groups"][0]
             if described["groupState"] == "Stable" and {member.generation for member in self.members} == {described["groupEpoch"]}:
                 break
         assert described["groupState"] == "Stable"
@@ -125,7 +125,7 @@ class Cooperative:
 
     async def join(self):
         metadata = subscription(self.owned, self.generation)
-        joined = await self.connection.ask(
+        joined = await self.connection.call(
             "JoinGroup", 9, groupId="g", memberId=self.id, sessionTimeoutMs=30_000, rebalanceTimeoutMs=30_000,
             protocolType="consumer", protocols=[{"name": "cooperative-sticky", "metadata": metadata}])
         if joined["errorCode"] == MEMBER_ID_REQUIRED:
@@ -137,15 +137,15 @@ class Cooperative:
 
     async def sync(self, assignments=None):
         rows = [{"memberId": member, "assignment": assignment} for member, assignment in (assignments or {}).items()]
-        synced = await self.connection.ask(
+        synced = await self.connection.call(
             "SyncGroup", 5, groupId="g", memberId=self.id, generationId=self.generation, protocolType="consumer",
             protocolName="cooperative-sticky", assignments=rows)
         assert synced["errorCode"] == NONE
         return synced["assignment"]
 
     async def heartbeat(self):
-        answer = await self.connection.ask("Heartbeat", 4, groupId="g", memberId=self.id, generationId=self.generation)
-        return answer["errorCode"]
+        response = await self.connection.call("Heartbeat", 4, groupId="g", memberId=self.id, generationId=self.generation)
+        return response["errorCode"]
 
 
 def test_a_cooperative_rebalance_of_two_generations(make_broker):
@@ -165,7 +165,7 @@ def test_a_cooperative_rebalance_of_two_generations(make_broker):
         # While the others are gathered the member goes on with all that it has, and may commit.
         commit = groups.commit_frame("g", "t", {3: 7}, member=first.id, generation=first.generation)
         first.connection.writer.write(commit)
-        assert groups.commit_errors(await first.connection.answer("OffsetCommit", 8)) == {NONE}
+        assert groups.commit_errors(await first.connection.read_response("OffsetCommit", 8)) == {NONE}
         generation = first.generation
         joined = await first.join()
         await joining

@@ -43,22 +43,22 @@ SEVERAL = [
 ]
 
 
-def errors(answer):
+def errors(response):
     """All error codes in a response."""
-    if isinstance(answer, list):
-        return {error for each in answer for error in errors(each)}
-    if not isinstance(answer, dict):
+    if isinstance(response, list):
+        return {error for each in response for error in errors(each)}
+    if not isinstance(response, dict):
         return set()
-    return {value for name, value in answer.items() if name == "errorCode"}.union(*map(errors, answer.values()))
+    return {value for name, value in response.items() if name == "errorCode"}.union(*map(errors, response.values()))
 
 
 async def check(connection, name, column):
     for api, version, values, *expected in REQUESTS:
-        answer = await connection.ask(api, version, **{"groupId": name} | values)
-        assert errors(answer) == {expected[column]}, (api, version, values, answer)
+        response = await connection.call(api, version, **{"groupId": name} | values)
+        assert errors(response) == {expected[column]}, (api, version, values, response)
     for api, version, field, *expected in SEVERAL:
-        answer = await connection.ask(api, version, **{field: [name]})
-        assert errors(answer) == {expected[column]}, (api, version, answer)
+        response = await connection.call(api, version, **{field: [name]})
+        assert errors(response) == {expected[column]}, (api, version, response)
 
 
 def test_a_request_is_checked_before_its_coordinator_is_looked_for(broker):
@@ -67,7 +67,7 @@ def test_a_request_is_checked_before_its_coordinator_is_looked_for(broker):
         await check(connection, "", 0)
         await check(connection, "g", 1)
         offsets = [{"name": "absent", "partitions": [{"partitionIndex": 0, "committedOffset": 1}]}]
-        committed = await connection.ask(
+        committed = await connection.call(
             "OffsetCommit", 8, groupId="", generationIdOrMemberEpoch=-1, topics=offsets)
         assert errors(committed) == {3}, "a topic that is not there comes first, too"
         connection.close()
@@ -81,9 +81,9 @@ def test_consumer_groups_that_are_switched_off_come_before_everything(make_broke
 
     async def story():
         connection = await groups.Connection.open(broker)
-        beaten = await connection.ask("ConsumerGroupHeartbeat", 1, groupId=name, **CONSUME | {"memberEpoch": -3})
+        beaten = await connection.call("ConsumerGroupHeartbeat", 1, groupId=name, **CONSUME | {"memberEpoch": -3})
         assert errors(beaten) == {UNSUPPORTED_VERSION}
-        described = await connection.ask("ConsumerGroupDescribe", 1, groupIds=[name])
+        described = await connection.call("ConsumerGroupDescribe", 1, groupIds=[name])
         assert errors(described) == {UNSUPPORTED_VERSION}
         connection.close()
 

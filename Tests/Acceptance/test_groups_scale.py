@@ -59,16 +59,16 @@ async def commit_a_million(broker):
         await groups.ready(connection, name)
     rounds = [groups.commit_frame(names[0], "wide", dict.fromkeys(range(1_000), number)) for number in range(5)]
     frames = (content.replace(names[0].encode(), name.encode()) for name in names for content in rounds)
-    answers = {answer async for answer in connection.pour(frames)}
-    assert [groups.commit_errors(groups.parse("OffsetCommit", 8, answer)) for answer in answers] == [{NONE}]
+    responses = {response async for response in connection.pour(frames)}
+    assert [groups.commit_errors(groups.parse("OffsetCommit", 8, response)) for response in responses] == [{NONE}]
     connection.close()
 
 
 async def committed(broker, group):
     connection = await groups.Connection.open(broker)
-    answer = await connection.ask("OffsetFetch", 8, groups=[{"groupId": group, "topics": None}])
+    response = await connection.call("OffsetFetch", 8, groups=[{"groupId": group, "topics": None}])
     connection.close()
-    return [row["committedOffset"] for topic in answer["groups"][0]["topics"] for row in topic["partitions"]]
+    return [row["committedOffset"] for topic in response["groups"][0]["topics"] for row in topic["partitions"]]
 
 pytestmark = pytest.mark.nightly
 

@@ -13,7 +13,7 @@ import registries
 import sasl
 import secured
 import transactions
-from clusters import ask, run
+from clusters import call, run
 from reserved_ports import reserve_port
 from transactional_clients import Confluent, begin_with
 from transactions import wait_until
@@ -65,13 +65,13 @@ def kafka(tmp_path_factory):
         registries.Registry(kafka).copy_in([registries.stored("orders-value", 41, registries.avro("Order"))])
         mirrors.write(kafka, "orders", "one", "two")
         mirrors.commit(kafka, "billing", "orders", 1)
-        ask(kafka, "acl", "grant", "alice", "write", "ord*")
-        ask(kafka, "acl", "grant", "carol", "read", "orders", "--group", "billing")
-        ask(kafka, "acl", "deny", "bob", "read", "orders", "--host", "10.0.0.1")
-        ask(kafka, "quota", "set", "--user", "alice", "producer_byte_rate=1000000", "consumer_byte_rate=2000000")
-        ask(kafka, "quota", "set", "--default-client-id", "request_percentage=900")
+        call(kafka, "acl", "grant", "alice", "write", "ord*")
+        call(kafka, "acl", "grant", "carol", "read", "orders", "--group", "billing")
+        call(kafka, "acl", "deny", "bob", "read", "orders", "--host", "10.0.0.1")
+        call(kafka, "quota", "set", "--user", "alice", "producer_byte_rate=1000000", "consumer_byte_rate=2000000")
+        call(kafka, "quota", "set", "--default-client-id", "request_percentage=900")
         wait_until(lambda: logs_in(kafka, "bob"))
-        kafka.token = logs_in(kafka, "alice").ask("CreateDelegationToken", 3)["tokenId"]
+        kafka.token = logs_in(kafka, "alice").call("CreateDelegationToken", 3)["tokenId"]
         yield kafka
 
 
@@ -89,13 +89,13 @@ def acls(broker):
     filters = dict(resourceNameFilter=None, principalFilter=None, hostFilter=None)
     return {
         (resource["resourceType"], resource["resourceName"], resource["patternType"], *rule.values())
-        for resource in transactions.ask(broker, "DescribeAcls", 1, **wanted, **filters)["resources"] for rule in resource["acls"]}
+        for resource in transactions.call(broker, "DescribeAcls", 1, **wanted, **filters)["resources"] for rule in resource["acls"]}
 
 
 def quotas(broker):
     return {
         (entry["entity"][0]["entityType"], entry["entity"][0]["entityName"], row["key"]): row["value"]
-        for entry in transactions.ask(broker, "DescribeClientQuotas", 0, components=[], strict=False)["entries"]
+        for entry in transactions.call(broker, "DescribeClientQuotas", 0, components=[], strict=False)["entries"]
         for row in entry["values"]}
 
 
@@ -106,12 +106,12 @@ def test_the_check_list_says_what_to_do_and_changes_nothing(kafka, broker):
     member = transactions.consumer(kafka, "busy", **{"group.protocol": "consumer"})
     member.subscribe(["orders"])
     wait_until(lambda: member.poll(0.05) or member.assignment())
-    ask(kafka, "config", "set", "--group", "busy", "consumer.session.timeout.ms=50000")
-    wait_until(lambda: "50000" in ask(kafka, "config", "get", "--group", "busy"))
-    text = ask(broker, "import", "--from-config", kafka.login("admin"), "--dry-run", "--throttle", "1")
+    call(kafka, "config", "set", "--group", "busy", "consumer.session.timeout.ms=50000")
+    wait_until(lambda: "50000" in call(kafka, "config", "get", "--group", "busy"))
+    text = call(broker, "import", "--from-config", kafka.login("admin"), "--dry-run", "--throttle", "1")
     print(text)
     writer.abort()
-    wait_until(lambda: "writer" not in ask(kafka, "txn", "list"))
+    wait_until(lambda: "writer" not in call(kafka, "txn", "list"))
     member.close()
 
     found = findings(text)
@@ -128,7 +128,7 @@ def test_the_check_list_says_what_to_do_and_changes_nothing(kafka, broker):
     assert found.keys() == expected.keys()
     assert list(AdminClient({"bootstrap.servers": broker.address}).list_topics(timeout=60).topics) == ["taken"]
     assert "no mirror named import" in run(broker, "mirror", "status", "import").stderr
-    assert "50000" not in ask(broker, "config", "get", "--group", "busy")
+    assert "50000" not in call(broker, "config", "get", "--group", "busy")
 
 
 def test_what_the_source_refuses_becomes_a_line(kafka, broker):
@@ -142,28 +142,28 @@ def test_what_the_source_refuses_becomes_a_line(kafka, broker):
 
 def test_an_import_stays_in_step_until_the_switch(kafka, make_broker):
     target = make_broker("target", settings=mirrors.SETTINGS | registries.SETTINGS | AUTHORIZER).start()
-    ask(target, "acl", "grant", "dave", "read", "local")
-    ask(target, "acl", "grant", "carol", "read", "orders")
-    ask(target, "quota", "set", "--user", "alice", "consumer_byte_rate=7")
+    call(target, "acl", "grant", "dave", "read", "local")
+    call(target, "acl", "grant", "carol", "read", "orders")
+    call(target, "quota", "set", "--user", "alice", "consumer_byte_rate=7")
     own_acls, own_quotas = acls(target), quotas(target)
     arguments = ["import", "--from-config", kafka.login("admin")]
-    text = ask(target, *arguments)
+    text = call(target, *arguments)
     print(text)
     assert "acl.super.users" in findings(text) and "martlet mirror promote import" in text
     assert len(acls(kafka)) == 4 and acls(target) == acls(kafka) | own_acls
     assert len(quotas(kafka)) == 3 and quotas(target) == quotas(kafka) | own_quotas
     assert registries.Registry(target).get("/subjects/orders-value/versions/1")["id"] == 41
-    settings = ask(target, "config", "get", "--broker", "default")
+    settings = call(target, "config", "get", "--broker", "default")
     assert "message.max.bytes" in settings and "num.io.threads" not in settings
 
-    again = ask(target, *arguments)
+    again = call(target, *arguments)
     print(again)
     assert "The import exists" in again and findings(again).keys() == findings(text).keys() - {"settings.taken"}
-    ask(kafka, "acl", "revoke", "carol", "read", "orders", "--group", "billing")
-    ask(kafka, "acl", "deny", "alice", "write", "orders.secret*")
-    ask(kafka, "quota", "set", "--user", "alice", "producer_byte_rate=5000")
-    ask(kafka, "quota", "unset", "--user", "alice", "consumer_byte_rate")
-    ask(kafka, "quota", "unset", "--default-client-id", "request_percentage")
+    call(kafka, "acl", "revoke", "carol", "read", "orders", "--group", "billing")
+    call(kafka, "acl", "deny", "alice", "write", "orders.secret*")
+    call(kafka, "quota", "set", "--user", "alice", "producer_byte_rate=5000")
+    call(kafka, "quota", "unset", "--user", "alice", "consumer_byte_rate")
+    call(kafka, "quota", "unset", "--default-client-id", "request_percentage")
     wait_until(lambda: len(quotas(kafka)) == 1)
     mirrors.write(kafka, "orders", "three")
     mirrors.commit(kafka, "billing", "orders", 3)
@@ -172,7 +172,7 @@ def test_an_import_stays_in_step_until_the_switch(kafka, make_broker):
     assert quotas(target) == {("user", "alice", "producer_byte_rate"): 5000} | own_quotas
     assert transactions.read(target, "orders") == [["one", "two", "three"]]
     assert mirrors.offsets(target, "billing")["orders", 0][0] == 3
-    assert "The switch is done" in ask(target, *arguments)
+    assert "The switch is done" in call(target, *arguments)
 
 
 def test_a_source_that_cannot_be_imported(broker):
@@ -186,5 +186,5 @@ def test_the_original_of_a_copy_at_the_source_is_not_to_be_deleted(broker, tmp_p
     with brokers.Martlet(tmp_path / "source", {}) as source:
         mirrors.create(broker, source, "t")
         wait_until(lambda: mirrors.status(source)["partitions"])
-        text = ask(broker, "import", "--from", source.address, "--dry-run")
+        text = call(broker, "import", "--from", source.address, "--dry-run")
     assert "topic t is not mirrored: it has come from this cluster" in text and "topic delete" not in text

@@ -6,7 +6,7 @@ import mirrors
 import registries
 import secured
 import transactions
-from clusters import ask, run
+from clusters import call, run
 from reserved_ports import reserve_port
 from test_import import findings
 
@@ -34,9 +34,9 @@ def test_each_topic_is_copied_or_named(source, target):
     clients.create_topic(target, "a_b")
     mirrors.write(source, "__heartbeat.shop", "one")
     arguments = ["import", "--from", source.address, "--exclude", "spared"]
-    listed = ask(target, *arguments, "--dry-run")
-    assert "1 topic, 1 partition" in listed and "spared" in listed and ask(target, "topic", "list") == "a_b\n"
-    ask(target, *arguments)
+    listed = call(target, *arguments, "--dry-run")
+    assert "1 topic, 1 partition" in listed and "spared" in listed and call(target, "topic", "list") == "a_b\n"
+    call(target, *arguments)
     remarks = mirrors.status(target, "import")["remarks"]
     assert [remark.split()[1] for remark in remarks] == ["__martlet-mirror-old", "a.b"]
     assert all(remark in findings(listed)["mirror.remarks"] for remark in remarks)
@@ -47,9 +47,9 @@ def test_each_topic_is_copied_or_named(source, target):
 def test_a_schema_that_cannot_be_parsed_is_named(source, target):
     store_schemas(
         source, registries.stored("good-value", 1, registries.avro()), registries.stored("bad-value", 2, {"schema": '"no.such.Type"'}))
-    remarks = findings(ask(target, "import", "--from", source.address, "--dry-run"))["mirror.remarks"]
+    remarks = findings(call(target, "import", "--from", source.address, "--dry-run"))["mirror.remarks"]
     assert "version 1 of 'bad-value'" in remarks and "good-value" not in remarks
-    assert registries.Registry(target).get("/subjects") == [] and ask(target, "topic", "list") == ""
+    assert registries.Registry(target).get("/subjects") == [] and call(target, "topic", "list") == ""
 
 
 @pytest.mark.parametrize("obstacle", ["ids that clash", "a registry that is away", "a wrong name"])
@@ -71,6 +71,6 @@ def test_a_topic_that_may_not_be_read_is_an_error(make_broker, target):
     for topic in "open", "closed":
         clients.create_topic(source, topic)
     for operation in "describe", "describe-configs":
-        ask(source, "acl", "grant", "ANONYMOUS", operation, "closed")
+        call(source, "acl", "grant", "ANONYMOUS", operation, "closed")
     done = run(target, "import", "--from", source.address, "--dry-run")
     assert done.returncode == 1 and findings(done.stdout)["topic.unreadable"].endswith("--exclude:\n      closed")

@@ -11,7 +11,7 @@ import clients
 import clusters
 import mirrors
 import transactions
-from clusters import ask
+from clusters import call
 from conftest import need
 from transactions import wait_until
 
@@ -106,20 +106,20 @@ def test_to_martlet_and_back(kafka, martlet):
     servers, application = getattr(martlet, "brokers", [martlet]), Application()
 
     def delete_old_topics():
-        ask(kafka, "topic", "delete", *TOPICS, "--if-exists")
-        wait_until(lambda: not set(TOPICS) & set(ask(kafka, "topic", "list").split()))
+        call(kafka, "topic", "delete", *TOPICS, "--if-exists")
+        wait_until(lambda: not set(TOPICS) & set(call(kafka, "topic", "list").split()))
 
     delete_old_topics()
     for topic, settings in TOPICS.items():
         clients.create_topic(kafka, topic, PARTITIONS, **settings)
 
     with application.running(kafka, reset="earliest"):
-        wait_until(lambda: ask(kafka, "consume", "compacted", "--from", "beginning", "--until-end").count("replaced")
+        wait_until(lambda: call(kafka, "consume", "compacted", "--from", "beginning", "--until-end").count("replaced")
                    < sum(map(len, application.written["compacted"])) // 2)
-        ask(martlet, "import", "--from", kafka.address)
+        call(martlet, "import", "--from", kafka.address)
         application.wait_for_more(application.read)
-    ask(martlet, "mirror", "promote", "import", "--quiet", "1")
-    assert "no difference" in ask(martlet, "mirror", "verify", "import")
+    call(martlet, "mirror", "promote", "import", "--quiet", "1")
+    assert "no difference" in call(martlet, "mirror", "verify", "import")
     for topic, partition in itertools.product(["plain", "transactional"], range(PARTITIONS)):
         *copied, (end, _) = mirrors.batches(servers, topic, partition).items()
         assert (dict(copied), end) == (mirrors.batches([kafka], topic, partition), transactions.ends([kafka], topic, PARTITIONS)[partition])
@@ -127,9 +127,9 @@ def test_to_martlet_and_back(kafka, martlet):
     back = ["mirror", "run", "--name", f"back-{len(servers)}", "--from", martlet.address, "*", "--until-end"]
     with application.running(martlet):
         delete_old_topics()
-        ask(kafka, *back)
-    ask(kafka, *back)
-    assert "no difference" in ask(kafka, "mirror", "verify", back[3], "--from", martlet.address)
+        call(kafka, *back)
+    call(kafka, *back)
+    assert "no difference" in call(kafka, "mirror", "verify", back[3], "--from", martlet.address)
 
     stopped = threading.Event()
     readers = [clients.Background(application.consume, kafka, topic, stopped, "error") for topic in TOPICS]

@@ -11,7 +11,7 @@ import clients
 import mirrors
 import secured
 import transactions
-from clusters import ask, run
+from clusters import call, run
 from mirrors import batches, write
 from programs import Program
 from reserved_ports import reserve_port
@@ -52,20 +52,20 @@ def test_topics_partitions_settings_and_batches_follow_the_source(source, target
         clients.Confluent().produce(source, "t.wide", partition, codec, range(3000), clients.Progress())
     found = copy(source, target, "--set", "segment.ms=999999")
     assert found["remarks"] == ["topic taken is not mirrored: this cluster has a topic taken already"]
-    settings = ask(target, "config", "get", "--topic", "t.wide")
+    settings = call(target, "config", "get", "--topic", "t.wide")
     assert "123456789" in settings and "999999" in settings and "77" not in settings.split()
 
-    ask(target, "mirror", "alter", "m", "--exclude", "t.wide")
-    ask(source, "topic", "alter", "t.wide", "--partitions", "4")
-    ask(source, "config", "unset", "--topic", "t.wide", "retention.ms")
+    call(target, "mirror", "alter", "m", "--exclude", "t.wide")
+    call(source, "topic", "alter", "t.wide", "--partitions", "4")
+    call(source, "config", "unset", "--topic", "t.wide", "retention.ms")
     clients.create_topic(source, "two")
     write(source, "two", "late")
     write(source, "t.wide", "fourth", partition=3)
     wait_until(lambda: len(mirrors.status(target)["partitions"]) == 6)
     for row in mirrors.wait_for_end([source], target)["partitions"]:
         assert batches([target], row["topic"], row["partition"]) == batches([source], row["topic"], row["partition"])
-    assert "123456789" not in ask(target, "config", "get", "--topic", "t.wide")
-    assert "other" not in ask(target, "topic", "list")
+    assert "123456789" not in call(target, "config", "get", "--topic", "t.wide")
+    assert "other" not in call(target, "topic", "list")
 
 
 def test_a_copy_is_read_only_and_early_producers_lose_nothing(source, target):
@@ -86,9 +86,9 @@ def test_a_copy_is_read_only_and_early_producers_lose_nothing(source, target):
     assert (producer.flush(60), errors) == (0, [])
     assert transactions.read(target, "t") == [["old", *values]]
     assert target.log_text().count("client=early") == 1
-    assert ask(target, "mirror", "delete", "m") == "deleted m\n"
+    assert call(target, "mirror", "delete", "m") == "deleted m\n"
     assert mirrors.delete_records(target, "t", 1) == 0
-    ask(target, "topic", "alter", "t", "--partitions", "2")
+    call(target, "topic", "alter", "t", "--partitions", "2")
     assert write(target, "t", "no copy", partition=1) == 0
 
 
@@ -153,7 +153,7 @@ def test_without_the_source_open_transactions_are_aborted_and_what_is_missing_is
     copy(source, target)
     # A marker in only one partition is what a mirrored topic has if the source is lost in the middle of a commit.
     state = transactions.described(source, "writer")
-    transactions.ask(source, "WriteTxnMarkers", 1, markers=[{
+    transactions.call(source, "WriteTxnMarkers", 1, markers=[{
         "producerId": state["producerId"], "producerEpoch": state["producerEpoch"], "transactionResult": True,
         "topics": [{"name": "two", "partitionIndexes": [0]}]}])
     mirrors.wait_for_end([source], target)
@@ -210,18 +210,18 @@ def test_a_copy_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(sourc
     begin_with(writer, "t", "its marker is lost")
     copy(source, target)
     wait_until(lambda: mirrors.start(target, "t") == 4)
-    ask(target, "mirror", "pause", "m")
+    call(target, "mirror", "pause", "m")
     writer.commit()
     transactions.settled_ends([source], "t")
     write(source, "t", "lost", "too")
     mirrors.delete_records(source, "t", 10)
-    ask(target, "mirror", "resume", "m")
+    call(target, "mirror", "resume", "m")
     mirrors.wait_for_end([source], target)
-    assert "t-0: the source deleted offsets 7 to 9 before they were mirrored" in ask(target, "mirror", "status")
+    assert "t-0: the source deleted offsets 7 to 9 before they were mirrored" in call(target, "mirror", "status")
     assert write(source, "t", "behind") == 10
     mirrors.wait_for_end([source], target.restart_after_kill())
-    assert ask(target, "consume", "t", "--from", "beginning", "--until-end", "--isolation", "read_committed") == "e\nf\nbehind\n"
-    ask(target, "mirror", "alter", "m", "--follow-deletions")
+    assert call(target, "consume", "t", "--from", "beginning", "--until-end", "--isolation", "read_committed") == "e\nf\nbehind\n"
+    call(target, "mirror", "alter", "m", "--follow-deletions")
     wait_until(lambda: mirrors.start(target, "t") == 10)
 
 
@@ -229,17 +229,17 @@ def test_a_copy_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(sourc
 def test_a_topic_that_is_made_anew_halts_until_it_is_copied_anew(source, target):
     write(source, "t", "first life")
     copy(source, target)
-    ask(source, "topic", "delete", "t")
+    call(source, "topic", "delete", "t")
     clients.create_topic(source, "t")
     write(source, "t", "second", "life")
     mirrors.wait_for(target, state_is("halted"))
-    told = ask(target.restart_after_kill(), "mirror", "status")
+    told = call(target.restart_after_kill(), "mirror", "status")
     assert "t-0: the source's topic was deleted and made anew" in told and "martlet mirror recopy m t" in told
     metrics = urllib.request.urlopen(f"http://{target.settings['martlet.http.listeners']}/metrics").read().decode()
     assert 'martlet_mirror_partitions{mirror="m",state="halted"} 1' in metrics
     assert "made anew" in run(target, "mirror", "promote", "m").stderr
     assert transactions.read(target, "t") == [["first life"]]
-    ask(target, "mirror", "recopy", "m", "t")
+    call(target, "mirror", "recopy", "m", "t")
     mirrors.wait_for_end([source], target)
     assert batches([target], "t") == batches([source], "t")
 
@@ -282,12 +282,12 @@ def test_a_transaction_whose_end_the_source_has_compacted_away_halts(make_broker
 
     begin("aborted")
     copy(source, target)
-    ask(target, "mirror", "pause", "m")
+    call(target, "mirror", "pause", "m")
     writer.abort()
     while min(batches([source], "t")) <= 1:
         begin("committed")
         writer.commit()
-    ask(target, "mirror", "resume", "m")
+    call(target, "mirror", "resume", "m")
     assert "end of the transaction at offset 0" in mirrors.wait_for(target, state_is("halted"))["partitions"][0]["problem"]
     assert transactions.read(target, "t") == [[]]
 
@@ -344,7 +344,7 @@ def test_a_throttled_mirror_falls_behind_until_the_limit_is_lifted(source, targe
         write(source, "t", "x" * 500_000)
     mirrors.create(source, target, "t", "--throttle", "1K")
     assert mirrors.wait_for(target, lambda row: row["verifiedOffset"] and row["behindMs"] > 3000)["lag"] == 9
-    ask(target, "mirror", "alter", "m", "--unset", "bytes.per.second")
+    call(target, "mirror", "alter", "m", "--unset", "bytes.per.second")
     mirrors.wait_for_end([source], target)
 
 
@@ -359,7 +359,7 @@ def test_a_mirror_in_the_foreground_ends_with_its_command(source, target, ending
         running.process.send_signal(ending)
         mirrors.wait_for(target, state_is("paused"))
     write(source, "t", "second")
-    assert "paused" in ask(target, *command, "--until-end")
+    assert "paused" in call(target, *command, "--until-end")
     assert transactions.read(target, "t") == [["first", "second"]]
 
 
@@ -374,11 +374,11 @@ def test_what_is_refused(source, target):
     assert "is no pattern" in error("create", "--from", source.address, "a*b")
     assert "no setting retention" in error("create", "--from", source.address, "t", "--set", "retention=1")
     assert "no mirror named m" in error("status", "m")
-    assert ask(target, "mirror", "list") == ""
+    assert call(target, "mirror", "list") == ""
     copy(source, target)
     assert "exists already" in error("create", "--name", "m", "--from", source.address, "t")
     assert "no topic named u" in error("promote", "m", "u", "--now")
     assert "prefix" in error("alter", "m", "--prefix", "x")
     for key, value in [("ssl.keystore.location", "/nowhere"), ("sasl.oauthbearer.token.endpoint.url", "file:/nowhere")]:
         command = {"action": 2, "name": "m", "settings": [{"name": key, "value": value}]}
-        assert transactions.ask(target, "Envelope", 0, mirror=command)["errorCode"] == 40
+        assert transactions.call(target, "Envelope", 0, mirror=command)["errorCode"] == 40

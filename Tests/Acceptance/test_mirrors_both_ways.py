@@ -5,7 +5,7 @@ import clients
 import mirrors
 import registries
 import secured
-from clusters import ask
+from clusters import call
 from registries import Registry, avro
 from transactions import wait_until
 
@@ -25,20 +25,20 @@ def west(make_broker):
 
 def test_a_revoked_right_and_a_removed_quota_do_not_come_back(east, west):
     def rules(broker):
-        return ask(broker, "acl", "list") + ask(broker, "quota", "get")
+        return call(broker, "acl", "list") + call(broker, "quota", "get")
 
-    ask(east, "acl", "grant", "alice", "reader", "--group", "billing")
-    ask(east, "quota", "set", "--user", "carol", "producer_byte_rate=1000")
+    call(east, "acl", "grant", "alice", "reader", "--group", "billing")
+    call(east, "quota", "set", "--user", "carol", "producer_byte_rate=1000")
     mirrors.create(east, west, "*", "--acls", "all")
     mirrors.create(west, east, "*", "--acls", "all")
     wait_until(lambda: "alice" in rules(west) and "carol" in rules(west))
-    ask(west, "mirror", "pause", "m")
-    ask(east, "acl", "revoke", "alice", "reader", "--group", "billing")
-    ask(east, "quota", "unset", "--user", "carol", "producer_byte_rate")
-    ask(west, "acl", "grant", "witness", "reader", "--group", "billing")
+    call(west, "mirror", "pause", "m")
+    call(east, "acl", "revoke", "alice", "reader", "--group", "billing")
+    call(east, "quota", "unset", "--user", "carol", "producer_byte_rate")
+    call(west, "acl", "grant", "witness", "reader", "--group", "billing")
     wait_until(lambda: "witness" in rules(east))
     assert "alice" not in rules(east) and "carol" not in rules(east)
-    ask(west, "mirror", "resume", "m")
+    call(west, "mirror", "resume", "m")
     wait_until(lambda: "alice" not in rules(west) and "carol" not in rules(west))
 
 
@@ -49,12 +49,12 @@ def test_a_registry_is_not_copied_back_over_its_source(east, west):
         original.register(name, avro(name))
     mirrors.create(east, west, "*", "--prefix", "east.", name="east")
     wait_until(lambda: copy.get("/subjects") == ["deleted", "kept"])
-    ask(west, "mirror", "pause", "east")
+    call(west, "mirror", "pause", "east")
     mirrors.create(west, east, "*", "--prefix", "west.", name="west")
     assert mirrors.status(east, "west")["settings"]["schema.context"] == ".west"
 
-    original.ask("PUT", "/config/kept", {"compatibility": "FULL"})
-    original.ask("DELETE", "/subjects/deleted")
-    ask(east, "mirror", "alter", "west", "--schema-context", ".")
+    original.call("PUT", "/config/kept", {"compatibility": "FULL"})
+    original.call("DELETE", "/subjects/deleted")
+    call(east, "mirror", "alter", "west", "--schema-context", ".")
     wait_until(lambda: "would undo the other cluster's changes" in (mirrors.status(east, "west")["problem"] or ""))
     assert original.get("/config/kept")["compatibilityLevel"] == "FULL" and "deleted" not in original.get("/subjects")

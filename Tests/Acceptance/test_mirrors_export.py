@@ -13,7 +13,7 @@ import clients
 import conftest
 import mirrors
 import transactions
-from clusters import ask, run
+from clusters import call, run
 from mirrors import write
 from programs import Program
 from transactional_clients import Confluent, begin_with
@@ -122,8 +122,8 @@ def test_topics_settings_and_records_follow_the_source(export, kafka):
         running.wait_for("t.stamped has message.timestamp.type=CreateTime.* set it to LogAppendTime")
         running.wait_for("is without martlet.value.subject.name.strategy")
         assert settings(kafka, wide).items() >= {"retention.bytes": "123456789", "segment.ms": "999999"}.items()
-        ask(source, "topic", "alter", "t.wide", "--partitions", "3")
-        ask(source, "config", "unset", "--topic", "t.wide", "retention.bytes")
+        call(source, "topic", "alter", "t.wide", "--partitions", "3")
+        call(source, "config", "unset", "--topic", "t.wide", "retention.bytes")
         write(source, "t.wide", "third", partition=2)
         clients.create_topic(source, "two")
         write(source, "two", "late")
@@ -131,7 +131,7 @@ def test_topics_settings_and_records_follow_the_source(export, kafka):
         wait_until(lambda: min(transactions.ends([kafka], wide, 3)) > 0)
         running.process.send_signal(signal.SIGINT)
         assert running.process.wait(60) == 130
-    assert settings(kafka, wide)["retention.bytes"] == "-1" and export.prefix + "t.not" not in ask(kafka, "topic", "list")
+    assert settings(kafka, wide)["retention.bytes"] == "-1" and export.prefix + "t.not" not in call(kafka, "topic", "list")
     for topic, partitions in [("t.wide", 3), ("t.stamped", 1), ("two", 1)]:
         assert contents(kafka, export.prefix + topic, partitions) == contents(source, topic, partitions)
 
@@ -191,15 +191,15 @@ def test_a_promoted_copy_goes_back(export, kafka):
     mirrors.create(kafka, source, origin)
     mirrors.wait_for_end([kafka], source)
     assert f"topic {origin} is not mirrored: it has come from the target" in export.finish()
-    assert export.prefix + origin not in ask(kafka, "topic", "list")
+    assert export.prefix + origin not in call(kafka, "topic", "list")
     mirrors.promote(source, "--now")
     write(source, origin, "new")
     back = ["mirror", "run", "--name", export.name, "--from", source.address, origin, "--until-end"]
     refused = run(kafka, *back)
     assert refused.returncode == 1 and "has records that this mirror has not written" in refused.stderr and "--prefix" in refused.stderr
-    ask(kafka, "topic", "delete", origin)
-    wait_until(lambda: origin not in ask(kafka, "topic", "list"))
-    ask(kafka, *back)
+    call(kafka, "topic", "delete", origin)
+    wait_until(lambda: origin not in call(kafka, "topic", "list"))
+    call(kafka, *back)
     assert transactions.read_settled(kafka, origin) == ["old", "new"]
 
 
@@ -240,12 +240,12 @@ def test_a_source_that_changes_its_past(export, kafka):
         source.start()
         running.wait_for("t-0 was mirrored up to offset 4, and has become shorter")
     assert "has become shorter" in export.refusal()
-    ask(source, "topic", "delete", "t")
+    call(source, "topic", "delete", "t")
     clients.create_topic(source, "t")
     write(source, "t", *"abcde")
     assert "made anew" in export.refusal()
-    ask(kafka, "topic", "delete", export.copy)
-    wait_until(lambda: export.copy not in ask(kafka, "topic", "list"))
+    call(kafka, "topic", "delete", export.copy)
+    wait_until(lambda: export.copy not in call(kafka, "topic", "list"))
     export.finish()
     assert export.values() == list("abcde")
 

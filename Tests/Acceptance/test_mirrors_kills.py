@@ -106,4 +106,4 @@ def test_kills_with_three_brokers_and_during_the_promotion(make_broker, tmp_path
         [leader] = [each for each in cluster.brokers if transactions.ends([each], "tail") == [3]]
         cluster.kill([leader], lambda: sent.append(write_to_leader("own")))
         assert sent[-1] == 3
-        assert "tail" in cluster.ask("group", "describe", "g")
+        assert "tail" in cluster.call("group", "describe", "g")

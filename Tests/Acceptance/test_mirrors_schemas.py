@@ -11,7 +11,7 @@ import clusters
 import mirrors
 import registries
 import secured
-from clusters import ask, run
+from clusters import call, run
 from registries import Registry, avro, json_schema, protobuf, referring
 from reserved_ports import reserve_ports
 from test_secured_registry import Caller
@@ -64,10 +64,10 @@ def test_an_empty_registry_gets_the_schemas_as_they_are(source, target, way):
     source.register("note", protobuf("message Note { string text = 1; }"))
     source.register("page", json_schema(type="string"))
     source.register(":.staging:t-value", avro("Staged"))
-    source.ask("PUT", "/config", {"compatibility": "FULL"})
-    source.ask("PUT", "/config/page", {"compatibility": "NONE"})
+    source.call("PUT", "/config", {"compatibility": "FULL"})
+    source.call("PUT", "/config/page", {"compatibility": "NONE"})
     source.register("page", json_schema(type="integer"))
-    source.ask("DELETE", "/subjects/page/versions/1")
+    source.call("DELETE", "/subjects/page/versions/1")
     source.register("gone", avro("Gone"))
     source.forget("/subjects/gone")
     found = copy(source, target, *(["--from-registry", source.url] if way == "registry" else []))
@@ -78,8 +78,8 @@ def test_an_empty_registry_gets_the_schemas_as_they_are(source, target, way):
 
     late = source.register("page", json_schema(type="boolean"))
     wait_until(lambda: target.refusal("GET", f"/schemas/ids/{late}") is None)
-    source.ask("DELETE", "/subjects/page/versions/2")
-    source.ask("DELETE", "/config/page")
+    source.call("DELETE", "/subjects/page/versions/2")
+    source.call("DELETE", "/config/page")
     highest = source.register("gone", avro("GoneAgain"))
     source.forget("/subjects/gone")
     mirrors.promote(target.broker)
@@ -90,10 +90,10 @@ def test_an_empty_registry_gets_the_schemas_as_they_are(source, target, way):
 
 def test_a_registry_in_use_gets_them_in_a_context(source, target):
     own = [target.register(name, avro(name)) for name in ("one", "two")]
-    source.ask("PUT", "/config", {"compatibility": "FULL"})
+    source.call("PUT", "/config", {"compatibility": "FULL"})
     source.register(":.staging:t-value", referring(ORDER_SCHEMA, "Money", ":.:money"))
     arguments = ["mirror", "run", "--name", "m", "--from", source.broker.address, "t", "--prefix", "paris.", "--until-end"]
-    assert "add /contexts/.m to schema.registry.url" in ask(target.broker, *arguments)
+    assert "add /contexts/.m to schema.registry.url" in call(target.broker, *arguments)
     assert target.get("/subjects") == ["one", "two", ":.m:money", ":.m:paris.t-value", ":.m.staging:paris.t-value"]
     assert [target.get(path)["compatibilityLevel"] for path in ("/config", "/config/:.m:")] == ["BACKWARD", "FULL"]
     assert "Money" in target.get("/subjects/:.m.staging:paris.t-value/versions/1?format=resolved")["schema"]
@@ -103,7 +103,7 @@ def test_a_registry_in_use_gets_them_in_a_context(source, target):
 
     target.broker.restart_after_kill()
     late = source.register("late", avro("Late"))
-    ask(target.broker, *arguments)
+    call(target.broker, *arguments)
     assert target.get("/subjects/:.m:late/versions/1")["id"] == late
     mirrors.promote(target.broker, "--now")
     assert target.register(":.m:own", avro("Own")) == late + 1
@@ -115,7 +115,7 @@ def test_an_id_that_means_two_things_stops_a_mirror_before_its_first_record(sour
     for options in [], ["--schema-context", "."]:
         refused = run(target.broker, "mirror", "create", "--from", source.broker.address, "t", *options)
         assert refused.returncode == 1 and "means two things" in refused.stderr
-    assert "t" not in ask(target.broker, "topic", "list").split()
+    assert "t" not in call(target.broker, "topic", "list").split()
     assert target.get("/subjects") == ["other", "t-value"]
     assert copy(source, target, "--no-schemas")["schemas"] == 0
 
@@ -124,7 +124,7 @@ def test_so_does_an_id_that_means_two_things_at_the_source(source, target):
     source.copy_in([registries.stored("double", 1, avro("Double"))])
     refused = run(target.broker, "mirror", "create", "--from", source.broker.address, "t")
     assert refused.returncode == 1 and "version 1 of 'double' is damaged, or has the id of another schema" in refused.stderr
-    assert ask(target.broker, "topic", "list").split().count("t") == 0
+    assert call(target.broker, "topic", "list").split().count("t") == 0
 
 
 @pytest.mark.nightly
@@ -136,7 +136,7 @@ def test_a_later_conflict_holds_back_new_topics_and_the_promotion(source, target
     wait_until(lambda: mirrors.offsets(target.broker, "g"))
     found = mirrors.status(target.broker)
     assert "the id 3 means two things" in found["problem"] and len(found["partitions"]) == 1
-    ask(target.broker, "mirror", "alter", "m", "--schema-context", "old")
+    call(target.broker, "mirror", "alter", "m", "--schema-context", "old")
     mirrors.promote(target.broker)
     assert len(mirrors.status(target.broker)["partitions"]) == 2
     assert "Theirs" in target.get("/schemas/ids/3?subject=theirs")["schema"]
@@ -151,27 +151,27 @@ def test_a_secured_source(tmp_path, target):
         source.add_users("admin", "copier")
         source.stop()
         source.protocols, source.https = ["SASL_SSL"], f"https://127.0.0.1:{port}"
-        source.start().ask("topic", "create", "t")
-        source.ask("acl", "grant", "copier", "reader", "t")
-        source.ask("acl", "grant", "copier", "describe-configs", "t")
+        source.start().call("topic", "create", "t")
+        source.call("acl", "grant", "copier", "reader", "t")
+        source.call("acl", "grant", "copier", "describe-configs", "t")
         Caller(source, "admin").register("t-value", avro("Secret"))
         login = source.file(source.client(user="copier"))
         created = run(target.broker, "mirror", "create", "--name", "m", "--from-config", login, "t")
         assert created.returncode == 0 and "schemas are not mirrored" in created.stderr
         own = source.file(source.client(user="copier") | {"basic.auth.user.info": "admin:wrong"})
-        ask(target.broker, "mirror", "alter", "m", "--from-config", own, "--from-registry", source.https)
+        call(target.broker, "mirror", "alter", "m", "--from-config", own, "--from-registry", source.https)
         wait_until(lambda: "status 401" in (mirrors.status(target.broker)["problem"] or ""))
-        assert "wrong" not in ask(target.broker, "mirror", "status", "--json")
-        ask(target.broker, "mirror", "alter", "m", "--from-config", login, "--from-registry", source.https)
+        assert "wrong" not in call(target.broker, "mirror", "status", "--json")
+        call(target.broker, "mirror", "alter", "m", "--from-config", login, "--from-registry", source.https)
         wait_until(lambda: target.get("/subjects") == ["t-value"])
 
 
 def test_any_broker_of_a_cluster_stores_them(source, tmp_path):
     large = [source.register(f"large{each}", json_schema(description=str(each) * 300_000)) for each in range(3)]
     with clusters.Cluster(tmp_path, registries.SETTINGS) as cluster:
-        ask(cluster, "topic", "create", "_schemas", "--partitions", "1", "--config", "cleanup.policy=compact")
+        call(cluster, "topic", "create", "_schemas", "--partitions", "1", "--config", "cleanup.policy=compact")
         # Broker 1 keeps the mirror, and has to pass the schemas on.
-        ask(cluster, "cluster", "move", "_schemas", "--to", "2,3")
+        call(cluster, "cluster", "move", "_schemas", "--to", "2,3")
         mirrors.create(source.broker, cluster, "t")
         for broker in cluster.brokers:
             assert Registry(broker).get(ALL) == source.get(ALL)

@@ -15,7 +15,7 @@ import clusters
 import mirrors
 import secured
 import transactions
-from clusters import ask, run
+from clusters import call, run
 from conftest import need
 from mirrors import write
 from reserved_ports import reserve_ports
@@ -53,7 +53,7 @@ class OldFace:
         while True:
             client, broker = self.listener.accept()[0], socket.create_connection(("127.0.0.1", self.broker_port))
             self.start(self.requests, client, broker)
-            self.start(self.answers, client, broker)
+            self.start(self.responses, client, broker)
 
     def requests(self, client, broker):
         reader = client.makefile("rb")
@@ -62,14 +62,14 @@ class OldFace:
             key, version, correlation = struct.unpack_from(">hhi", frame)
             if key == 18:
                 rows = b"".join(struct.pack(">hhh", each, 0, newest) for each, newest in KAFKA_2_1.items())
-                answer = struct.pack(">ihi", correlation, 35 * (version > 2), len(KAFKA_2_1)) + rows + bytes(4 * (version in (1, 2)))
-                client.sendall(struct.pack(">i", len(answer)) + answer)
+                response = struct.pack(">ihi", correlation, 35 * (version > 2), len(KAFKA_2_1)) + rows + bytes(4 * (version in (1, 2)))
+                client.sendall(struct.pack(">i", len(response)) + response)
             elif version > KAFKA_2_1.get(key, -1):
                 self.too_new.append((key, version))
             else:
                 broker.sendall(head + frame)
 
-    def answers(self, client, broker):
+    def responses(self, client, broker):
         while data := broker.recv(1 << 16):
             client.sendall(data)
         client.shutdown(socket.SHUT_RDWR)
@@ -127,11 +127,11 @@ def test_kafka_2_1_with_messages_of_formats_0_and_1(broker, tmp_path):
         assert {batch[12] for batch in mirrors.batches([broker], "old").values()} == {2}, "all have format 2"
 
         # Without the ids of topics, only the records tell that this is another topic.
-        ask(broker, "mirror", "pause", "m")
-        ask(source, "topic", "delete", "old")
+        call(broker, "mirror", "pause", "m")
+        call(source, "topic", "delete", "old")
         wait_until(lambda: run(source, "topic", "create", "old").returncode == 0)
         write(source, "old", *map(str, range(100)))
-        ask(broker, "mirror", "resume", "m")
+        call(broker, "mirror", "resume", "m")
         assert "other records" in mirrors.wait_for(broker, lambda row: row["state"] == "halted")["partitions"][0]["problem"]
     old.listener.close()
     assert old.too_new == []
@@ -164,19 +164,19 @@ def test_a_secured_source_into_a_secured_target(tmp_path):
     with secured.Secured(tmp_path / "source", settings) as source, secured.Secured(tmp_path / "target", settings | {"martlet.audit.file": audit}) as target:
         source.add_users("admin", "copier")
         target.add_users("admin", "alice")
-        source.ask("topic", "create", "orders")
-        source.ask("produce", "orders", stdin="first\n")
+        source.call("topic", "create", "orders")
+        source.call("produce", "orders", stdin="first\n")
         for user in ("copier", "CN=copier"):
-            source.ask("acl", "grant", user, "reader", "*", "--group", "*")
-            source.ask("acl", "grant", user, "describe-configs", "*")
-        source.ask("acl", "grant", "alice", "reader", "ord*")
+            source.call("acl", "grant", user, "reader", "*", "--group", "*")
+            source.call("acl", "grant", user, "describe-configs", "*")
+        source.call("acl", "grant", "alice", "reader", "ord*")
         login = source.client(user="copier")
 
         def create(settings, **options):
             return target.run("mirror", "create", "--name", "m", "--prefix", "x.", "--from-config", source.file(settings), "*", **options)
 
         def status():
-            return target.ask("mirror", "status", "--json")
+            return target.call("mirror", "status", "--json")
 
         assert "needs the right" in create(login, client=target.client(user="alice")).stderr
         assert "no mirror was created" in create(login | {"sasl.password": "wrong"}).stderr
@@ -185,16 +185,16 @@ def test_a_secured_source_into_a_secured_target(tmp_path):
 
         identity = source.authority.issue("CN=copier").file
         certificate = source.client("SSL") | {"ssl.key.location": identity, "ssl.certificate.location": identity}
-        source.ask("acl", "grant", "CN=copier", "describe", "--cluster")
-        target.ask("mirror", "alter", "m", "--from-config", source.file(certificate))
+        source.call("acl", "grant", "CN=copier", "describe", "--cluster")
+        target.call("mirror", "alter", "m", "--from-config", source.file(certificate))
         identity.unlink()
-        source.ask("produce", "orders", stdin="second\n")
+        source.call("produce", "orders", stdin="second\n")
         target.restart_after_kill()
-        wait_until(lambda: '"verifiedOffset":2' in status() and "alice" in target.ask("acl", "list"))
-        assert target.ask("consume", "x.orders", "--from", "beginning", "--until-end", client=target.client(user="alice")) == "first\nsecond\n"
-        assert "ord*" not in target.ask("acl", "list")
-        source.ask("acl", "revoke", "alice", "reader", "ord*")
-        wait_until(lambda: "alice" not in target.ask("acl", "list"))
+        wait_until(lambda: '"verifiedOffset":2' in status() and "alice" in target.call("acl", "list"))
+        assert target.call("consume", "x.orders", "--from", "beginning", "--until-end", client=target.client(user="alice")) == "first\nsecond\n"
+        assert "ord*" not in target.call("acl", "list")
+        source.call("acl", "revoke", "alice", "reader", "ord*")
+        wait_until(lambda: "alice" not in target.call("acl", "list"))
         told = status() + target.log_text() + audit.read_text()
         assert "create mirror m" in told and "s3cret" not in told and "PRIVATE" not in told
 
@@ -210,10 +210,10 @@ def test_a_dropped_password_leaves_etcd(tmp_path):
         "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "copier", "sasl.password": "s3cret"}
     with clusters.Cluster(tmp_path) as cluster:
         command = {"action": 1, "name": "m", "settings": [{"name": key, "value": value} for key, value in settings.items()]}
-        assert transactions.ask(cluster.brokers[0], "Envelope", 0, mirror=command)["errorCode"] == 0
+        assert transactions.call(cluster.brokers[0], "Envelope", 0, mirror=command)["errorCode"] == 0
         assert keys_with_password()
         assert cluster.brokers[2].stop() == 0
         mirrors.promote(cluster, "--now")
         wait_until(lambda: not keys_with_password())
-        assert "promoted" in ask(cluster.brokers[2].start(), "mirror", "list")
-        ask(cluster, "topic", "create", "later")
+        assert "promoted" in call(cluster.brokers[2].start(), "mirror", "list")
+        call(cluster, "topic", "create", "later")

@@ -7,7 +7,7 @@ from confluent_kafka import Producer
 import clients
 import mirrors
 import transactions
-from clusters import ask, run
+from clusters import call, run
 from mirrors import write
 from transactional_clients import Confluent, begin_with
 from transactions import wait_until
@@ -62,7 +62,7 @@ def test_all_records_are_compared_up_to_the_end_of_the_copy(source, target):
     copy(source, target, "--prefix", "a-")
     assert verify(target) == (0, [[count, 0, 0, 0] for count in [2, 120_000, *[1] * 10, 0]])
 
-    ask(target, "mirror", "pause", "m")
+    call(target, "mirror", "pause", "m")
     assert verify(target, "a-t", "--rate", "1K") == (0, [[2, 0, 0, 0]])
     mirrors.promote(target, "--now")
     write(source, "t", "only there")
@@ -70,7 +70,7 @@ def test_all_records_are_compared_up_to_the_end_of_the_copy(source, target):
     assert verify(target, "a-t") == (0, [[2, 0, 0, 0]])
     assert "is this cluster itself" in run(target, "mirror", "verify", "m", "--from", target.address).stderr
     assert "has no topic named t" in run(target, "mirror", "verify", "m", "t").stderr
-    ask(source, "topic", "delete", "t")
+    call(source, "topic", "delete", "t")
     done = run(target, "mirror", "verify", "m", "a-t")
     assert done.returncode == 1 and "a-t-0 is not compared: the source has no t-0" in done.stdout
 
@@ -98,7 +98,7 @@ def test_retention_and_compaction_are_counted_apart(source, target):
     copy(source, target)
     mirrors.promote(target, "--now")
     mirrors.delete_records(source, "t", 2)
-    ask(source, "config", "set", "--topic", "t.keys", "cleanup.policy=compact")
+    call(source, "config", "set", "--topic", "t.keys", "cleanup.policy=compact")
     wait_until(lambda: write(source, "t.keys", "rolls") and verify(target, "t.keys") != (0, [[6, 0, 0, 0]]))
     assert verify(target) == (0, [[3, 2, 0, 0], [3, 0, 3, 0]])
     mirrors.delete_records(target, "t", 3)
@@ -111,7 +111,7 @@ def test_a_deletion_that_the_copy_has_missed_is_a_difference(source, target):
     for key in ("deleted", "replaced", "kept"):
         produce(source, "t.keys", [{"key": key, "value": b"v"}])
     copy(source, target)
-    ask(target, "mirror", "pause", "m")
+    call(target, "mirror", "pause", "m")
     produce(source, "t.keys", [{"key": "deleted", "value": None}])
     produce(source, "t.keys", [{"key": "replaced", "value": b"new"}])
     wait_until(lambda: write(source, "t.keys", "rolls") and not {0, 1, 3} & set(mirrors.batches([source], "t.keys")))
@@ -124,7 +124,7 @@ def test_so_is_another_outcome_of_a_transaction(source, target):
     writer = Confluent(source, "writer")
     begin_with(writer, "t", "open")
     copy(source, target)
-    assert "t-0: the comparison ends at an open transaction, at offset 1" in ask(target, "mirror", "verify", "m")
+    assert "t-0: the comparison ends at an open transaction, at offset 1" in call(target, "mirror", "verify", "m")
     mirrors.promote(target, "--now")
     writer.commit()
     transactions.settled_ends([source], "t")

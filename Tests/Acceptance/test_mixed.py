@@ -65,7 +65,7 @@ class Site:
         compaction = ["cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01", "delete.retention.ms=10000"]
         for topic, settings in ((self.state, compaction), (self.events, [])):
             options = [word for setting in ["segment.ms=500", *settings] for word in ("--config", setting)]
-            clusters.ask(self, "topic", "create", topic, "--replication-factor", str(len(self.brokers)), *options)
+            clusters.call(self, "topic", "create", topic, "--replication-factor", str(len(self.brokers)), *options)
 
     def attempt(self, *arguments):
         """Whether a command succeeds soon. It may have had its effect all the same."""
@@ -77,15 +77,15 @@ class Site:
 
     def grow_or_shrink(self):
         if len(self.brokers) == 1:
-            clusters.ask(self, "cluster", "grow", "--store", self.etcd.store)
+            clusters.call(self, "cluster", "grow", "--store", self.etcd.store)
             self.add_broker(in_cluster=True)
             self.add_broker(in_cluster=True)
-            clusters.ask(self, "cluster", "move", self.state, self.events, "--to", ",".join(self.nodes))
+            clusters.call(self, "cluster", "move", self.state, self.events, "--to", ",".join(self.nodes))
             return
-        clusters.ask(self, "cluster", "shrink", "--to", "1")
+        clusters.call(self, "cluster", "shrink", "--to", "1")
         while len(self.brokers) > 1:
             self.brokers.pop().stop()
-        assert "broker 1 is alone now" in clusters.ask(self, "cluster", "shrink", "--to", "1")
+        assert "broker 1 is alone now" in clusters.call(self, "cluster", "shrink", "--to", "1")
 
 
 class Operator:
@@ -160,7 +160,7 @@ class Operator:
         def change(name, adds):
             with contextlib.suppress(OSError, registries.Refused):
                 registry = registries.Registry(self.broker)
-                return bool(registry.register(name, registries.avro(name)) if adds else registry.ask("DELETE", f"/subjects/{name}"))
+                return bool(registry.register(name, registries.avro(name)) if adds else registry.call("DELETE", f"/subjects/{name}"))
 
         self._toggle(self.site.subjects, change)
 
@@ -207,7 +207,7 @@ def compare(written, site, target):
         written.check(topic, read, max(start, copy_start), is_compacted=topic == site.state, has_all_tombstones=False)
     for holder, context in ((site, ""), (target, f":.{site.name}:")):
         def agrees():
-            rules, subjects = clusters.ask(holder, "acl", "list"), registries.Registry(holder.brokers[0]).get("/subjects?subjectPrefix=:*:")
+            rules, subjects = clusters.call(holder, "acl", "list"), registries.Registry(holder.brokers[0]).get("/subjects?subjectPrefix=:*:")
             return all((name in rules) == is_there for name, is_there in site.rights.items()) and all(
                 (context + name in subjects) == is_there for name, is_there in site.subjects.items())
 
@@ -245,8 +245,8 @@ def test_nothing_is_lost_and_nothing_comes_back(tmp_path, small_disk):
                 disturb(sites, chance)
             for source, target in (sites, sites[::-1]):
                 assert all(broker.process.poll() is None for broker in source.brokers), "a broker has ended by itself"
-                clusters.ask(source, "cluster", "brokers", "--wait")
-                clusters.ask(source, "mirror", "alter", target.name, "--unset", "bytes.per.second")
+                clusters.call(source, "cluster", "brokers", "--wait")
+                clusters.call(source, "mirror", "alter", target.name, "--unset", "bytes.per.second")
             for source, target in (sites, sites[::-1]):
                 compare(written, source, target)
     assert any(record.transaction.is_committed for record in written.records.values())

@@ -32,8 +32,8 @@ def observed(make_broker):
 
 def get(broker, path):
     try:
-        with urllib.request.urlopen(f"http://{broker.http}{path}", timeout=20) as answer:
-            return answer.status, answer.read().decode()
+        with urllib.request.urlopen(f"http://{broker.http}{path}", timeout=20) as response:
+            return response.status, response.read().decode()
     except urllib.error.HTTPError as error:
         return error.code, error.read().decode()
 

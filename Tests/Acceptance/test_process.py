@@ -121,18 +121,18 @@ def test_file_descriptor_exhaustion_is_survived(make_broker):
     assert established.api_versions()[0] == 0, "who is in is served"
     for each in crowd:
         each.send(Raw.API_VERSIONS, 0, b"")
-    answered = crowd[0].receive()
-    assert answered[0] == 1
+    responded = crowd[0].receive()
+    assert responded[0] == 1
     assert established.api_versions()[0] == 0
     for each in crowd:
         each.close()
-    assert connect_when_there_is_room(broker).api_versions()[0] == 0, "accepting resumes"
+    assert connect_when_accepted(broker).api_versions()[0] == 0, "accepting resumes"
     client.produce(broker, "scarce", 0, "lz4", range(100), progress)
     records.check(client.consume(broker, "scarce", 0), 100, client, progress.acknowledged)
     assert broker.stop() == 0
 
 
-def connect_when_there_is_room(broker):
+def connect_when_accepted(broker):
     """A connection that is served: the broker may not have seen yet that others ended."""
     while True:
         try:
@@ -166,7 +166,7 @@ def test_connections_leave_descriptors_to_the_logs(make_broker):
     assert "ERROR" not in broker.log_text()
     for each in crowd:
         each.close()
-    connect_when_there_is_room(broker).close()
+    connect_when_accepted(broker).close()
     assert broker.stop() == 0
 
 
@@ -208,6 +208,6 @@ def test_slow_reader_costs_bounded_memory(broker):
     print(f"memory grew by {grown >> 10} KiB for 200 MiB of unread responses")
     assert grown < 64 << 20
     for correlation in asked:
-        answered, answer = slow.receive()
-        assert answered == correlation
-        assert parse_fetch(answer) == whole
+        responded, response = slow.receive()
+        assert responded == correlation
+        assert parse_fetch(response) == whole

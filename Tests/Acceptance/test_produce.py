@@ -95,7 +95,7 @@ def test_a_broker_that_does_not_come_back_leaves_lines_in_doubt(make_broker):
     assert "\nline 3 is the first that was not written, and no later line was\n" in text
 
 
-def test_lines_without_an_answer_may_be_written(make_broker):
+def test_lines_without_a_response_may_be_written(make_broker):
     broker = make_broker().start()
     with start(broker, "frozen", "--delivery-timeout", "3") as command:
         feed(command, ["1"])

@@ -6,14 +6,14 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 import clients
-from clusters import ask
+from clusters import call
 
 # Seconds' worth of a quota that may be used at once: the window that is not measured yet.
 WINDOW = 10
 
 
 def set_quota(tools, client, **quotas):
-    output = tools.ask(
+    output = tools.call(
         "kafka-configs", "--entity-type", "clients", "--entity-name", client, "--alter", "--add-config",
         ",".join(f"{key}={value}" for key, value in quotas.items()))
     assert "Completed updating config" in output, output
@@ -72,7 +72,7 @@ def test_confluent_reports_the_throttle_and_keeps_to_it(kafka_tools, broker):
 
 
 def test_a_change_reaches_a_running_producer(broker):
-    throttle_a_running_producer(broker, lambda: ask(broker, "quota", "set", "producer_byte_rate=1000", "--client-id", "live"))
+    throttle_a_running_producer(broker, lambda: call(broker, "quota", "set", "producer_byte_rate=1000", "--client-id", "live"))
 
 
 @pytest.mark.nightly
@@ -106,6 +106,6 @@ def test_quotas_are_described(kafka_tools):
     for kind, name, quota in (
             ("ips", "10.1.2.3", "connection_creation_rate=5"), ("users", "u", "controller_mutation_rate=2.5"),
             ("clients", "c", "request_percentage=40.0")):
-        kafka_tools.ask("kafka-configs", "--entity-type", kind, "--entity-name", name, "--alter", "--add-config", quota)
-        described = kafka_tools.ask("kafka-configs", "--entity-type", kind, "--entity-name", name, "--describe")
+        kafka_tools.call("kafka-configs", "--entity-type", kind, "--entity-name", name, "--alter", "--add-config", quota)
+        described = kafka_tools.call("kafka-configs", "--entity-type", kind, "--entity-name", name, "--describe")
         assert quota in described, described

@@ -23,26 +23,26 @@ CODECS = {0: bytes, **{codec: frames.PACKERS[codec] for codec in (GZIP, SNAPPY, 
 SETTINGS = {"group.initial.rebalance.delay.ms": 0, "martlet.shards": 2, "auto.create.topics.enable": "false"}
 
 
-def test_a_broker_that_refused_much_answers_as_a_fresh_one(make_broker):
+def test_a_broker_that_refused_much_responds_as_a_fresh_one(make_broker):
     ports = reserve_ports(2)
     fresh, abused = (
         make_broker(name, settings={**SETTINGS, "martlet.http.listeners": f"127.0.0.1:{port}"}).start()
         for name, port in zip(("fresh", "abused"), ports))
     for broker in (fresh, abused):
         clients.create_topic(broker, "good", 2)
-        clients.wait_until(lambda: ask(broker, "FindCoordinator", 3, key="group")["errorCode"] == 0)
-        clients.wait_until(lambda: ask(broker, "OffsetFetch", 5, groupId="group", topics=[])["errorCode"] == 0)
+        clients.wait_until(lambda: call(broker, "FindCoordinator", 3, key="group")["errorCode"] == 0)
+        clients.wait_until(lambda: call(broker, "OffsetFetch", 5, groupId="group", topics=[])["errorCode"] == 0)
     sent = abuse(abused)
     expected, found = play(fresh), play(abused)
     print(f"{sent} requests before {len(found)} responses")
-    for (what, right), (_, answer) in zip(expected, found):
-        assert masked(answer) == masked(right), what
+    for (what, right), (_, response) in zip(expected, found):
+        assert masked(response) == masked(right), what
     clients.wait_until(lambda: memory(ports[1]) == 0)
 
 
-def ask(broker, api, version, **values):
+def call(broker, api, version, **values):
     with Peer(broker) as peer:
-        return parse(api, version, peer.ask(frame(api, version, values)))
+        return parse(api, version, peer.call(frame(api, version, values)))
 
 
 def memory(port):
@@ -67,7 +67,7 @@ def abuse(broker):
         with Peer(broker) as peer:
             peer.send(content)
             peer.socket.shutdown(1)
-            while peer.answer() is not None:
+            while peer.read_response() is not None:
                 pass
         sent += 1
     return sent
@@ -159,11 +159,11 @@ BATCHES += [batch(record(b"i"), 0, 77)] * 2
 
 def play(broker):
     """What a client does, with what it gets back."""
-    answers = []
+    responses = []
     with Peer(broker) as peer:
         def tell(api, version, **values):
-            answers.append((api, parse(api, version, peer.ask(frame(api, version, values)))))
-            return answers[-1][1]
+            responses.append((api, parse(api, version, peer.call(frame(api, version, values)))))
+            return responses[-1][1]
 
         for content in BATCHES:
             tell("Produce", 7, acks=-1, timeoutMs=30_000, topicData=[
@@ -196,4 +196,4 @@ def play(broker):
             tell(api, 1 if api in ("DescribeLogDirs", "ListConfigResources") else 0, topics=[
                 {"name": "good", "partitionIndexes": [0, 1]}] if api == "DescribeProducers" else None)
         tell("ApiVersions", 0)
-    return answers
+    return responses

@@ -22,7 +22,7 @@ def test_a_schema_has_one_id_in_all_subjects_and_layouts(registry):
     guid = str(uuid.UUID(bytes=hashlib.md5(FIRST["schema"].encode()).digest()))
     assert registry.get("/subjects") == ["a", "b/c"] and registry.get("/subjects?offset=1&limit=1") == ["b/c"]
     assert registry.get("/schemas/ids/1") == registry.get(f"/schemas/guids/{guid}") == FIRST | {"guid": guid}
-    assert registry.ask("POST", "/subjects/a", spaced) == FIRST | {
+    assert registry.call("POST", "/subjects/a", spaced) == FIRST | {
         "subject": "a", "version": 1, "id": 1, "guid": guid, "deleted": False}
     assert registry.get("/schemas/ids/1/versions") == [{"subject": "a", "version": 1}, {"subject": "b/c", "version": 1}]
     assert registry.get("/subjects/a/versions/latest/schema") == json.loads(SECOND["schema"])
@@ -64,11 +64,11 @@ def test_compatibility_levels(registry, kind):
     def levels_that_take(name, *history, new):
         for level in levels:
             subject = f"{name}-{level}"
-            registry.ask("PUT", f"/config/{subject}", {"compatibility": "NONE"})
+            registry.call("PUT", f"/config/{subject}", {"compatibility": "NONE"})
             for schema in history:
                 registry.register(subject, schema)
-            registry.ask("PUT", f"/config/{subject}", {"compatibility": level.lower()})
-            foretold = registry.ask("POST", f"/compatibility/subjects/{subject}/versions", new)["is_compatible"]
+            registry.call("PUT", f"/config/{subject}", {"compatibility": level.lower()})
+            foretold = registry.call("POST", f"/compatibility/subjects/{subject}/versions", new)["is_compatible"]
             assert registry.refusal_of(subject, new) == (None if foretold else 40901)
             if foretold:
                 yield level
@@ -94,15 +94,15 @@ def test_deletion_and_references(registry):
     order = referring(avro("Order", total="Money"), "Money", "money", -1)
     assert registry.register("order", order) == 2 and registry.get("/subjects/money/versions/1/referencedby") == [2]
     assert registry.refusal("DELETE", "/subjects/money") == 42206
-    assert registry.ask("DELETE", "/subjects/order") == [1] and registry.refusal("DELETE", "/subjects/order") == 40404
+    assert registry.call("DELETE", "/subjects/order") == [1] and registry.refusal("DELETE", "/subjects/order") == 40404
     assert registry.get("/subjects") == ["money"] and registry.get("/subjects?deletedOnly=true") == ["order"]
     assert registry.get("/schemas/ids/2")["references"][0]["version"] == 1, "stored records stay readable"
     assert registry.register("order", order) == 2 and registry.get("/subjects/order/versions?deleted=true") == [2]
-    registry.ask("DELETE", "/subjects/order/versions/latest")
-    registry.ask("DELETE", "/subjects/money")
+    registry.call("DELETE", "/subjects/order/versions/latest")
+    registry.call("DELETE", "/subjects/money")
     assert registry.refusal("DELETE", "/subjects/money?permanent=true") == 42206
     assert registry.refusal_of("other", referring(order, "Money", "money")) == 42201
-    registry.ask("DELETE", "/subjects/order/versions/2?permanent=true")
+    registry.call("DELETE", "/subjects/order/versions/2?permanent=true")
     assert registry.refusal("GET", "/schemas/ids/2") == 40403
 
 
@@ -112,29 +112,29 @@ def test_an_avro_schema_is_found_with_its_references_written_out(registry):
     registry.register("money", money)
     registry.register("order", referring(avro("Order", total="Money"), "Money", "money"))
     whole = avro("Order", total=json.loads(money["schema"]))
-    assert registry.ask("POST", "/subjects/order", whole)["id"] == registry.register("order", whole) == 2
+    assert registry.call("POST", "/subjects/order", whole)["id"] == registry.register("order", whole) == 2
     assert registry.get("/schemas/ids/2?format=resolved")["schema"] == whole["schema"]
 
 
 def test_an_overriding_rule_reaches_producers_of_a_known_schema(registry):
     registry.register("a", FIRST)
-    registry.ask("PUT", "/config/a", {"overrideRuleSet": {"domainRules": [{"name": "hide", "type": "ENCRYPT"}]}})
+    registry.call("PUT", "/config/a", {"overrideRuleSet": {"domainRules": [{"name": "hide", "type": "ENCRYPT"}]}})
     assert [registry.register("a", FIRST) for _ in range(2)] == [2, 2]
     assert registry.get("/schemas/ids/2")["ruleSet"]["domainRules"][0]["name"] == "hide"
 
 
 def test_modes(registry):
     assert registry.refusal_of("a", FIRST | {"id": 40}) == 42205
-    registry.ask("PUT", "/mode", {"mode": "IMPORT"})
+    registry.call("PUT", "/mode", {"mode": "IMPORT"})
     for _ in range(2):
         assert registry.register("a", FIRST | {"id": 40, "version": 7}) == 40
     assert [registry.refusal_of("a", SECOND | more) for more in ({}, {"id": 40}, {"id": 9, "version": 7})] == [42205] * 3
-    registry.ask("PUT", "/mode", {"mode": "READONLY"})
+    registry.call("PUT", "/mode", {"mode": "READONLY"})
     assert registry.register("a", FIRST) == 40, "producers can still start"
     assert registry.refusal_of("a", SECOND) == registry.refusal("DELETE", "/subjects/a") == 42205
-    registry.ask("PUT", "/mode/a", {"mode": "READWRITE"})
+    registry.call("PUT", "/mode/a", {"mode": "READWRITE"})
     assert registry.register("a", SECOND) == 41 and registry.get("/subjects/a/versions") == [7, 8]
-    registry.ask("PUT", "/mode", {"mode": "READONLY_OVERRIDE"})
+    registry.call("PUT", "/mode", {"mode": "READONLY_OVERRIDE"})
     assert registry.refusal("DELETE", "/subjects/a") == 42205
 
 
@@ -144,25 +144,25 @@ def test_contexts_have_their_own_ids_and_settings(registry):
     assert registry.get("/schemas/ids/1")["schema"] == FIRST["schema"]
     for path in ("/schemas/ids/1?subject=:.test:", "/schemas/ids/1?subject=b", "/contexts/.test/schemas/ids/1"):
         assert registry.get(path)["schema"] == SECOND["schema"]
-    registry.ask("PUT", "/config/:.test:", {"compatibility": "NONE"})
+    registry.call("PUT", "/config/:.test:", {"compatibility": "NONE"})
     assert [registry.refusal_of(subject, avro(page="int")) for subject in ("a", ":.test:b")] == [40901, None]
     assert registry.refusal("DELETE", "/contexts/.test") == 42211
     registry.forget("/subjects/:.test:b")
-    registry.ask("DELETE", "/contexts/.test")
+    registry.call("DELETE", "/contexts/.test")
     assert registry.get("/contexts") == ["."]
 
 
 def test_normalisation(registry):
     one, other = json_schema(type="string", title="T"), json_schema(title="T", type="string")
     assert registry.register("plain", one) != registry.register("plain", other)
-    registry.ask("PUT", "/config/normal", {"normalize": True})
+    registry.call("PUT", "/config/normal", {"normalize": True})
     assert registry.register("normal", one) == registry.register("normal", other)
 
 
 def test_metadata_and_rules_are_kept_and_inherited(registry):
     rule = {"name": "short", "kind": "CONDITION", "mode": "WRITE", "type": "CEL", "expr": "true", "disabled": False}
     contract = {"metadata": {"tags": {"View.page": ["PII"]}, "properties": {"major": "1"}}, "ruleSet": {"domainRules": [rule]}}
-    registry.ask("PUT", "/config/a", {"compatibilityGroup": "major"})
+    registry.call("PUT", "/config/a", {"compatibilityGroup": "major"})
     assert [registry.register("a", body) for body in (FIRST | contract, FIRST, SECOND, SECOND)] == [1, 1, 2, 2]
     assert registry.register("a", avro(page="int") | {"metadata": {"properties": {"major": "2"}}}) == 3
     registry.broker.restart_after_kill()
@@ -172,9 +172,9 @@ def test_metadata_and_rules_are_kept_and_inherited(registry):
 
 def test_the_topic_has_confluents_records(registry):
     registry.register(":.x:%C3%A9", {"schema": '"int"'})
-    registry.ask("DELETE", "/subjects/:.x:%C3%A9")
-    registry.ask("PUT", "/config", {"compatibility": "FULL"})
-    registry.ask("PUT", "/mode/a", {"mode": "READONLY"})
+    registry.call("DELETE", "/subjects/:.x:%C3%A9")
+    registry.call("PUT", "/config", {"compatibility": "FULL"})
+    registry.call("PUT", "/mode/a", {"mode": "READONLY"})
     assert registry.records() == [
         ('{"keytype":"CONTEXT","tenant":"default","context":".x","magic":0}', '{"tenant":"default","context":".x"}'),
         ('{"keytype":"SCHEMA","subject":":.x:é","version":1,"magic":1}',
@@ -206,11 +206,11 @@ def test_skipped_records_and_earlier_deletions_do_not_count_after_compaction(reg
         registry.register(subject, body)
     first_of_b = registry.records()[1][0]
     registry.copy_in([stored("usurper", 1, avro("Other")), (first_of_b, "damaged")])
-    registry.ask("DELETE", "/subjects/a/versions/1")
-    registry.ask("DELETE", "/subjects/b")
-    registry.ask("PUT", "/mode/b?force=true", {"mode": "IMPORT"})
+    registry.call("DELETE", "/subjects/a/versions/1")
+    registry.call("DELETE", "/subjects/b")
+    registry.call("PUT", "/mode/b?force=true", {"mode": "IMPORT"})
     registry.register("b", FIRST | {"id": 1, "version": 1})
-    registry.ask("DELETE", "/subjects/b")
+    registry.call("DELETE", "/subjects/b")
     assert after_compaction(registry, make_broker).get("/schemas?deleted=true") == registry.get("/schemas?deleted=true")
 
 
@@ -223,7 +223,7 @@ def test_a_copied_topic_is_served_and_nothing_comes_back_after_compaction(regist
     assert registry.register("a", FIRST) == 21
     assert registry.register("p", protobuf("package p; message M { M next = 1; }")) == 22
     registry.forget("/subjects/b")
-    registry.ask("DELETE", "/config")
+    registry.call("DELETE", "/config")
 
     compacted = after_compaction(registry, make_broker)
     assert compacted.get("/subjects?deleted=true") == ["a", "p"]
@@ -253,10 +253,10 @@ def test_a_corrupt_batch_on_the_disk_costs_only_its_schema(registry):
 
 
 def test_a_topic_that_would_lose_schemas_takes_none(registry):
-    clusters.ask(registry.broker, "topic", "create", "_schemas")
+    clusters.call(registry.broker, "topic", "create", "_schemas")
     with pytest.raises(Refused, match="cleanup.policy=compact"):
         registry.register("a", FIRST)
-    clusters.ask(registry.broker, "topic", "delete", "_schemas")
+    clusters.call(registry.broker, "topic", "delete", "_schemas")
     assert registry.register("a", FIRST) == 1
 
 
@@ -281,11 +281,11 @@ def test_excessive_schemas_are_refused(registry):
 
 
 @pytest.mark.nightly
-def test_answers_that_nobody_reads_are_limited(registry):
+def test_responses_that_nobody_reads_are_limited(registry):
     for number in range(40):
         registry.register(f"s{number}", json_schema(title="x" * 1_000_000))
     assert registry.refusal("GET", "/schemas") == 42209
-    assert len(clusters.ask(registry.broker, "schema", "list", "--registry", registry.url).splitlines()) == 41
+    assert len(clusters.call(registry.broker, "schema", "list", "--registry", registry.url).splitlines()) == 41
     connections = [http.client.HTTPConnection(registry.url.removeprefix("http://")) for _ in range(5)]
     unread = [connection.request("GET", "/schemas?limit=30") or connection.getresponse() for connection in connections]
     assert unread[0].status == 200 and unread[-1].status == 503 and len(registry.get("/subjects")) == 40
@@ -295,7 +295,7 @@ def test_answers_that_nobody_reads_are_limited(registry):
 
 
 @pytest.mark.nightly
-def test_a_full_disk_refuses_changes_until_there_is_room(make_broker, small_disk):
+def test_a_full_disk_refuses_changes_until_there_is_space(make_broker, small_disk):
     disk = small_disk(16)
     registry = Registry(make_broker(settings=SETTINGS | {"log.dirs": disk / "data"}).start())
     registry.register("a", FIRST)

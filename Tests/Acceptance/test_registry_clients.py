@@ -163,7 +163,7 @@ def test_a_batch_with_bad_records_is_refused_whole_and_names_each(registry):
         4: "The value is refused: no schema has the id 99",
         5: "The key is refused: the schema with the id 1 is not registered for the subject 'orders-key'"})
     assert connection.receive_produce() == (0, 0, {}), "responses keep their order, and nothing of the first was stored"
-    registry.ask("DELETE", "/subjects/orders-value")
+    registry.call("DELETE", "/subjects/orders-value")
     assert produce(registry, value=own) == KafkaError.INVALID_RECORD
 
 

@@ -37,7 +37,7 @@ def test_registrations_at_once_on_all_brokers(cluster):
 
 
 def test_a_change_on_one_broker_is_seen_at_once_on_the_others(cluster):
-    cluster.ask("quota", "set", "--default-client-id", "consumer_byte_rate=10")
+    cluster.call("quota", "set", "--default-client-id", "consumer_byte_rate=10")
     for number, (writer, reader) in enumerate(list(itertools.permutations(map(Registry, cluster.brokers), 2)) * 5, 1):
         body = avro(**{f"f{number}": ("int", 0)})
         assert writer.register("a", body) == number

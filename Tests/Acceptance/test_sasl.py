@@ -81,10 +81,10 @@ def user(name):
 
 
 def allow(broker, principal, operation, resource_type, name):
-    answer = Peer(broker).scram("alice").ask("CreateAcls", 3, creations=[{
+    response = Peer(broker).scram("alice").call("CreateAcls", 3, creations=[{
         "resourceType": resource_type, "resourceName": name, "resourcePatternType": 3, "principal": principal, "host": "*",
         "operation": operation, "permissionType": 3}])
-    assert answer["results"][0]["errorCode"] == 0
+    assert response["results"][0]["errorCode"] == 0
 
 
 # Real clients
@@ -149,7 +149,7 @@ def test_tools_of_kafka_manage_users_and_tokens(shared):
     tools = Tools(need("KAFKA_HOME"), shared)
 
     def run(tool, line, username="alice", password=PASSWORD, **options):
-        return tools.ask(tool, *line.split(), "--command-config", tools.properties("tool", {
+        return tools.call(tool, *line.split(), "--command-config", tools.properties("tool", {
             "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": SHA512,
             "sasl.jaas.config": jaas("Scram", username=username, password=password, **options)}))
 
@@ -168,16 +168,16 @@ def test_tools_of_kafka_manage_users_and_tokens(shared):
 # The gate
 
 
-def test_nothing_else_is_answered_without_a_login(shared):
+def test_nothing_else_is_served_without_a_login(shared):
     stages = {
         "new": (lambda peer: None, {"ApiVersions", "SaslHandshake"}),
         "after the handshake": (lambda peer: peer.handshake("PLAIN"), {"SaslAuthenticate"}),
         "challenged": (lambda peer: peer.challenge("alice"), {"SaslAuthenticate"})}
     for api, (request, _) in group_protocol.APIS.items():
-        for stage, (prepare, answered) in stages.items():
+        for stage, (prepare, responded) in stages.items():
             prepare(peer := Peer(shared))
             peer.socket.sendall(group_protocol.frame(api, request.versions[-1], {}))
-            assert peer.is_closed() == (api not in answered), (api, stage)
+            assert peer.is_closed() == (api not in responded), (api, stage)
 
 
 @pytest.mark.parametrize("password", [PASSWORD, "wrong"])
@@ -222,7 +222,7 @@ def test_what_comes_before_a_login_is_bounded(make_broker, tmp_path):
     assert inside.is_served()
 
 
-def test_a_flood_of_wrong_passwords_leaves_room_for_others(shared):
+def test_a_flood_of_wrong_passwords_leaves_space_for_others(shared):
     flood = [Peer(shared).handshake("PLAIN") for _ in range(200)]
     for peer in flood:
         peer.socket.sendall(group_protocol.frame("SaslAuthenticate", 1, {"authBytes": "\0alice\0wrong"}))
@@ -247,16 +247,16 @@ def test_a_login_ends_unless_it_is_repeated(make_broker):
     assert refusal(Peer(broker).scram("alice").plain, "alice")
     lasting = Peer(broker).scram("alice", mechanism=SHA512)
     assert lasting.lifetime == 0
-    assert lasting.ask("SaslHandshake", 1, mechanism=SHA512)["errorCode"] == lasting.ask("SaslAuthenticate", 1)["errorCode"] == 34
+    assert lasting.call("SaslHandshake", 1, mechanism=SHA512)["errorCode"] == lasting.call("SaslAuthenticate", 1)["errorCode"] == 34
 
 
 def test_quotas_are_those_of_the_user(make_broker):
     broker = make_broker(settings=SETTINGS).start()
     alice, bob = Peer(broker).scram("alice"), Peer(broker)
-    alice.ask("AlterClientQuotas", 0, entries=[{
+    alice.call("AlterClientQuotas", 0, entries=[{
         "entity": [{"entityType": "user", "entityName": "bob"}], "ops": [{"key": "request_percentage", "value": 1e-9}]}])
-    bob.ask("ApiVersions", 0)
-    assert bob.scram("bob").ask("Metadata", 4)["throttleTimeMs"] > 0 == alice.ask("Metadata", 4)["throttleTimeMs"]
+    bob.call("ApiVersions", 0)
+    assert bob.scram("bob").call("Metadata", 4)["throttleTimeMs"] > 0 == alice.call("Metadata", 4)["throttleTimeMs"]
 
 
 # Passwords
@@ -294,7 +294,7 @@ def test_an_unknown_user_looks_like_a_known_one(make_broker):
 def test_users_and_tokens_outlive_a_restart_and_first_users_stay_deleted(make_broker):
     broker = make_broker(settings=SETTINGS).start()
     peer = Peer(broker).scram("alice")
-    token = peer.ask("CreateDelegationToken", 3)
+    token = peer.call("CreateDelegationToken", 3)
     assert peer.alter_user("a,b=ü") == peer.alter_user("bob", None) == 0
     broker.restart_after_kill()
     assert Peer(broker).scram("a=2Cb=3Dü").is_served() and Peer(broker).delegated(token).is_served()
@@ -309,7 +309,7 @@ def test_users_and_tokens_reach_all_brokers(tmp_path):
         "listener.name.plaintext.scram-sha-256.sasl.jaas.config": jaas("Scram", username="alice", password=PASSWORD)}
     with Cluster(tmp_path, SETTINGS | between) as cluster:
         peer = Peer(cluster.brokers[0]).scram("alice")
-        token = peer.ask("CreateDelegationToken", 3)
+        token = peer.call("CreateDelegationToken", 3)
         assert peer.alter_user("erin") == 0
         for broker in cluster.brokers:
             wait_until(lambda: not refusal(Peer(broker).scram, "erin"))
@@ -319,7 +319,7 @@ def test_users_and_tokens_reach_all_brokers(tmp_path):
 
 def test_users_are_managed_with_rights_to_the_cluster(shared):
     bob = Peer(shared).scram("bob")
-    assert bob.alter_user("alice", "mine") == bob.ask("DescribeUserScramCredentials", 0)["errorCode"] == 31
+    assert bob.alter_user("alice", "mine") == bob.call("DescribeUserScramCredentials", 0)["errorCode"] == 31
 
 
 # Delegation tokens
@@ -327,13 +327,13 @@ def test_users_are_managed_with_rights_to_the_cluster(shared):
 
 def test_who_may_do_what_with_a_token(shared):
     bob, carol, dave = (Peer(shared).plain(name) for name in ("bob", "carol", "dave"))
-    token = bob.ask("CreateDelegationToken", 3, renewers=[user("carol")], maxLifetimeMs=600_000)
+    token = bob.call("CreateDelegationToken", 3, renewers=[user("carol")], maxLifetimeMs=600_000)
 
     def sees(peer, owners=None):
-        return token["hmac"] in [row["hmac"] for row in peer.ask("DescribeDelegationToken", 3, owners=owners)["tokens"]]
+        return token["hmac"] in [row["hmac"] for row in peer.call("DescribeDelegationToken", 3, owners=owners)["tokens"]]
 
     def create_for_bob():
-        return dave.ask("CreateDelegationToken", 3, ownerPrincipalType="User", ownerPrincipalName="bob")["errorCode"]
+        return dave.call("CreateDelegationToken", 3, ownerPrincipalType="User", ownerPrincipalName="bob")["errorCode"]
 
     assert sees(bob) and sees(carol, [user("bob")]) and not sees(bob, [user("dave")]) and not sees(dave)
     assert create_for_bob() == 65
@@ -341,34 +341,34 @@ def test_who_may_do_what_with_a_token(shared):
         allow(shared, "User:dave", operation, 7, "User:bob")
     assert sees(dave) and create_for_bob() == 0
     for api in ("RenewDelegationToken", "ExpireDelegationToken"):
-        assert dave.ask(api, 2, hmac=token["hmac"])["errorCode"] == 63
-        assert bob.ask(api, 2, hmac=b"other")["errorCode"] == 62
-    longest = carol.ask("ExpireDelegationToken", 2, hmac=token["hmac"], expiryTimePeriodMs=2**63 - 1)
+        assert dave.call(api, 2, hmac=token["hmac"])["errorCode"] == 63
+        assert bob.call(api, 2, hmac=b"other")["errorCode"] == 62
+    longest = carol.call("ExpireDelegationToken", 2, hmac=token["hmac"], expiryTimePeriodMs=2**63 - 1)
     assert longest["expiryTimestampMs"] == token["issueTimestampMs"] + 600_000
-    assert bob.ask("CreateDelegationToken", 3, renewers=[user("x" * 3000)])["errorCode"] == 44
+    assert bob.call("CreateDelegationToken", 3, renewers=[user("x" * 3000)])["errorCode"] == 44
 
     delegate = Peer(shared).delegated(token)
     assert 0 < delegate.lifetime <= 600_000
     for verb in ("Create", "Renew", "Expire", "Describe"):
-        assert delegate.ask(f"{verb}DelegationToken", 2)["errorCode"] == 64
+        assert delegate.call(f"{verb}DelegationToken", 2)["errorCode"] == 64
     assert refusal(Peer(shared).delegated, token | {"hmac": b"other"})
-    bob.ask("RenewDelegationToken", 2, hmac=token["hmac"], renewPeriodMs=1)
+    bob.call("RenewDelegationToken", 2, hmac=token["hmac"], renewPeriodMs=1)
     wait_until(lambda: refusal(Peer(shared).delegated, token))
-    assert bob.ask("RenewDelegationToken", 2, hmac=token["hmac"])["errorCode"] == 66
+    assert bob.call("RenewDelegationToken", 2, hmac=token["hmac"])["errorCode"] == 66
 
 
 def test_observed_rules_give_away_no_token(make_broker):
     broker = make_broker(settings=SETTINGS | AUTHORIZER | {"martlet.authorizer.mode": "observe"}).start()
     bob, carol = Peer(broker).plain("bob"), Peer(broker).plain("carol")
-    assert bob.ask("CreateDelegationToken", 3)["errorCode"] == 0
-    assert carol.ask("DescribeDelegationToken", 3, owners=None)["tokens"] == []
-    assert carol.ask("CreateDelegationToken", 3, ownerPrincipalType="User", ownerPrincipalName="bob")["errorCode"] == 65
+    assert bob.call("CreateDelegationToken", 3)["errorCode"] == 0
+    assert carol.call("DescribeDelegationToken", 3, owners=None)["tokens"] == []
+    assert carol.call("CreateDelegationToken", 3, ownerPrincipalType="User", ownerPrincipalName="bob")["errorCode"] == 65
 
 
 def test_expired_tokens_are_removed(make_broker):
     peer = Peer(make_broker(settings=SETTINGS | {"delegation.token.expiry.check.interval.ms": 20}).start()).scram("alice")
-    _, kept = (peer.ask("CreateDelegationToken", 1, maxLifetimeMs=lifetime)["tokenId"] for lifetime in (1, -1))
-    wait_until(lambda: [row["tokenId"] for row in peer.ask("DescribeDelegationToken", 1, owners=None)["tokens"]] == [kept])
+    _, kept = (peer.call("CreateDelegationToken", 1, maxLifetimeMs=lifetime)["tokenId"] for lifetime in (1, -1))
+    wait_until(lambda: [row["tokenId"] for row in peer.call("DescribeDelegationToken", 1, owners=None)["tokens"]] == [kept])
 
 
 # OAuth
@@ -397,8 +397,8 @@ def test_groups_of_a_token_have_rights(shared, keys):
     allow(shared, "Group:staff", 8, 4, "kafka-cluster")
     for roles, error in ((["guests"], 31), (["guests", "staff"], 0)):
         peer = Peer(shared).bearer(keys[0].token(sub="frank", realm={"roles": roles}))
-        assert peer.ask("DescribeUserScramCredentials", 0)["errorCode"] == error
-        assert peer.ask("CreateDelegationToken", 2)["errorCode"] == 64, "a token would shed the groups"
+        assert peer.call("DescribeUserScramCredentials", 0)["errorCode"] == error
+        assert peer.call("CreateDelegationToken", 2)["errorCode"] == 64, "a token would shed the groups"
 
 
 def test_keys_follow_the_provider(make_broker, root):
@@ -480,6 +480,6 @@ def test_the_start_is_refused(make_broker, key, value, advice):
 
 
 def test_no_request_changes_who_may_log_in(shared):
-    answer = Peer(shared).scram("alice").ask("IncrementalAlterConfigs", 1, resources=[{
+    response = Peer(shared).scram("alice").call("IncrementalAlterConfigs", 1, resources=[{
         "resourceType": 4, "resourceName": "1", "configs": [{"name": f"listener.name.plaintext.{KEYS_URL}", "value": "file:/keys"}]}])
-    assert "Cannot update these configs dynamically" in answer["responses"][0]["errorMessage"]
+    assert "Cannot update these configs dynamically" in response["responses"][0]["errorMessage"]

@@ -89,28 +89,28 @@ def test_security_is_turned_on_while_clients_run(cluster):
         for broker in cluster:
             assert broker.stop() == 0
             broker.protocols, broker.settings = protocols, broker.settings | settings
-            broker.start().ask("cluster", "brokers", "--wait", client=broker.client(protocols[0]))
+            broker.start().call("cluster", "brokers", "--wait", client=broker.client(protocols[0]))
             application.gets_on()
 
     first = [broker.start() for broker in cluster][0]
     anybody = first.client("PLAINTEXT")
     for topic in ("before", "after"):
-        first.ask("topic", "create", topic, "-p", "3", "--replication-factor", "3", "--config", "min.insync.replicas=2", client=anybody)
+        first.call("topic", "create", topic, "-p", "3", "--replication-factor", "3", "--config", "min.insync.replicas=2", client=anybody)
     with Application(cluster, "PLAINTEXT", "before") as old:
         old.gets_on()
         first.add_users("admin", "broker", "shop", "stranger")
-        first.ask("config", "set", "--broker", "default", "martlet.authorizer.mode=observe", client=anybody)
+        first.call("config", "set", "--broker", "default", "martlet.authorizer.mode=observe", client=anybody)
         roll(old, ["PLAINTEXT", "SASL_SSL"], SCRAM | AUTHORIZER)
         roll(old, ["PLAINTEXT", "SASL_SSL"], BROKERS_LOG_IN)
     with Application(cluster, "SASL_SSL", "after") as new:
         new.gets_on()
-        first.ask("acl", "suggest", "--apply")
-        first.ask("config", "set", "--broker", "default", "martlet.authorizer.mode=enforce")
+        first.call("acl", "suggest", "--apply")
+        first.call("config", "set", "--broker", "default", "martlet.authorizer.mode=enforce")
         for client in (anybody, first.client(user="stranger")):
             wait_until(lambda: "AUTHORIZATION_FAILED" in first.run("topic", "describe", "after", client=client).stderr)
         new.gets_on()
         roll(new, ["SASL_SSL"], {})
-    assert "ANONYMOUS" not in first.ask("acl", "list")
+    assert "ANONYMOUS" not in first.call("acl", "list")
 
 
 def test_a_broker_grows_to_a_cluster_by_certificates_which_are_renewed(cluster, tmp_path):
@@ -121,11 +121,11 @@ def test_a_broker_grows_to_a_cluster_by_certificates_which_are_renewed(cluster, 
         broker.settings |= AUTHORIZER | registries.SETTINGS | {"security.inter.broker.protocol": "SSL", "ssl.client.auth": "requested"}
     admin = first.client("SSL") | {"ssl.keystore.location": first.authority.issue("CN=broker").file}
 
-    def ask(*arguments, **options):
-        return first.ask(*arguments, client=admin, **options)
+    def call(*arguments, **options):
+        return first.call(*arguments, client=admin, **options)
 
     first.start()
-    ask("cluster", "grow", "--store", store)
+    call("cluster", "grow", "--store", store)
     key_store = others[0].settings["ssl.keystore.location"] = Identity(tmp_path, "CN=foreign").issue("CN=broker").file
     for broker in others:
         broker.start()
@@ -133,11 +133,11 @@ def test_a_broker_grows_to_a_cluster_by_certificates_which_are_renewed(cluster, 
     first.authority.issue("CN=broker").file.rename(key_store)
     wait_until(lambda: "TLS is renewed" in others[0].log_text())
 
-    ask("acl", "grant", "ANONYMOUS", "writer", "--subject", "*")
-    ask("topic", "create", "all", "-p", "3", "--replication-factor", "3", "--config", "min.insync.replicas=3")
+    call("acl", "grant", "ANONYMOUS", "writer", "--subject", "*")
+    call("topic", "create", "all", "-p", "3", "--replication-factor", "3", "--config", "min.insync.replicas=3")
     for partition in "012":
-        ask("produce", "all", "--partition", partition, "--transactional-id", "one", stdin=partition)
-    assert sorted(ask("consume", "all", "--from", "beginning", "--count", "3", "--isolation", "read_committed").split()) == list("012")
+        call("produce", "all", "--partition", partition, "--transactional-id", "one", stdin=partition)
+    assert sorted(call("consume", "all", "--from", "beginning", "--count", "3", "--isolation", "read_committed").split()) == list("012")
     for number, broker in enumerate(cluster, 1):
         assert registries.Registry(broker).register(f"s{number}", registries.avro(f"R{number}")) == number
 
@@ -191,4 +191,4 @@ def test_the_audit_of_all_brokers_follows_the_leader_of_its_topic(cluster):
             wait_until(lambda: {(line["broker"], line["change"]) for line in map(json.loads, reader.values[0])} == expected)
         assert restarted.stop() == 0
         restarted.start().port = restarted.ports["PLAINTEXT"]
-        restarted.ask("cluster", "brokers", "--wait", client=restarted.client("SSL"))
+        restarted.call("cluster", "brokers", "--wait", client=restarted.client("SSL"))

@@ -30,7 +30,7 @@ def broker(tmp_path_factory):
     with Secured(place, settings) as broker:
         broker.certified = broker.client("SSL") | {"ssl.keystore.location": broker.authority.issue("CN=broker").file}
         broker.add_users("admin", "nobody", client=broker.certified)
-        broker.ask("topic", "create", "orders")
+        broker.call("topic", "create", "orders")
         yield broker
 
 
@@ -59,7 +59,7 @@ def token_file(broker, **claims):
 
 def test_each_login(broker, oauth):
     peer = sasl.Peer(SimpleNamespace(host=broker.host, port=broker.ports["SASL_PLAINTEXT"]))
-    token = peer.scram("admin", password_of("admin"), sasl.SHA512).ask("CreateDelegationToken", 3)
+    token = peer.scram("admin", password_of("admin"), sasl.SHA512).call("CreateDelegationToken", 3)
     java = broker.client(user="unused")
     clients = [
         broker.certified, broker.client(), broker.client("SASL_PLAINTEXT"), oauth, oauth | token_file(broker, sub="admin"),
@@ -67,8 +67,8 @@ def test_each_login(broker, oauth):
         java | {"sasl.jaas.config": sasl.jaas("Scram", username=token["tokenId"], password=sasl.text(token["hmac"]), tokenauth="true")}]
     line = "x" * 300_000 + "\n"
     for client in clients:
-        broker.ask("produce", "logins", stdin=line, client=client)
-    assert broker.ask("consume", "logins", "--from", "beginning", "--until-end") == line * len(clients)
+        broker.call("produce", "logins", stdin=line, client=client)
+    assert broker.call("consume", "logins", "--from", "beginning", "--until-end") == line * len(clients)
     assert broker.address_of("SASL_SSL") in broker.run("doctor").stdout
 
 
@@ -124,26 +124,26 @@ def test_mixed_up_protocols_and_wrong_settings_are_told(broker):
 def test_users(broker):
     assert "the password is empty" in broker.run("user", "add", "alice").stderr
     broker.add_users("alice", client=broker.client())
-    broker.ask("topic", "list", client=broker.client(user="alice"))
-    assert '{"user":"alice","mechanisms":["SCRAM-SHA-256","SCRAM-SHA-512"]}' in broker.ask("user", "list", "--json")
-    broker.ask("user", "delete", "alice")
-    assert "alice" not in broker.ask("user", "list")
+    broker.call("topic", "list", client=broker.client(user="alice"))
+    assert '{"user":"alice","mechanisms":["SCRAM-SHA-256","SCRAM-SHA-512"]}' in broker.call("user", "list", "--json")
+    broker.call("user", "delete", "alice")
+    assert "alice" not in broker.call("user", "list")
     assert "there is no user alice" in broker.run("user", "delete", "alice").stderr
 
 
 def test_deleting_the_own_user_is_asked_for(broker):
     broker.add_users("own", client=broker.client())
-    broker.ask("acl", "grant", "own", "admin", "--cluster")
+    broker.call("acl", "grant", "own", "admin", "--cluster")
     command = [brokers.BINARY, "user", "delete", "own", "--command-config", broker.file(broker.client(user="own"))]
     assert "--yes" in martlet(*command[1:], stdin="y\n").stderr
-    for answer, status in [(b"\n", 1), (b"y\n", 0)]:
+    for response, status in [(b"\n", 1), (b"y\n", 0)]:
         keyboard, terminal = os.openpty()
-        os.write(keyboard, answer)
+        os.write(keyboard, response)
         done = subprocess.run(command, stdin=terminal, capture_output=True, text=True, timeout=120)
         os.close(keyboard)
         os.close(terminal)
         assert done.returncode == status and "Delete it?" in done.stderr
-        assert ("own" in broker.ask("user", "list").split()) == bool(status)
+        assert ("own" in broker.call("user", "list").split()) == bool(status)
 
 
 def test_a_placeholder_is_not_sent_as_the_password(broker):

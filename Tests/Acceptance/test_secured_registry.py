@@ -35,7 +35,7 @@ class Caller(Registry):
         super().__init__(broker)
         self.options = ["--user", f"{user}:{password_of(user)}"] if user else options
 
-    def ask(self, method, path, body=None):
+    def call(self, method, path, body=None):
         status, text = curl(self.broker, *self.options, "-X", method, *(["-d", json.dumps(body)] if body else []), self.broker.https + path)
         if status >= 300:
             raise Refused(status, json.loads(text))
@@ -54,7 +54,7 @@ def broker(tmp_path_factory):
         certified = broker.client("SSL") | {"ssl.keystore.location": broker.authority.issue("CN=broker").file}
         broker.add_users("admin", "reader", "writer", "owner", "newcomer", client=certified)
         for rule in ("reader reader orders", "Group:shop reader orders", "writer writer orders", "owner admin --subject shop.*"):
-            broker.ask("acl", "grant", *rule.split())
+            broker.call("acl", "grant", *rule.split())
         admin = Caller(broker, "admin")
         assert [admin.register(*each) for each in [("orders-value", ORDER), ("copy", ORDER), ("secret-value", SECRET)]] == [1, 1, 2]
         admin.register(":.hidden:orders-key", SECRET)
@@ -79,7 +79,7 @@ def test_logins(broker):
         assert caller.refusal("GET", "/subjects") == 401
     assert curl(broker, *Caller(broker, "reader").options, Registry(broker).url)[0] == 401
     large = avro("Large", text=("string", "x" * 100_000))
-    assert Caller(broker, "owner").ask("POST", "/subjects/shop.large/versions", large)["schema"] == large["schema"]
+    assert Caller(broker, "owner").call("POST", "/subjects/shop.large/versions", large)["schema"] == large["schema"]
     await_audit(broker, "login failed", "User:reader", "registry")
 
 
@@ -97,8 +97,8 @@ def test_each_route_needs_its_right(broker):
         (None, "orders-value", []), ("reader", "orders-value", reads), ("writer", "orders-value", writes),
         ("writer", "orders", []), ("owner", "shop.a", changes),
     ]:
-        ask = Caller(broker, user).refusal
-        assert [(method, path) for method, path in routes if ask(method, path.format(subject), ORDER) != FORBIDDEN] == allowed
+        call = Caller(broker, user).refusal
+        assert [(method, path) for method, path in routes if call(method, path.format(subject), ORDER) != FORBIDDEN] == allowed
     await_audit(broker, "refused", "User:reader", "topic orders")
     await_audit(broker, "changed", "User:owner", "registered version 1 of 'shop.a'")
 
@@ -128,17 +128,17 @@ def test_references_aliases_and_imports_lead_no_further(broker):
     assert owner.refusal("GET", "/subjects/shop.outer/versions/1?format=resolved") == FORBIDDEN
     assert owner.refusal_of("shop.far", referring(avro(inner="Outer"), "Outer", "shop.outer")) == FORBIDDEN
     assert owner.refusal("PUT", "/config/shop.alias", {"alias": "secret-value"}) == FORBIDDEN
-    admin.ask("PUT", "/config/shop.alias", {"alias": "secret-value"})
+    admin.call("PUT", "/config/shop.alias", {"alias": "secret-value"})
     assert owner.refusal("GET", "/subjects/shop.alias/versions/1") == FORBIDDEN
     assert owner.refusal("PUT", "/mode/shop.new", {"mode": "IMPORT"}) == owner.refusal_of("shop.new", ORDER | {"id": 99}) == FORBIDDEN
 
 
 def test_observed_requests_become_rules(broker):
     newcomer = Caller(broker, "newcomer")
-    broker.ask("config", "set", "--broker", "default", "martlet.authorizer.mode=observe")
+    broker.call("config", "set", "--broker", "default", "martlet.authorizer.mode=observe")
     newcomer.register("news", ORDER)
-    broker.ask("acl", "suggest", "--apply")
-    broker.ask("config", "set", "--broker", "default", "martlet.authorizer.mode=enforce")
+    broker.call("acl", "suggest", "--apply")
+    broker.call("config", "set", "--broker", "default", "martlet.authorizer.mode=enforce")
     assert newcomer.get("/subjects") == ["news"]
 
 
@@ -148,13 +148,13 @@ def test_confluents_client_and_the_commands(broker):
     assert client.register_schema("orders-value", Schema(ORDER["schema"], "AVRO")) == 1
     with pytest.raises(SchemaRegistryError, match="not allowed to read the subject 'secret-value'"):
         client.get_latest_version("secret-value")
-    assert "secret-value" in broker.ask("schema", "list")
+    assert "secret-value" in broker.call("schema", "list")
     token = broker.authority.write(KEY.token(sub="reader").encode()).as_uri()
     for login in (
         {"basic.auth.user.info": f"reader:{password_of('reader')}"},
         {"sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": token},
     ):
-        listed = broker.ask("schema", "list", client=broker.client() | login | {"schema.registry.url": broker.https})
+        listed = broker.call("schema", "list", client=broker.client() | login | {"schema.registry.url": broker.https})
         assert "orders-value" in listed and "secret-value" not in listed
 
 
@@ -178,7 +178,7 @@ def test_a_key_store_that_https_cannot_use_is_not_stored(broker):
 
 def test_a_rule_for_subjects_closes_those_of_a_topic_as_explain_says(broker):
     for change, refusal in (("deny", FORBIDDEN), ("revoke --deny", None)):
-        broker.ask(*f"acl {change} reader reader --subject orders*".split())
+        broker.call(*f"acl {change} reader reader --subject orders*".split())
         assert Caller(broker, "reader").refusal("GET", "/subjects/orders-value/versions") == refusal
         assert broker.run(*"acl explain reader read --subject orders-value".split()).returncode == bool(refusal)
 

@@ -42,23 +42,23 @@ class Ticks:
 
     def longer_than(self):
         """By the bound of each bucket in milliseconds: how many ticks took longer."""
-        with urllib.request.urlopen(f"http://{self.broker.settings['martlet.http.listeners']}/metrics") as answer:
-            found = re.findall(r'^martlet_shard_tick_cpu_seconds_bucket\{le="(.*)"\} (\d+)', answer.read().decode(), re.M)
+        with urllib.request.urlopen(f"http://{self.broker.settings['martlet.http.listeners']}/metrics") as response:
+            found = re.findall(r'^martlet_shard_tick_cpu_seconds_bucket\{le="(.*)"\} (\d+)', response.read().decode(), re.M)
         assert found, "the metric is missing"
         return {float(bound) * 1_000: int(found[-1][1]) - int(ticks) for bound, ticks in found}
 
     def longest_since(self, before):
         return min(bound for bound, ticks in self.longer_than().items() if ticks == before[bound])
 
-    def ask(self, what, request, answers=1):
+    def call(self, what, request, responses=1):
         """The last response; None if the connection is closed instead."""
         before = self.longer_than()
         with Peer(self.broker) as peer:
-            answer = [peer.answer() for _ in range(answers)][-1] if peer.send(request) else None
+            response = [peer.read_response() for _ in range(responses)][-1] if peer.send(request) else None
         longest = self.longest_since(before)
-        if answer or longest > 10:
-            self.rows.append((longest, what + ("" if answer else " (closed)")))
-        return answer
+        if response or longest > 10:
+            self.rows.append((longest, what + ("" if response else " (closed)")))
+        return response
 
     def check(self):
         print("\nlongest tick, at most")
@@ -82,7 +82,7 @@ def await_coordinators(broker, *names):
         connection = await groups.Connection.open(broker)
         for name in names:
             await groups.ready(connection, name)
-        while (await connection.ask("FindCoordinator", 4, keyType=1, coordinatorKeys=["t"]))["coordinators"][0]["errorCode"]:
+        while (await connection.call("FindCoordinator", 4, keyType=1, coordinatorKeys=["t"]))["coordinators"][0]["errorCode"]:
             await asyncio.sleep(0.02)
         connection.close()
 
@@ -136,7 +136,7 @@ def test_each_array_as_long_as_is_served(start, has_rights):
             # Just below each of the limits in RequestLimits.swift.
             for length in (199_000, 99_000, 49_000, 24_900, 19_900, 9_900, 5_900, 2_900, 99):
                 what = f"{request.name} with {length:,} {'.'.join(path)}"
-                if ticks.ask(what, filled(request, version, path, array, length)):
+                if ticks.call(what, filled(request, version, path, array, length)):
                     break
             else:
                 pytest.fail(f"{what} gets no response")
@@ -157,49 +157,49 @@ def test_requests_that_ask_for_much(start):
     await_coordinators(ticks.broker, "g", "names", "pattern", "classic")
     with Peer(ticks.broker) as peer:
         peer.send(b"".join(produce("wide", batch(record(b"v"), producer=producer)) for producer in range(1_000)))
-        assert {produce_error("wide", peer.answer()) for _ in range(1_000)} == {0}
+        assert {produce_error("wide", peer.read_response()) for _ in range(1_000)} == {0}
 
-    def ask(what, api, version, **values):
-        return ticks.ask(f"{api}: {what}", frame(api, version, values))
+    def call(what, api, version, **values):
+        return ticks.call(f"{api}: {what}", frame(api, version, values))
 
     def resources(kind, name, **more):
         return [{"resourceType": kind, "resourceName": name, "configurationKeys": None, **more}] * 9_000
 
     def heartbeat(what, group, **values):
-        assert ask(what, "ConsumerGroupHeartbeat", 1, groupId=group, memberId="m", rebalanceTimeoutMs=30_000, topicPartitions=[], **values)
+        assert call(what, "ConsumerGroupHeartbeat", 1, groupId=group, memberId="m", rebalanceTimeoutMs=30_000, topicPartitions=[], **values)
 
-    assert ask("all topics", "Metadata", 12, topics=None, includeTopicAuthorizedOperations=1)
-    assert ask("all topics", "DescribeTopicPartitions", 0, responsePartitionLimit=2_000)
-    assert ask("all partitions", "DescribeLogDirs", 4, topics=None)
+    assert call("all topics", "Metadata", 12, topics=None, includeTopicAuthorizedOperations=1)
+    assert call("all topics", "DescribeTopicPartitions", 0, responsePartitionLimit=2_000)
+    assert call("all partitions", "DescribeLogDirs", 4, topics=None)
     for kind, name in ((2, "wide"), (4, "1"), (32, "g")):
-        assert ask(f"all settings of {name}, 9,000 times", "DescribeConfigs", 4, resources=resources(kind, name), includeSynonyms=1, includeDocumentation=1)
-        assert ask(f"one setting of {name}, 500 times", "DescribeConfigs", 4, resources=resources(kind, name, configurationKeys=["retention.ms"])[:500])
-    assert ask("1,000 producers, 3,000 times", "DescribeProducers", 0, topics=[{"name": "wide", "partitionIndexes": [0] * 3_000}])
-    assert ticks.ask("OffsetCommit: all partitions", groups.commit_frame("g", "wide", dict.fromkeys(range(PARTITIONS), 1), "m" * 300))
-    assert ask("all offsets", "OffsetFetch", 8, groups=[{"groupId": "g", "topics": None}])
+        assert call(f"all settings of {name}, 9,000 times", "DescribeConfigs", 4, resources=resources(kind, name), includeSynonyms=1, includeDocumentation=1)
+        assert call(f"one setting of {name}, 500 times", "DescribeConfigs", 4, resources=resources(kind, name, configurationKeys=["retention.ms"])[:500])
+    assert call("1,000 producers, 3,000 times", "DescribeProducers", 0, topics=[{"name": "wide", "partitionIndexes": [0] * 3_000}])
+    assert ticks.call("OffsetCommit: all partitions", groups.commit_frame("g", "wide", dict.fromkeys(range(PARTITIONS), 1), "m" * 300))
+    assert call("all offsets", "OffsetFetch", 8, groups=[{"groupId": "g", "topics": None}])
     heartbeat("1,001 topics", "names", subscribedTopicNames=names + ["wide"])
     heartbeat("a pattern of 1,000 alternatives", "pattern", subscribedTopicRegex="|".join(names))
     with Peer(ticks.broker) as peer:
         # It matches no topic, but the search follows thousands of optional characters for each name.
         costly = "".join(f"(.*{digit}.?.?.?.?){{0,1}}" for digit in "0123456789" * 40) + "(.?){1000}" * 2 + "!"
-        answer = peer.ask(frame("ConsumerGroupHeartbeat", 1, {
+        response = peer.call(frame("ConsumerGroupHeartbeat", 1, {
             "groupId": "pattern", "memberId": "n", "rebalanceTimeoutMs": 30_000, "topicPartitions": [], "subscribedTopicRegex": costly}))
-        assert groups.parse("ConsumerGroupHeartbeat", 1, answer)["errorCode"] == INVALID_REGULAR_EXPRESSION
-    assert ask("a group of 3,000 partitions, 8 times", "ConsumerGroupDescribe", 1, groupIds=["names"] * 8)
-    assert ask("1 MB of metadata", "JoinGroup", 3, groupId="classic", sessionTimeoutMs=30_000, rebalanceTimeoutMs=30_000,
+        assert groups.parse("ConsumerGroupHeartbeat", 1, response)["errorCode"] == INVALID_REGULAR_EXPRESSION
+    assert call("a group of 3,000 partitions, 8 times", "ConsumerGroupDescribe", 1, groupIds=["names"] * 8)
+    assert call("1 MB of metadata", "JoinGroup", 3, groupId="classic", sessionTimeoutMs=30_000, rebalanceTimeoutMs=30_000,
                protocolType="other", protocols=[{"name": "p", "metadata": bytes(1_000_000)}])
-    assert ask("2,000 partitions", "CreateTopics", 7, timeoutMs=60_000, topics=[{"name": "new", "numPartitions": PARTITIONS, "replicationFactor": 1}])
-    assert ask("2,000 partitions", "DeleteTopics", 5, timeoutMs=60_000, topicNames=["new"])
+    assert call("2,000 partitions", "CreateTopics", 7, timeoutMs=60_000, topics=[{"name": "new", "numPartitions": PARTITIONS, "replicationFactor": 1}])
+    assert call("2,000 partitions", "DeleteTopics", 5, timeoutMs=60_000, topicNames=["new"])
 
     longest = "n" * 32_767
     rows = [{"partition": number, "partitionIndex": number, "index": number} for number in range(3_000)]
     for api, version in (("Produce", 12), ("Fetch", 12), ("ListOffsets", 7), ("DeleteRecords", 2), ("OffsetCommit", 8)):
         topics = [{"name": longest, "topic": longest, "partitions": rows, "partitionData": rows}]
-        ask("3,000 partitions of the longest name", api, version, acks=1, replicaId=-1, sessionEpoch=-1, groupId="g", topics=topics, topicData=topics)
+        call("3,000 partitions of the longest name", api, version, acks=1, replicaId=-1, sessionEpoch=-1, groupId="g", topics=topics, topicData=topics)
     for size in (4, 64):
-        ask(f"{size} MiB of names", "Metadata", 12, topics=[{"name": f"{number:032000}"} for number in range(32 * size)])
-    assert ticks.ask("DescribeConfigs: 500 small ones sent at once", frame("DescribeConfigs", 4, {
-        "resources": resources(4, "1", configurationKeys=["node.id"])[:1]}) * 500, answers=500)
+        call(f"{size} MiB of names", "Metadata", 12, topics=[{"name": f"{number:032000}"} for number in range(32 * size)])
+    assert ticks.call("DescribeConfigs: 500 small ones sent at once", frame("DescribeConfigs", 4, {
+        "resources": resources(4, "1", configurationKeys=["node.id"])[:1]}) * 500, responses=500)
     ticks.check()
 
 
@@ -221,9 +221,9 @@ def batch_of(values, codec=None, timestamp=-1):
 def errors_of(ticks, what, topic, content, partitions=1):
     """Produces the batch to so many partitions in one request."""
     rows = [{"index": index, "records": content} for index in range(partitions)]
-    answer = ticks.ask(f"Produce: {what}", frame("Produce", 9, {
+    response = ticks.call(f"Produce: {what}", frame("Produce", 9, {
         "acks": -1, "timeoutMs": 60_000, "topicData": [{"name": topic, "partitionData": rows}]}))
-    return {row["errorCode"] for row in groups.parse("Produce", 9, answer)["responses"][0]["partitionResponses"]}
+    return {row["errorCode"] for row in groups.parse("Produce", 9, response)["responses"][0]["partitionResponses"]}
 
 
 def test_large_and_compressed_batches(start):
@@ -271,17 +271,17 @@ def test_costly_validation_on_40_connections_of_a_client_with_a_quota(start):
         rows = [{"index": 0, "records": batch_of([head + str(numbers).encode()])}]
         return frame("Produce", 9, {"acks": -1, "timeoutMs": timeout_ms, "topicData": [{"name": "t", "partitionData": rows}]}, client=client)
 
-    def error(answer):
-        return groups.parse("Produce", 9, answer)["responses"][0]["partitionResponses"][0]["errorCode"]
+    def error(response):
+        return groups.parse("Produce", 9, response)["responses"][0]["partitionResponses"][0]["errorCode"]
 
     with Peer(ticks.broker) as other, contextlib.ExitStack() as stack:
-        assert other.ask(frame("AlterClientQuotas", 1, {"entries": [quota]}))
+        assert other.call(frame("AlterClientQuotas", 1, {"entries": [quota]}))
         limited = [stack.enter_context(Peer(ticks.broker)) for _ in range(40)]
         before, costly = ticks.longer_than(), [1] * 2_000
         for peer in limited:
             peer.send(request("limited", costly, timeout_ms=5_000))
-        assert [error(other.ask(request("other", numbers))) for numbers in ([1], costly, costly + [-1])] == [0, 0, INVALID_RECORD]
-        errors = [error(peer.answer()) for peer in limited]
+        assert [error(other.call(request("other", numbers))) for numbers in ([1], costly, costly + [-1])] == [0, 0, INVALID_RECORD]
+        errors = [error(peer.read_response()) for peer in limited]
         assert set(errors) <= {0, NOT_ENOUGH_REPLICAS} and errors.count(0) <= 3, "each shard validates one"
         ticks.rows.append((ticks.longest_since(before), "Produce: costly JSON on 40 connections"))
     ticks.check()

@@ -98,13 +98,13 @@ def test_four_clients_with_certificates(start, root):
     java = tools.properties("client", {
         "security.protocol": "SSL", "ssl.truststore.location": trusted, "ssl.truststore.password": "trusting",
         "ssl.keystore.type": "PEM", "ssl.keystore.location": alice.file})
-    read = tools.ask("kafka-console-consumer", "--command-config", java, *"--topic secret --partition 0 --offset 0 --max-messages 3".split())
+    read = tools.call("kafka-console-consumer", "--command-config", java, *"--topic secret --partition 0 --offset 0 --max-messages 3".split())
     assert b"\n".join(values).decode() in read
 
 
 @pytest.mark.martlet
 @pytest.mark.parametrize("version", VERSIONS)
-def test_requests_back_to_back_and_answers_that_fill_the_socket(start, root, version):
+def test_requests_back_to_back_and_responses_that_fill_the_socket(start, root, version):
     broker = start({"martlet.shards": 1})
     Producer(librdkafka(broker, root)).list_topics("full", 60)
     raw = connect(broker, root.client(version=version))

@@ -22,8 +22,8 @@ def initialize(name):
 
 
 def scrape(address):
-    with urllib.request.urlopen(f"http://{address}/metrics") as answer:
-        return answer.read().decode()
+    with urllib.request.urlopen(f"http://{address}/metrics") as response:
+        return response.read().decode()
 
 
 def listed(broker):
@@ -39,14 +39,14 @@ def test_a_hundred_thousand_ids_take_little_memory_and_are_loaded_again(make_bro
         for first in range(0, 100_000, len(peers)):
             for number, peer in enumerate(peers, first):
                 peer.send(pattern.replace(b"######", b"%06d" % number))
-            assert all(peer.answer()[8:10] == b"\0\0" for peer in peers)
+            assert all(peer.read_response()[8:10] == b"\0\0" for peer in peers)
     assert memory.growth < 100 * MIB
     broker.restart_after_kill()
     # A coordinator that responded before it has loaded the last id would take it for a new one.
     last, peer = initialize("checkout-service-099999"), Peer(broker)
-    while (answer := last.ask(peer))["errorCode"] == group_protocol.LOADING:
+    while (response := last.call(peer))["errorCode"] == group_protocol.LOADING:
         pass
-    assert (answer["errorCode"], answer["producerEpoch"]) == (0, 1)
+    assert (response["errorCode"], response["producerEpoch"]) == (0, 1)
     assert len(listed(broker)) == 100_001
 
 
@@ -55,8 +55,8 @@ def test_new_ids_are_refused_when_their_memory_is_used_up(make_broker):
         "martlet.transaction.state.max.bytes": 100_000, "transaction.state.log.num.partitions": 1}).start()
     clients.create_topic(broker, "t")
     producer = Producer(broker)
-    answers = [initialize(letter * 20_000).errors(producer.peer) for letter in "abcde"]
-    assert answers == [set()] * 4 + [{protocol.POLICY_VIOLATION}]
+    responses = [initialize(letter * 20_000).errors(producer.peer) for letter in "abcde"]
+    assert responses == [set()] * 4 + [{protocol.POLICY_VIOLATION}]
     clients.wait_until(lambda: "raise martlet.transaction.state.max.bytes" in broker.log_text())
     producer.write("a")
     producer.finish(commit=True)
@@ -83,8 +83,8 @@ def test_thousands_of_transactions_time_out_at_the_same_moment(make_broker):
     broker = make_broker(settings=UNSYNCED | {"transaction.state.log.num.partitions": 1}).start()
     peer, rows = Producer(broker).peer, []
     for name in map(str, range(3_000)):
-        answer = Request("InitProducerId", 0, transactionalId=name, transactionTimeoutMs=100).done(peer)
-        rows.append({"transactionalId": name, "producerId": answer["producerId"]})
+        response = Request("InitProducerId", 0, transactionalId=name, transactionTimeoutMs=100).done(peer)
+        rows.append({"transactionalId": name, "producerId": response["producerId"]})
     Request("AddPartitionsToTxn", 4, transactions=rows).done(peer)
     clients.wait_until(lambda: sum(row["transactionState"] == "CompleteAbort" for row in listed(broker)) == 3_000)
 
@@ -94,7 +94,7 @@ def test_a_producer_goes_on_when_its_epochs_are_used_up(make_broker):
     clients.create_topic(broker, "t")
     first, again = Producer(broker), initialize("shop").frame
     for _ in range(32_764):
-        first.peer.ask(again)
+        first.peer.call(again)
     producer = Producer(broker, version=2)
     for value in "abc":
         producer.write(value)
@@ -103,7 +103,7 @@ def test_a_producer_goes_on_when_its_epochs_are_used_up(make_broker):
     assert transactions.read_settled(broker, "t") == list("abc")
 
 
-def test_a_transaction_ends_when_a_full_disk_has_room_again(make_broker, small_disk):
+def test_a_transaction_ends_when_a_full_disk_has_space_again(make_broker, small_disk):
     disk = small_disk(64)
     broker = make_broker(disk / "broker", settings=transactions.SETTINGS).start()
     clients.create_topic(broker, "t", 2)
@@ -144,7 +144,7 @@ def test_a_marker_wakes_a_reader_that_waits_for_many_bytes(broker):
         topics=[{"topic": "t", "partitions": [{"partitionMaxBytes": MIB}]}])
     reader.send(fetch.frame)
     producer.finish(commit=True)
-    assert len(fetch.answer(reader)["responses"][0]["partitions"][0]["records"]) > 10_000
+    assert len(fetch.read_response(reader)["responses"][0]["partitions"][0]["records"]) > 10_000
 
 
 def test_metrics_and_the_log_say_who_holds_a_partition_back(make_broker):
@@ -203,7 +203,7 @@ def test_one_request_cannot_store_a_transaction_anew_without_end(broker):
     rows = [
         {"transactionalId": "shop", "producerId": producer.id, "topics": [{"name": "t", "partitions": [each]}]}
         for each in range(40)]
-    results = Request("AddPartitionsToTxn", 4, transactions=rows).ask(producer.peer)["resultsByTransaction"]
+    results = Request("AddPartitionsToTxn", 4, transactions=rows).call(producer.peer)["resultsByTransaction"]
     assert list(map(protocol.errors, results)) == [set()] * 32 + [{protocol.CONCURRENT}] * 8
 
 

@@ -85,11 +85,11 @@ async def write_without_coordinator(broker, name, producer_id, epoch):
     batch = DefaultRecordBatchBuilder(2, 0, True, producer_id, epoch, 0, 1 << 20)
     batch.append(0, None, None, b"hanging", [])
     connection = await Connection.open(broker)
-    answer = await connection.ask(
+    response = await connection.call(
         "Produce", 11, transactionalId=name, acks=-1, timeoutMs=30_000,
         topicData=[{"name": name, "partitionData": [{"index": 0, "records": bytes(batch.build())}]}])
     connection.close()
-    assert answer["responses"][0]["partitionResponses"][0]["errorCode"] == 0
+    assert response["responses"][0]["partitionResponses"][0]["errorCode"] == 0
 
 
 def test_all_input_is_committed(broker, name):

@@ -10,7 +10,7 @@ import groups
 import raw
 import transactions
 from transactional_clients import AIOKafka, Confluent, Java, JavaError, KafkaPython, begin_with
-from transactions import ask, described, read_settled, wait_for_state
+from transactions import call, described, read_settled, wait_for_state
 
 PYTHON_CLIENTS = [Confluent, KafkaPython, AIOKafka]
 NIGHTLY_JAVA = pytest.param(Java, marks=pytest.mark.nightly)
@@ -104,9 +104,9 @@ def test_fencing_takes_one_epoch_of_an_idle_producer_and_two_of_a_busy_one(broke
 def test_a_fenced_java_producer_sees_another_exception_if_it_sends(make):
     first = begin_with(make(Java), "t", "open")
     second = make(Java)
-    for call in (lambda: first.send("t", "late"), first.commit):
+    for operation in (lambda: first.send("t", "late"), first.commit):
         with pytest.raises(JavaError, match="InvalidProducerEpochException"):
-            call()
+            operation()
     begin_with(second, "t", "open")
     make(Java)
     with pytest.raises(JavaError, match="ProducerFencedException"):
@@ -118,9 +118,9 @@ def test_a_fenced_java_producer_sees_another_exception_if_it_sends(make):
 def test_a_commit_after_the_timeout_is_the_end_of_the_producer(broker, make, kind, error):
     producer = begin_with(make(kind, timeout=4000), "t", "slow")
     wait_for_state(broker, "writer", "CompleteAbort")
-    for call in (producer.commit, producer.begin):
+    for operation in (producer.commit, producer.begin):
         with pytest.raises((JavaError, KafkaException), match=error):
-            call()
+            operation()
     assert read_settled(broker, "t") == []
 
 
@@ -129,10 +129,10 @@ def test_a_commit_after_the_timeout_is_the_end_of_the_producer(broker, make, kin
     "transactional.id.expiration.ms": 4000, "transaction.remove.expired.transaction.cleanup.interval.ms": 100}], indirect=True)
 def test_an_expired_id_ends_the_producer_of_java_and_not_that_of_confluent(broker, make):
     java, confluent = make(Java, "java"), make(Confluent, "confluent")
-    transactions.wait_until(lambda: ask(broker, "ListTransactions", 0)["transactionStates"] == [])
-    for call in (lambda: begin_with(java, "t", "java"), java.abort):
+    transactions.wait_until(lambda: call(broker, "ListTransactions", 0)["transactionStates"] == [])
+    for operation in (lambda: begin_with(java, "t", "java"), java.abort):
         with pytest.raises(JavaError, match="InvalidPidMappingException"):
-            call()
+            operation()
     with pytest.raises(KafkaException):
         begin_with(confluent, "t", "expired")
     confluent.abort()
@@ -169,7 +169,7 @@ def test_a_later_ordinary_commit_beats_that_of_the_transaction(broker, make):
 
 def test_pending_offsets_do_not_protect_a_group(broker, make):
     producer = with_pending_offset(make(Confluent))
-    assert ask(broker, "DeleteGroups", 2, groupsNames=["g"])["results"][0]["errorCode"] == KafkaError.NO_ERROR
+    assert call(broker, "DeleteGroups", 2, groupsNames=["g"])["results"][0]["errorCode"] == KafkaError.NO_ERROR
     producer.commit()
     wait_for_state(broker, "writer", "CompleteCommit")
     assert committed(broker) is None
@@ -195,8 +195,8 @@ def test_neither_a_deleted_topic_nor_deleted_records_hold_up_a_commit(broker, ma
     clients.create_topic(broker, "gone")
     producer = begin_with(make(kind), "t", "deleted")
     producer.send("gone", "deleted")
-    assert ask(broker, "DeleteTopics", 4, topicNames=["gone"], timeoutMs=30_000)["responses"][0]["errorCode"] == KafkaError.NO_ERROR
-    ask(broker, "DeleteRecords", 2, topics=[{"name": "t", "partitions": [{"offset": -1}]}], timeoutMs=30_000)
+    assert call(broker, "DeleteTopics", 4, topicNames=["gone"], timeoutMs=30_000)["responses"][0]["errorCode"] == KafkaError.NO_ERROR
+    call(broker, "DeleteRecords", 2, topics=[{"name": "t", "partitions": [{"offset": -1}]}], timeoutMs=30_000)
     assert transactions.ends([broker], "t", stable=True) == [1]
     producer.commit()
     wait_for_state(broker, "writer", "CompleteCommit")

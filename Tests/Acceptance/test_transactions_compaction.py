@@ -17,7 +17,7 @@ KEYS = itertools.count()
 
 
 def write_plain(broker, size=700_000):
-    Peer(broker).ask(hostile.produce("t", hostile.batch(hostile.record(bytes(size), b"%d" % next(KEYS)))))
+    Peer(broker).call(hostile.produce("t", hostile.batch(hostile.record(bytes(size), b"%d" % next(KEYS)))))
 
 
 def write_doomed(broker, producer):

@@ -13,7 +13,7 @@ import transactions
 from reserved_ports import reserve_port
 from test_ecosystem import Counts, counts, send_lines
 from transactional_clients import Confluent, begin_with
-from transactions import Reader, ask, check_exactly_once, described, read_settled, wait_for_state
+from transactions import Reader, call, check_exactly_once, described, read_settled, wait_for_state
 
 WORKER = {
     "exactly.once.source.support": "enabled", "plugin.discovery": "service_load", "scheduled.rebalance.max.delay.ms": 0,
@@ -169,7 +169,7 @@ def test_mirror_maker_copies_what_is_committed_once_over_a_kill_of_the_target(ka
 
 def table(tools, columns, *arguments):
     """These columns of the rows that kafka-transactions.sh prints, sorted."""
-    output = tools.ask("kafka-transactions", *arguments)
+    output = tools.call("kafka-transactions", *arguments)
     assert "\t" in output and "Exception" not in output, output
     head, *rows = ([cell.strip() for cell in line.split("\t")] for line in output.splitlines() if "\t" in line)
     return sorted(" ".join(row[head.index(column)] for column in columns.split()) for row in rows)
@@ -193,7 +193,7 @@ def test_the_tool_lists_describes_and_terminates_transactions(kafka_tools, broke
         kafka_tools, "LastSequence ProducerId CurrentTransactionStartOffset", "describe-producers", "--topic", "t", "--partition", 0
     ) == [f"0 {done_id} None", f"1 {busy_id} 2"]
 
-    assert kafka_tools.ask("kafka-transactions", "forceTerminateTransaction", "--transactionalId", "busy") == ""
+    assert kafka_tools.call("kafka-transactions", "forceTerminateTransaction", "--transactionalId", "busy") == ""
     after = described(broker, "busy")
     assert (after["transactionState"], after["producerEpoch"], after["transactionTimeoutMs"]) == ("Empty", 2, 30_000)
     assert read_settled(broker, "t") == ["committed"]
@@ -207,10 +207,10 @@ def leave_hanging(broker, transactional_id):
     producer_id = described(broker, transactional_id)["producerId"]
     batch = DefaultRecordBatchBuilder(2, 0, True, producer_id, 0, 0, 1000)
     batch.append(0, int(time.time() - 3600) * 1000, None, b"hanging", [])
-    answer = ask(
+    response = call(
         broker, "Produce", 11, transactionalId=transactional_id, acks=-1, timeoutMs=30_000,
         topicData=[{"name": "t", "partitionData": [{"records": bytes(batch.build())}]}])
-    assert answer["responses"][0]["partitionResponses"][0]["errorCode"] == 0
+    assert response["responses"][0]["partitionResponses"][0]["errorCode"] == 0
     return producer_id
 
 
@@ -220,7 +220,7 @@ def test_the_tool_finds_and_aborts_hanging_transactions(kafka_tools, broker):
         return table(kafka_tools, "StartOffset Topic ProducerId", "find-hanging", "--max-transaction-timeout", 0, *where)
 
     def abort(*which):
-        assert kafka_tools.ask("kafka-transactions", "abort", "--topic", "t", "--partition", 0, *which) == ""
+        assert kafka_tools.call("kafka-transactions", "abort", "--topic", "t", "--partition", 0, *which) == ""
 
     clients.create_topic(broker, "t")
     first, second = leave_hanging(broker, "first"), leave_hanging(broker, "second")

@@ -64,7 +64,7 @@ def test_version_1_refuses_a_late_request_on_an_older_connection(broker, late):
     producer = Producer(broker)
     request, old = delay(producer, broker, late)
     before = state(broker)
-    assert request.errors(old) and old.answer() is None
+    assert request.errors(old) and old.read_response() is None
     assert state(broker) == before
     producer.write("third")
     producer.finish(commit=True)
@@ -90,7 +90,7 @@ def test_a_client_that_resumes_a_transaction_on_an_older_connection_commits_at_i
     pooled = Peer(broker)
     producer = Producer(broker)
     producer.write("a")
-    assert producer.end_txn(True).errors(pooled) & protocol.RETRIED and pooled.answer() is None
+    assert producer.end_txn(True).errors(pooled) & protocol.RETRIED and pooled.read_response() is None
     assert not producer.end_txn(True).errors(Peer(broker))
     assert transactions.read_settled(broker, "t") == ["a"]
 
@@ -136,7 +136,7 @@ def test_a_marker_that_overtakes_a_verification_keeps_the_batch_out(tmp_path):
         assert transactions.ends([leader], "t") == [0]
         producer.marker(False).done(Peer(leader))
         coordinator.process.send_signal(signal.SIGCONT)
-        assert protocol.errors(batch.answer(peer)) == {protocol.NOT_ENOUGH_REPLICAS}
+        assert protocol.errors(batch.read_response(peer)) == {protocol.NOT_ENOUGH_REPLICAS}
         assert transactions.ends([leader], "t") == [1]
 
 

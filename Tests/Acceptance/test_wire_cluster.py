@@ -24,7 +24,7 @@ def play_all(cluster, directory):
     need("WIRE_HOME")
     with cluster(directory) as nodes:
         session = wire_cluster.Session(nodes)
-        session.served = [row["ApiKey"] for row in session.ask(1, "ApiVersions", 0, {})["ApiKeys"]]
+        session.served = [row["ApiKey"] for row in session.call(1, "ApiVersions", 0, {})["ApiKeys"]]
         prepare(session)
         for scenario in SCENARIOS:
             session.play(scenario)
@@ -51,11 +51,11 @@ def differences(wire, expected, found):
 
 
 @pytest.mark.parametrize("name", [scenario.__name__ for scenario in SCENARIOS])
-def test_answers_are_those_of_kafka(kafka, martlet, name):
+def test_responses_are_those_of_kafka(kafka, martlet, name):
     rows = [] if brokers.REFERENCE else compatibility.differences(compatibility.ACCEPTED_IN_A_CLUSTER.read_text())
     accepted = {".*".join(map(re.escape, part.split("*"))) for scenario, part, _ in rows if scenario == name}
     used, unexpected = set(), []
-    for path, values in differences(kafka.wire, kafka.answers[name], martlet.answers[name]):
+    for path, values in differences(kafka.wire, kafka.responses[name], martlet.responses[name]):
         matching = {pattern for pattern in accepted if re.search(pattern, path)}
         used |= matching
         if not matching:
@@ -67,5 +67,5 @@ def test_answers_are_those_of_kafka(kafka, martlet, name):
 
 @pytest.mark.martlet
 def test_every_api_that_is_served_is_asked(martlet):
-    asked = {step.split()[0] for steps in martlet.answers.values() for step in steps}
+    asked = {step.split()[0] for steps in martlet.responses.values() for step in steps}
     assert {martlet.wire.schema.api_name(key) for key in martlet.served} - asked == NOT_ASKED

@@ -58,6 +58,6 @@ class Tools:
                      "--timeout-ms", "500"], capture_output=True, timeout=90,
                     env=self.environment_with(f"-XX:ArchiveClassesAtExit={CLASSES}"))
 
-    def ask(self, tool, *arguments, **options):
+    def call(self, tool, *arguments, **options):
         """The same for a tool that talks to the broker."""
         return self.run(tool, "--bootstrap-server", self.broker.address, *arguments, **options)

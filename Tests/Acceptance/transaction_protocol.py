@@ -12,35 +12,35 @@ CONCURRENT, FENCED, ABORTABLE = 51, 90, 120
 RETRIED = {*group_protocol.RETRIED, NOT_ENOUGH_REPLICAS, CONCURRENT}
 
 
-def errors(answer):
+def errors(response):
     """The error codes anywhere in a response, but 0."""
-    if isinstance(answer, list):
-        return set().union(*map(errors, answer))
-    if not isinstance(answer, dict):
+    if isinstance(response, list):
+        return set().union(*map(errors, response))
+    if not isinstance(response, dict):
         return set()
-    return errors(list(answer.values())) | {code for name, code in answer.items() if name.endswith("rrorCode") and code}
+    return errors(list(response.values())) | {code for name, code in response.items() if name.endswith("rrorCode") and code}
 
 
 class Request:
     def __init__(self, api, version, **values):
         self.api, self.version, self.frame = api, version, group_protocol.frame(api, version, values, client="till")
 
-    def answer(self, peer):
-        return group_protocol.parse(self.api, self.version, peer.answer())
+    def read_response(self, peer):
+        return group_protocol.parse(self.api, self.version, peer.read_response())
 
-    def ask(self, peer):
+    def call(self, peer):
         peer.send(self.frame)
-        return self.answer(peer)
+        return self.read_response(peer)
 
     def errors(self, peer):
-        return errors(self.ask(peer))
+        return errors(self.call(peer))
 
     def done(self, peer):
         """The response without errors, after as many tries as that takes."""
-        answers = []
-        clients.wait_until(lambda: answers.append(self.ask(peer)) or not errors(answers[-1]) & RETRIED)
-        assert not errors(answers[-1]), answers[-1]
-        return answers[-1]
+        responses = []
+        clients.wait_until(lambda: responses.append(self.call(peer)) or not errors(responses[-1]) & RETRIED)
+        assert not errors(responses[-1]), responses[-1]
+        return responses[-1]
 
 
 def coordinator(peer, key, kind=1):
@@ -55,8 +55,8 @@ class Producer:
         coordinator(self.peer, name)
         self.become(Request("InitProducerId", 5, transactionalId=name, transactionTimeoutMs=timeout).done(self.peer))
 
-    def become(self, answer):
-        self.id, self.epoch, self.sequences = answer["producerId"], answer["producerEpoch"], collections.Counter()
+    def become(self, response):
+        self.id, self.epoch, self.sequences = response["producerId"], response["producerEpoch"], collections.Counter()
 
     def request(self, api, version, **values):
         return Request(api, version, transactionalId=self.name, producerId=self.id, producerEpoch=self.epoch, **values)
@@ -97,6 +97,6 @@ class Producer:
         self.sequences.update(partitions)
 
     def finish(self, commit):
-        answer = self.end_txn(commit).done(self.peer)
+        response = self.end_txn(commit).done(self.peer)
         if self.version == 2:
-            self.become(answer)
+            self.become(response)

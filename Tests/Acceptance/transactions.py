@@ -71,7 +71,7 @@ def read(broker, topic, partitions=1, isolation="read_committed"):
         return reader.up_to([0] * partitions)
 
 
-def ask(broker, api, version, **values):
+def call(broker, api, version, **values):
     connection = raw.Raw(broker)
     try:
         connection.socket.sendall(group_protocol.frame(api, version, values))
@@ -85,7 +85,7 @@ def ends(brokers, topic, partitions=1, stable=False):
     wanted = [{"name": topic, "partitions": [{"partitionIndex": each, "timestamp": -1} for each in range(partitions)]}]
     rows = [
         row for broker in brokers
-        for row in ask(broker, "ListOffsets", 5, replicaId=-1, isolationLevel=int(stable), topics=wanted)["topics"][0]["partitions"]]
+        for row in call(broker, "ListOffsets", 5, replicaId=-1, isolationLevel=int(stable), topics=wanted)["topics"][0]["partitions"]]
     return [max(row["offset"] for row in rows if row["partitionIndex"] == each) for each in range(partitions)]
 
 
@@ -108,7 +108,7 @@ def read_settled(broker, topic):
 
 
 def described(broker, transactional_id):
-    return ask(broker, "DescribeTransactions", 0, transactionalIds=[transactional_id])["transactionStates"][0]
+    return call(broker, "DescribeTransactions", 0, transactionalIds=[transactional_id])["transactionStates"][0]
 
 
 def wait_for_state(broker, transactional_id, state):

@@ -94,21 +94,21 @@ def name_in_partition(prefix, partition):
 
 
 class Session:
-    """The scenarios' access to a cluster. `answers` has what is compared, by scenario and step."""
+    """The scenarios' access to a cluster. `responses` has what is compared, by scenario and step."""
 
     def __init__(self, nodes):
         self.wire = load_wire()
         self.brokers = dict(enumerate(nodes, 1))
         self.running = list(self.brokers)
-        self.answers, self.steps, self.topic_ids = {}, {}, {}
+        self.responses, self.steps, self.topic_ids = {}, {}, {}
         self.changes = itertools.count(1_000_000)
-        cluster = self.wait(1, "Metadata", 12, {"Topics": []}, lambda answer: len(answer["Brokers"]) == 3)
+        cluster = self.wait(1, "Metadata", 12, {"Topics": []}, lambda response: len(response["Brokers"]) == 3)
         identity = types.SimpleNamespace(cluster_id=cluster["ClusterId"], host="127.0.0.1", port=None, node_id=None)
         self.normaliser = self.wire.normalise.Normaliser(identity, "no names are made up")
         self.create("barrier", [1])
 
     def play(self, scenario):
-        self.steps = self.answers[scenario.__name__] = {}
+        self.steps = self.responses[scenario.__name__] = {}
         scenario(self)
 
     # Requests that are compared
@@ -116,8 +116,8 @@ class Session:
     def compare(self, label, api, version, fields, at=None):
         """Sends a request to each running broker, or to those of `at`."""
         for node in at or self.running:
-            answer = self.with_node_ids(self.ask(node, api, version, fields))
-            self.note(f"{api} v{version} at {node}, {label}", self.normaliser.response(api, version, answer, NOT_COMPARED))
+            response = self.with_node_ids(self.call(node, api, version, fields))
+            self.note(f"{api} v{version} at {node}, {label}", self.normaliser.response(api, version, response, NOT_COMPARED))
 
     def note(self, step, value):
         assert step not in self.steps, step
@@ -134,31 +134,31 @@ class Session:
 
     # Preparations
 
-    def ask(self, node, api, version, fields):
+    def call(self, node, api, version, fields):
         with contextlib.closing(self.wire.client.Connection("127.0.0.1", self.brokers[node].port, "wire", 60)) as connection:
             return connection.send(api, version, fields)
 
     def wait(self, node, api, version, fields, is_done):
         """Repeats a request until its response is the expected one."""
         deadline = time.monotonic() + 90
-        while not is_done(answer := self.ask(node, api, version, fields)):
-            assert time.monotonic() < deadline, f"{api} at {node}: {answer}"
+        while not is_done(response := self.call(node, api, version, fields)):
+            assert time.monotonic() < deadline, f"{api} at {node}: {response}"
             time.sleep(0.05)
-        return answer
+        return response
 
     def settle(self):
         """Waits until all running brokers have applied the changes so far. Kafka shows a change before it has applied it."""
         resource = {"ResourceType": 2, "ResourceName": "barrier"}
         for value in map(str, itertools.islice(self.changes, 2)):
-            self.ask(1, "IncrementalAlterConfigs", 1, {"Resources": [resource | {"Configs": [{"Name": "segment.ms", "Value": value}]}]})
+            self.call(1, "IncrementalAlterConfigs", 1, {"Resources": [resource | {"Configs": [{"Name": "segment.ms", "Value": value}]}]})
             for node in self.running:
                 self.wait(
                     node, "DescribeConfigs", 4, {"Resources": [resource | {"ConfigurationKeys": ["segment.ms"]}]},
-                    lambda answer: [each["Value"] for each in answer["Results"][0]["Configs"]] == [value])
+                    lambda response: [each["Value"] for each in response["Results"][0]["Configs"]] == [value])
 
     def create(self, topic, *partitions):
         """Each further argument has the replicas of one partition."""
-        row = self.ask(1, "CreateTopics", 7, {"TimeoutMs": 30_000, "Topics": [assigned(topic, *partitions)]})["Topics"][0]
+        row = self.call(1, "CreateTopics", 7, {"TimeoutMs": 30_000, "Topics": [assigned(topic, *partitions)]})["Topics"][0]
         assert row["ErrorCode"] == 0, row
         self.topic_ids[topic] = row["TopicId"]
         self.normaliser.refs.bind("uuid", row["TopicId"], topic)
@@ -166,23 +166,23 @@ class Session:
 
     def partition(self, topic, is_done=bool, partition=0):
         """The partition in the metadata of broker 1, once it is as expected."""
-        def row(answer):
-            return next((each for each in answer["Topics"][0]["Partitions"] if each["PartitionIndex"] == partition), None)
-        return row(self.wait(1, "Metadata", 12, {"Topics": [{"Name": topic}]}, lambda answer: row(answer) and is_done(row(answer))))
+        def row(response):
+            return next((each for each in response["Topics"][0]["Partitions"] if each["PartitionIndex"] == partition), None)
+        return row(self.wait(1, "Metadata", 12, {"Topics": [{"Name": topic}]}, lambda response: row(response) and is_done(row(response))))
 
     def move(self, topic, replicas, partition=0):
         """Returns when the partition has these replicas, and the first of them leads."""
-        self.ask(1, "AlterPartitionReassignments", 0, reassignment(topic, replicas, partition))
+        self.call(1, "AlterPartitionReassignments", 0, reassignment(topic, replicas, partition))
         self.partition(topic, lambda row: row["ReplicaNodes"] == replicas and sorted(row["IsrNodes"]) == sorted(replicas), partition)
-        self.ask(1, "ElectLeaders", 2, election(topic, partitions=[partition]))
+        self.call(1, "ElectLeaders", 2, election(topic, partitions=[partition]))
         self.partition(topic, lambda row: row["LeaderId"] == replicas[0], partition)
         self.settle()
 
     def producer(self, transactional_id=None, node=1):
         fields = {"TransactionalId": transactional_id, "TransactionTimeoutMs": 900_000}
-        answer = self.wait(node, "InitProducerId", 4, fields, lambda answer: answer["ErrorCode"] == 0)
-        self.normaliser.refs.bind("producer", answer["ProducerId"], transactional_id or "idempotent")
-        return {"ProducerId": answer["ProducerId"], "ProducerEpoch": answer["ProducerEpoch"]}
+        response = self.wait(node, "InitProducerId", 4, fields, lambda response: response["ErrorCode"] == 0)
+        self.normaliser.refs.bind("producer", response["ProducerId"], transactional_id or "idempotent")
+        return {"ProducerId": response["ProducerId"], "ProducerEpoch": response["ProducerEpoch"]}
 
     def produce_request(self, topic, producer=None, transactional_id=None, partition=0, sequence=0):
         """Two records in one batch."""
@@ -194,7 +194,7 @@ class Session:
     def produce(self, topic, *arguments, node=1, **options):
         self.wait(
             node, "Produce", 12, self.produce_request(topic, *arguments, **options),
-            lambda answer: answer["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0)
+            lambda response: response["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0)
 
     def fetch_request(self, topic, replica=-1, isolation=0, **partition):
         return {"ReplicaId": replica, "IsolationLevel": isolation, "MaxBytes": 1 << 20, "SessionEpoch": -1, "Topics": [{
@@ -204,13 +204,13 @@ class Session:
         for node in nodes:
             self.wait(
                 node, "Fetch", 12, self.fetch_request(topic, FetchOffset=offset),
-                lambda answer: answer["Responses"][0]["Partitions"][0]["HighWatermark"] == offset)
+                lambda response: response["Responses"][0]["Partitions"][0]["HighWatermark"] == offset)
 
     def stop(self, node):
         self.brokers[node].stop(within=120)
         self.running.remove(node)
         for other in self.running:
-            self.wait(other, "Metadata", 12, {"Topics": []}, lambda answer: len(answer["Brokers"]) == len(self.running))
+            self.wait(other, "Metadata", 12, {"Topics": []}, lambda response: len(response["Brokers"]) == len(self.running))
         self.settle()
 
 

@@ -37,14 +37,14 @@ def prepare(session):
     aborted = name_in_partition("aborted", 0)
     producer = session.producer(aborted)
     session.produce("t", producer, aborted)
-    session.wait(1, "EndTxn", 5, {"TransactionalId": aborted, **producer, "Committed": False}, lambda answer: answer["ErrorCode"] == 0)
+    session.wait(1, "EndTxn", 5, {"TransactionalId": aborted, **producer, "Committed": False}, lambda response: response["ErrorCode"] == 0)
     session.await_high_watermark("t", END - 2, [1])
     session.open_transaction = session.producer(TRANSACTION)
     session.produce("t", session.open_transaction, TRANSACTION)
     session.await_high_watermark("t", END, [1, 2])
     session.producer(TRANSACTION_OF_3, node=3)
     for node, group in (1, GROUP), (3, GROUP_OF_3):
-        session.wait(node, "OffsetCommit", 8, commit(group), lambda answer: answer["Topics"][0]["Partitions"][0]["ErrorCode"] == 0)
+        session.wait(node, "OffsetCommit", 8, commit(group), lambda response: response["Topics"][0]["Partitions"][0]["ErrorCode"] == 0)
 
 
 def commit(group, topic="t"):
@@ -79,12 +79,12 @@ def epochs(session, topic):
 
 def directories_with(session, node, topic, is_done=bool):
     """The numbers of the broker's log directories that have the topic, each with whether the topic is still on its way there."""
-    def places(answer):
+    def places(response):
         return sorted(
             [log_directories(session.brokers[node]).index(directory["LogDir"]), partition["IsFutureKey"]]
-            for directory in answer["Results"] for each in directory["Topics"] for partition in each["Partitions"])
+            for directory in response["Results"] for each in directory["Topics"] for partition in each["Partitions"])
     request = {"Topics": [{"Topic": topic, "Partitions": [0]}]}
-    return places(session.wait(node, "DescribeLogDirs", 4, request, lambda answer: is_done(places(answer))))
+    return places(session.wait(node, "DescribeLogDirs", 4, request, lambda response: is_done(places(response))))
 
 
 @scenario

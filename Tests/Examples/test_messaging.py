@@ -31,7 +31,7 @@ class Messaging(Running):
     def url(self, path="/warehouse"):
         return f"http://127.0.0.1:{self.variable('WEBHOOK_PORT')}{path}"
 
-    def ask(self, requests):
+    def call(self, requests):
         lines = "\n".join(json.dumps({"key": key, "value": value}) for key, value in requests.items())
         self.shell(f"martlet produce notifications --json <<< {shlex.quote(lines)}")
 
@@ -60,14 +60,14 @@ class Messaging(Running):
 
     def drain(self, key):
         """Sends a message, which arrives after all that was due before it."""
-        self.ask({key: request()})
+        self.call({key: request()})
         self.await_states({key: "sent"})
 
     @contextmanager
     def stalled_handover(self, requests):
         """Inside, one of the messages has arrived, and the sender waits for the response."""
         (self.data / "stall").touch()
-        self.ask(requests)
+        self.call(requests)
         eventually(lambda: self.arrivals().keys() & requests, "a handover")
         yield
         (self.data / "stall").unlink()
@@ -124,7 +124,7 @@ def test_the_sender_is_killed_at_each_step(example):
     for channel, to in {"mail": MAIL, "webhook": example.url()}.items():
         for step, outcome in STEPS.items():
             key = f"{channel}-{step.replace(' ', '-')}"
-            example.ask({key: request(to)})
+            example.call({key: request(to)})
             example.run_sender_until(key, step)
             states[key], arrivals[key] = outcome
     example.await_states(states)
@@ -136,7 +136,7 @@ def test_the_sender_is_killed_at_each_step(example):
     example.shell("python admin.py resend mail-after-sending\n" * 2)
     for step in ("after waiting", "before sent", "after unsure"):
         example.run_sender_until("mail-after-sending", step)
-    example.ask({"wrong": request(example.url("/nowhere"))})
+    example.call({"wrong": request(example.url("/nowhere"))})
     example.run_sender_until("wrong", "after dead")
     example.kill("sender")
     example.await_parked("dead", ["wrong"])
@@ -160,7 +160,7 @@ def test_the_other_parts_are_killed_and_nothing_holds_up_the_rest(tmp_path):
     with Messaging(tmp_path) as example:
         wrong["not-found"] = request(example.url("/nowhere"))
         waiting = {"tomorrow": request(delay_seconds=86_400), "closed": request("http://127.0.0.1:1/")}
-        example.ask(waiting | wrong | {"urgent": request()})
+        example.call(waiting | wrong | {"urgent": request()})
         example.await_states({"urgent": "sent"} | dict.fromkeys(wrong, "dead"))
 
         batch = {f"batch-{number}": request(to) for number, to in enumerate([MAIL, example.url()] * 10)}
@@ -178,7 +178,7 @@ def test_the_other_parts_are_killed_and_nothing_holds_up_the_rest(tmp_path):
         example.await_parked("unsure", ["unanswered"])
 
     with Messaging(tmp_path) as example:
-        example.ask(batch)
+        example.call(batch)
         example.drain("last")
         example.await_parked("dead", [*wrong, "closed"])
         assert example.arrivals() == Counter(["urgent", *batch, "stopped", "unanswered", "last"])

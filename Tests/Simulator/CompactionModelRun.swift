@@ -219,10 +219,10 @@ package struct CompactionModelRun: ModelRun {
         var offset = log.logStartOffset
         var found: [StoredBatch] = []
         while offset < log.writtenOffset {
-            var answer = log.read(from: offset, maximumBytes: maximumBytes, upTo: log.writtenOffset)
-            while case .needsDisk(let job) = answer { answer = log.finish(job.run()) }
-            if case .failed(let error) = answer { throw error }
-            guard case .ready(.bytes(let read)) = answer else { throw ModelFailure("nothing to read at \(offset)") }
+            var response = log.read(from: offset, maximumBytes: maximumBytes, upTo: log.writtenOffset)
+            while case .needsDisk(let job) = response { response = log.finish(job.run()) }
+            if case .failed(let error) = response { throw error }
+            guard case .ready(.bytes(let read)) = response else { throw ModelFailure("nothing to read at \(offset)") }
             var bytes = [UInt8](repeating: 0, count: read.count)
             _ = try bytes.withUnsafeMutableBytes { try read.segment.file.read(into: $0, at: read.position) }
             try bytes.withUnsafeBytes { buffer in

@@ -34,10 +34,10 @@ extension LogModelRun {
         }
         let offset = Int64.random(in: log.logStartOffset...log.logEndOffset, using: &generator)
         guard offset < log.logEndOffset else { return }
-        var answer = log.cut(before: offset)
-        while case .needsDisk(let job) = answer { answer = log.finish(job.run()) }
-        if case .failed(let error) = answer { throw error }
-        guard case .ready(let cut) = answer else { return }
+        var response = log.cut(before: offset)
+        while case .needsDisk(let job) = response { response = log.finish(job.run()) }
+        if case .failed(let error) = response { throw error }
+        guard case .ready(let cut) = response else { return }
         note("truncate to \(offset): \(cut.end)")
         guard cut.end <= offset else { throw ModelFailure("a cut at \(cut.end), past \(offset)") }
         if cut.end < log.logStartOffset { return try restart(at: cut.end, life) }

@@ -222,10 +222,10 @@ extension LogModelRun {
     }
 
     private mutating func bytes(_ log: Log, from offset: Int64, maximumBytes: Int, upTo: Int64) throws -> Found {
-        var answer = log.read(from: offset, maximumBytes: maximumBytes, upTo: upTo)
-        while case .needsDisk(let job) = answer { answer = log.finish(job.run()) }
-        if case .failed(let error) = answer { throw error }
-        guard case .ready(.bytes(let read)) = answer else { return .nothing }
+        var response = log.read(from: offset, maximumBytes: maximumBytes, upTo: upTo)
+        while case .needsDisk(let job) = response { response = log.finish(job.run()) }
+        if case .failed(let error) = response { throw error }
+        guard case .ready(.bytes(let read)) = response else { return .nothing }
         var bytes = [UInt8](repeating: 0, count: read.count)
         let count = try bytes.withUnsafeMutableBytes { try read.segment.file.read(into: $0, at: read.position) }
         guard count == read.count, count > 0 else { throw ModelFailure("\(count) of \(read.count) bytes at \(offset)") }

@@ -66,9 +66,9 @@ package struct MetadataLogModelRun: ModelRun {
     private mutating func propose(_ log: EmbeddedLog, _ follower: MetadataFollower, afterFailure: Bool) throws -> Bool {
         let records = generator.chance(0.1) ? [] : randomRecords()
         let isLate = follower.newestEntry != .none && generator.chance(0.1)
-        var answer: ProposalOutcome?
-        log.propose(records, behind: isLate ? .none : follower.newestEntry, now: 0) { answer = $0 }
-        guard let outcome = answer else { throw ModelFailure("a proposal without an outcome") }
+        var response: ProposalOutcome?
+        log.propose(records, behind: isLate ? .none : follower.newestEntry, now: 0) { response = $0 }
+        guard let outcome = response else { throw ModelFailure("a proposal without an outcome") }
         note("\(records.count) records\(isLate ? ", late" : ""): \(outcome)")
         switch outcome {
         case .stored(let position):

@@ -12,7 +12,7 @@ package struct StoreModelRun: ModelRun {
     private var disk: SimulatedFileSystem
     /// What was acknowledged, and behind it what may have been written without a response.
     private var acknowledged: [EncodedRecord] = []
-    private var unanswered: [EncodedRecord] = []
+    private var outstanding: [EncodedRecord] = []
     private var epoch: Int32 = 0
     package private(set) var trace: [String] = []
     package private(set) var crashes = 0
@@ -66,16 +66,16 @@ package struct StoreModelRun: ModelRun {
         let (store, contents) = try EmbeddedStore.open(StoreModelRun.directory, on: disk, now: 0)
         let found = (contents.snapshot?.records ?? []) + contents.batches.flatMap(\.records)
         note("opened with \(found.count) records: \(contents.notices)")
-        guard found == acknowledged || found == acknowledged + unanswered else {
+        guard found == acknowledged || found == acknowledged + outstanding else {
             throw ModelFailure(
-                "\(found.count) records, \(acknowledged.count) acknowledged, \(unanswered.count) outstanding")
+                "\(found.count) records, \(acknowledged.count) acknowledged, \(outstanding.count) outstanding")
         }
         guard store.endOffset == Int64(found.count) else { throw ModelFailure("ends at \(store.endOffset)") }
         guard store.controllerEpoch >= epoch else {
             throw ModelFailure("epoch \(store.controllerEpoch) after epoch \(epoch)")
         }
         acknowledged = found
-        unanswered = []
+        outstanding = []
         return store
     }
 
@@ -93,7 +93,7 @@ package struct StoreModelRun: ModelRun {
     private mutating func step(_ store: inout EmbeddedStore) throws {
         if generator.chance(0.05) { try snapshot(&store) }
         let records = randomRecords()
-        unanswered = records
+        outstanding = records
         do {
             let offset = try store.append(records, fencedBy: epoch, now: 0)
             guard offset == Int64(acknowledged.count) else { throw ModelFailure("appended at \(offset)") }
@@ -102,7 +102,7 @@ package struct StoreModelRun: ModelRun {
         } catch let error as StoreError {
             try forgive(error)
         }
-        unanswered = []
+        outstanding = []
     }
 
     private mutating func snapshot(_ store: inout EmbeddedStore) throws {

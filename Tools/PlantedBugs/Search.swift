@@ -52,8 +52,9 @@ extension PlantedBug {
             [.metadata]
         case .foundProposalWrittenAgain: [.metadataLog]
         case .unknownProposalTakenForStored, .predecessorNotChecked: [.etcdLog]
-        case .newDirectoryNotSynced, .startTakenForClean, .produceAnsweredBeforeSync, .decisionAnsweredBeforeSync,
-            .answerOvertakesAnother, .waiterForgottenAtStop:
+        case .newDirectoryNotSynced, .startTakenForClean, .produceAcknowledgedBeforeSync,
+            .decisionAcknowledgedBeforeSync,
+            .responseOvertakesAnother, .waiterForgottenAtStop:
             [.broker]
         case .acknowledgedBeforeReplication, .followerAheadOfSync, .truncatedToHighWatermark, .joinedAtHighWatermark,
             .joiningReplicasCounted, .recordsTakenBackInEpoch, .epochAdoptedFromFetch, .offsetCountedBeforeComparison,

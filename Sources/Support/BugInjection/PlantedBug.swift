@@ -48,9 +48,9 @@ public enum PlantedBug: CaseIterable, Sendable {
     // The broker
     case newDirectoryNotSynced
     case startTakenForClean
-    case produceAnsweredBeforeSync
-    case decisionAnsweredBeforeSync
-    case answerOvertakesAnother
+    case produceAcknowledgedBeforeSync
+    case decisionAcknowledgedBeforeSync
+    case responseOvertakesAnother
     case waiterForgottenAtStop
     // The replicas of a partition
     case acknowledgedBeforeReplication

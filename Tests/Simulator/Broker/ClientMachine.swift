@@ -18,8 +18,8 @@ protocol ClientMachine: Sendable {
 
     /// What is sent next; nil where the client waits for a response, or pauses for some milliseconds.
     ///
-    /// - Parameter unanswered: requests on the connection that have no response yet.
-    mutating func next(unanswered: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>?
+    /// - Parameter outstanding: requests on the connection that have no response yet.
+    mutating func next(outstanding: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>?
 
     /// - Parameter body: the response behind its header.
     mutating func received(

@@ -75,7 +75,7 @@ final class ClientProcess<Machine: ClientMachine> {
         if pipeline.count == 0 { waitsSince = loop.now }
         if loop.now - waitsSince > ClientProcess.patience { return connection.close(afterFlush: false) }
         world.attempt { model in
-            while let request = try machine.next(unanswered: pipeline.count, &model) {
+            while let request = try machine.next(outstanding: pipeline.count, &model) {
                 let frame = try pipeline.frame(request)
                 connection.withOutput { $0.write(frame) }
             }
@@ -107,7 +107,7 @@ extension ClientProcess: ConnectionHandler {
         world.attempt { model in
             let (request, body) = try pipeline.received(UnsafeRawBufferPointer(frame))
             waitsSince = loop.now
-            model.answering = broker
+            model.responding = broker
             try machine.received(body, to: request, &model)
         }
         if machine.isMisdirected { connection?.close(afterFlush: false) }

@@ -56,7 +56,7 @@ struct ClusterModel {
     /// Up to where each consumer has read on its connection.
     var readEnds: [Int: [Place: Int64]] = [:]
     /// The broker whose response is looked at.
-    var answering = ""
+    var responding = ""
     /// Whether the broker has said that its metadata is in etcd.
     var hasGrown = false
     /// Whether it was alone again since.
@@ -134,7 +134,7 @@ struct ClusterModel {
         note("batch \(number) is acknowledged at \(describe(batch.place)) \(offset)")
         acknowledged += batch.recordCount
         if !batch.isIdempotent {
-            topics[batch.place.topic].partitions[batch.place.partition].acknowledged(number, by: answering)
+            topics[batch.place.topic].partitions[batch.place.partition].acknowledged(number, by: responding)
         }
         if isReplicated, batch.acks != -1 { return }
         try found(number, at: offset)

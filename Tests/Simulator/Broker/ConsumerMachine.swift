@@ -30,8 +30,8 @@ struct ConsumerMachine: ClientMachine {
 
     mutating func lost(_ purposes: [Purpose], _ model: inout ClusterModel) { model.readEnds[id] = [:] }
 
-    mutating func next(unanswered: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>? {
-        guard unanswered == 0, let place = model.places.randomElement(using: &generator) else { return nil }
+    mutating func next(outstanding: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>? {
+        guard outstanding == 0, let place = model.places.randomElement(using: &generator) else { return nil }
         return generator.chance(0.1) ? try askForOffset(of: place, model) : try fetch(model)
     }
 
@@ -91,13 +91,13 @@ struct ConsumerMachine: ClientMachine {
         case .offset(let place, let isEarliest, let known):
             var cursor = ByteCursor(body)
             let response = try ListOffsetsResponse(from: &cursor, version: request.version)
-            guard let answer = response.topics.first?.partitions.first else {
+            guard let result = response.topics.first?.partitions.first else {
                 throw ModelFailure("\(model.describe(place)): no response to ListOffsets")
             }
-            guard try isServed(ErrorCode(rawValue: answer.errorCode), place, model) else { return }
-            if !isEarliest { return try model.reached(answer.offset, in: place, known: known) }
-            guard answer.offset == 0 else {
-                throw ModelFailure("\(model.describe(place)): the log starts at \(answer.offset)")
+            guard try isServed(ErrorCode(rawValue: result.errorCode), place, model) else { return }
+            if !isEarliest { return try model.reached(result.offset, in: place, known: known) }
+            guard result.offset == 0 else {
+                throw ModelFailure("\(model.describe(place)): the log starts at \(result.offset)")
             }
         case .fetch(let asked):
             let response = try FetchResponseView(body, version: request.version)
@@ -118,15 +118,15 @@ struct ConsumerMachine: ClientMachine {
     }
 
     private mutating func read(
-        _ answer: FetchResponseView.Partition, _ place: ClusterModel.Place, _ asked: (offset: Int64, known: Int64),
+        _ response: FetchResponseView.Partition, _ place: ClusterModel.Place, _ asked: (offset: Int64, known: Int64),
         _ model: inout ClusterModel
     ) throws {
-        guard try isServed(answer.header.errorCode, place, model) else { return }
-        try model.reached(answer.header.highWatermark, in: place, known: asked.known)
-        guard let records = answer.records else { return }
+        guard try isServed(response.header.errorCode, place, model) else { return }
+        try model.reached(response.header.highWatermark, in: place, known: asked.known)
+        guard let records = response.records else { return }
         var batches = RecordBatches(records)
         var offset = asked.offset
-        var aborted = answer.header.abortedTransactions ?? []
+        var aborted = response.header.abortedTransactions ?? []
         while let batch = try batches.next() {
             let index = aborted.firstIndex { $0.producerId == batch.header.producerId && $0.firstOffset <= offset }
             try model.read(batch, from: place, expected: offset, isAborted: readsCommitted ? index != nil : nil)

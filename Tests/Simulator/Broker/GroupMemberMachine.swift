@@ -50,8 +50,8 @@ struct GroupMemberMachine: ClientMachine {
 
     // MARK: Requests
 
-    mutating func next(unanswered: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>? {
-        guard unanswered == 0, let topic = model.topics.first else { return nil }
+    mutating func next(outstanding: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>? {
+        guard outstanding == 0, let topic = model.topics.first else { return nil }
         switch state {
         case .outside:
             var request = FindCoordinatorRequest()

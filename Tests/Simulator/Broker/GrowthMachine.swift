@@ -23,7 +23,7 @@ struct GrowthMachine: ClientMachine {
         generator = SeededGenerator(seed: seed)
     }
 
-    mutating func next(unanswered: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>? {
+    mutating func next(outstanding: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>? {
         if absence > 0 {
             absence -= 1
             if absence == 0 { etcd.setAway(false) }
@@ -31,7 +31,7 @@ struct GrowthMachine: ClientMachine {
             absence = Int.random(in: 1...GrowthMachine.longestAbsence, using: &generator)
             etcd.setAway(true)
         }
-        guard unanswered == 0, generator.chance(0.3) else { return nil }
+        guard outstanding == 0, generator.chance(0.3) else { return nil }
         // Where the metadata is after a request without a response is not known.
         let shrinks = generator.chance(model.hasGrown ? 0.9 : 0.2)
         var change = IncrementalAlterConfigsRequest.AlterableConfig()

@@ -39,13 +39,13 @@ struct IdempotentProducerMachine: ClientMachine {
 
     mutating func connected(_ model: inout ClusterModel) { isMisdirected = false }
 
-    mutating func next(unanswered: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>? {
+    mutating func next(outstanding: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>? {
         guard let place = place ?? model.places.randomElement(using: &generator) else { return nil }
         self.place = place
-        guard let identity else { return unanswered == 0 ? try askForIdentity() : nil }
-        if isRecovering, unanswered > 0 { return nil }
+        guard let identity else { return outstanding == 0 ? try askForIdentity() : nil }
+        if isRecovering, outstanding > 0 { return nil }
         isRecovering = false
-        guard unanswered < (isKnown ? 5 : 1), generator.chance(0.5) else { return nil }
+        guard outstanding < (isKnown ? 5 : 1), generator.chance(0.5) else { return nil }
         if !queue.contains(where: { !$0.isInFlight }) { add(to: place, identity, &model) }
         guard let index = queue.firstIndex(where: { !$0.isInFlight }) else { return nil }
         queue[index].isInFlight = true
@@ -76,22 +76,22 @@ struct IdempotentProducerMachine: ClientMachine {
         _ body: UnsafeRawBufferPointer, to request: ClientRequest<Purpose>, _ model: inout ClusterModel
     ) throws {
         guard case .batch(let number) = request.purpose else { return try identityReceived(body, request.version) }
-        let answered = ClientRequest<[Int]>(.produce, version: request.version, [number]) { _ in }
-        guard let answer = try answered.outcomes(body, model).first?.answer,
+        let sent = ClientRequest<[Int]>(.produce, version: request.version, [number]) { _ in }
+        guard let response = try sent.outcomes(body, model).first?.result,
             let index = queue.firstIndex(where: { $0.number == number })
         else { return }
-        switch answer.errorCode {
+        switch response.errorCode {
         case .none:
-            try model.acknowledged(number, at: answer.baseOffset)
+            try model.acknowledged(number, at: response.baseOffset)
             isKnown = true
             queue.remove(at: index)
         case .outOfOrderSequenceNumber where index == 0 && !isRecovering: try sequenceRefused(number, &model)
         default:
-            model.note("batch \(number): \(answer.errorCode)")
+            model.note("batch \(number): \(response.errorCode)")
             queue[index].isInFlight = false
             queue[index].isInDoubt = true
             isRecovering = true
-            if answer.errorCode == .notLeaderOrFollower { isMisdirected = true }
+            if response.errorCode == .notLeaderOrFollower { isMisdirected = true }
         }
     }
 

@@ -18,8 +18,8 @@ struct ProducerMachine: ClientMachine {
 
     mutating func connected(_ model: inout ClusterModel) { isMisdirected = false }
 
-    mutating func next(unanswered: Int, _ model: inout ClusterModel) throws -> ClientRequest<[Int]>? {
-        guard unanswered < inFlight, !model.places.isEmpty, generator.chance(0.5) else { return nil }
+    mutating func next(outstanding: Int, _ model: inout ClusterModel) throws -> ClientRequest<[Int]>? {
+        guard outstanding < inFlight, !model.places.isEmpty, generator.chance(0.5) else { return nil }
         var numbers: [Int] = []
         var places = model.places
         for _ in 0..<(generator.chance(0.8) ? 1 : 3) where !places.isEmpty {
@@ -37,12 +37,12 @@ struct ProducerMachine: ClientMachine {
     mutating func received(
         _ body: UnsafeRawBufferPointer, to request: ClientRequest<[Int]>, _ model: inout ClusterModel
     ) throws {
-        for (number, answer) in try request.outcomes(body, model) {
-            if answer.errorCode == .none {
-                try model.acknowledged(number, at: answer.baseOffset)
+        for (number, response) in try request.outcomes(body, model) {
+            if response.errorCode == .none {
+                try model.acknowledged(number, at: response.baseOffset)
             } else {
-                model.note("batch \(number): \(answer.errorCode)")
-                if answer.errorCode == .notLeaderOrFollower { isMisdirected = generator.chance(0.3) }
+                model.note("batch \(number): \(response.errorCode)")
+                if response.errorCode == .notLeaderOrFollower { isMisdirected = generator.chance(0.3) }
             }
         }
     }
@@ -85,15 +85,15 @@ extension ClientRequest<[Int]> {
     /// What became of each batch of a produce. Partitions are listed in the order of the request.
     func outcomes(
         _ body: UnsafeRawBufferPointer, _ model: ClusterModel
-    ) throws -> [(number: Int, answer: ProduceResponsePartition)] {
+    ) throws -> [(number: Int, result: ProduceResponsePartition)] {
         let response = try ProduceResponseView(body, version: version)
-        let answers = response.topics.flatMap { topic in
+        let responses = response.topics.flatMap { topic in
             topic.partitions.map { (String(decoding: topic.name, as: UTF8.self), $0) }
         }
         let expected = purpose.map { model.describe(model.batch($0).place) }
-        guard answers.map({ "\($0.0)-\($0.1.index)" }) == expected else {
-            throw ModelFailure("order: a produce to \(expected) gets \(answers.map { ($0.0, $0.1.index) })")
+        guard responses.map({ "\($0.0)-\($0.1.index)" }) == expected else {
+            throw ModelFailure("order: a produce to \(expected) gets \(responses.map { ($0.0, $0.1.index) })")
         }
-        return Array(zip(purpose, answers.map(\.1)))
+        return Array(zip(purpose, responses.map(\.1)))
     }
 }

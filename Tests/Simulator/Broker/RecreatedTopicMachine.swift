@@ -45,8 +45,8 @@ struct RecreatedTopicMachine: ClientMachine {
 
     // MARK: Requests
 
-    mutating func next(unanswered: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>? {
-        guard unanswered == 0, generator.chance(0.3) else { return nil }
+    mutating func next(outstanding: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>? {
+        guard outstanding == 0, generator.chance(0.3) else { return nil }
         switch state {
         case .unknown: return try delete()
         case .absent: return try create()
@@ -123,20 +123,20 @@ struct RecreatedTopicMachine: ClientMachine {
             try created(ErrorCode(rawValue: response.topics.first?.errorCode ?? -1), &model)
         case .produce(let number):
             let response = try ProduceResponseView(body, version: request.version)
-            guard let answer = response.topics.first(where: { _ in true })?.partitions.first(where: { _ in true })
+            guard let result = response.topics.first(where: { _ in true })?.partitions.first(where: { _ in true })
             else {
                 throw ModelFailure("recreated topic: no response to a produce")
             }
             written[number].expectsResponse = true
-            if answer.errorCode == .none { written[number].offset = answer.baseOffset }
-            model.note("recreated topic: batch \(number) \(answer.errorCode) at \(answer.baseOffset)")
+            if result.errorCode == .none { written[number].offset = result.baseOffset }
+            model.note("recreated topic: batch \(number) \(result.errorCode) at \(result.baseOffset)")
         case .fetch(let partition):
             let response = try FetchResponseView(body, version: request.version)
-            guard let answer = response.topics.first(where: { _ in true })?.partitions.first(where: { _ in true })
+            guard let result = response.topics.first(where: { _ in true })?.partitions.first(where: { _ in true })
             else {
                 throw ModelFailure("recreated topic: no response to a fetch")
             }
-            try read(answer, partition)
+            try read(result, partition)
         }
     }
 
@@ -161,15 +161,15 @@ struct RecreatedTopicMachine: ClientMachine {
         }
     }
 
-    private func read(_ answer: FetchResponseView.Partition, _ partition: Int) throws {
-        switch answer.header.errorCode {
+    private func read(_ response: FetchResponseView.Partition, _ partition: Int) throws {
+        switch response.header.errorCode {
         case .none: break
         case .kafkaStorageError, .notLeaderOrFollower: return
         default:
-            throw ModelFailure("recreated topic: partition \(partition) cannot be read: \(answer.header.errorCode)")
+            throw ModelFailure("recreated topic: partition \(partition) cannot be read: \(response.header.errorCode)")
         }
         var offsets: [Int: Int64] = [:]
-        var batches = RecordBatches(answer.records ?? UnsafeRawBufferPointer(start: nil, count: 0))
+        var batches = RecordBatches(response.records ?? UnsafeRawBufferPointer(start: nil, count: 0))
         var end: Int64 = 0
         while let batch = try batches.next() {
             let number = Int(batch.header.baseTimestamp - RecreatedTopicMachine.firstTimestamp)

@@ -27,10 +27,10 @@ struct ClientRequest<Purpose: Sendable>: Sendable {
 /// The requests of one connection that have no response yet. Responses come in the order of the requests, each with the number of
 /// its request, and one for each.
 struct RequestPipeline<Purpose: Sendable> {
-    private var unanswered: [(correlationID: Int32, request: ClientRequest<Purpose>)] = []
+    private var outstanding: [(correlationID: Int32, request: ClientRequest<Purpose>)] = []
     private var nextCorrelationID: Int32 = 0
 
-    var count: Int { unanswered.count }
+    var count: Int { outstanding.count }
 
     /// The whole frame of a request, which is sent next.
     mutating func frame(_ request: ClientRequest<Purpose>) throws -> [UInt8] {
@@ -41,7 +41,7 @@ struct RequestPipeline<Purpose: Sendable> {
         try header.encode(into: &writer)
         writer.write(request.body)
         writer.overwrite(Int32(writer.count - 4), at: 0)
-        if request.expectsResponse { unanswered.append((nextCorrelationID, request)) }
+        if request.expectsResponse { outstanding.append((nextCorrelationID, request)) }
         nextCorrelationID += 1
         return writer.bytes
     }
@@ -50,8 +50,8 @@ struct RequestPipeline<Purpose: Sendable> {
     mutating func received(
         _ frame: UnsafeRawBufferPointer
     ) throws -> (request: ClientRequest<Purpose>, body: UnsafeRawBufferPointer) {
-        guard !unanswered.isEmpty else { throw ModelFailure("order: a response without a request") }
-        let (correlationID, request) = unanswered.removeFirst()
+        guard !outstanding.isEmpty else { throw ModelFailure("order: a response without a request") }
+        let (correlationID, request) = outstanding.removeFirst()
         var cursor = ByteCursor(frame)
         let version = request.key.responseHeaderVersion(request.version)
         let header = try ResponseHeader(from: &cursor, headerVersion: version)
@@ -64,7 +64,7 @@ struct RequestPipeline<Purpose: Sendable> {
 
     /// The connection has ended: takes out what gets no response any more.
     mutating func end() -> [Purpose] {
-        defer { unanswered = [] }
-        return unanswered.map(\.request.purpose)
+        defer { outstanding = [] }
+        return outstanding.map(\.request.purpose)
     }
 }

@@ -11,7 +11,7 @@ import Synchronization
 /// One life of a broker: a process of the simulation, from its start to its end.
 package struct SimulatedBroker {
     /// Takes what a callback is given, once.
-    private final class Answer<Value: Sendable>: Sendable {
+    private final class Response<Value: Sendable>: Sendable {
         private let held = Mutex<Value?>(nil)
         var value: Value? { held.withLock { $0 } }
 
@@ -26,8 +26,8 @@ package struct SimulatedBroker {
     private let simulation: Simulation
     private let process: SimulatedProcess
     private let broker: StartedBroker
-    private let outcome: Answer<StartedBroker.Outcome>
-    private let failed: Answer<StartupError>
+    private let outcome: Response<StartedBroker.Outcome>
+    private let failed: Response<StartupError>
 
     /// Begins to start a broker.
     ///
@@ -38,7 +38,7 @@ package struct SimulatedBroker {
     ) throws {
         self.simulation = simulation
         process = simulation.makeProcess("broker", address: address)
-        let (outcome, failure) = (Answer<StartedBroker.Outcome>(), Answer<StartupError>())
+        let (outcome, failure) = (Response<StartedBroker.Outcome>(), Response<StartupError>())
         (self.outcome, self.failed) = (outcome, failure)
         do {
             broker = try simulation.run(in: process) {
@@ -80,7 +80,7 @@ package struct SimulatedBroker {
     ///
     /// - Returns: whether everything is durable; nil while it stops.
     package func stop(within timeout: Interval) -> () -> Bool? {
-        let isClean = Answer<Bool>()
+        let isClean = Response<Bool>()
         simulation.run(in: process) { broker.end(within: timeout) { isClean.put($0) } }
         return { isClean.value }
     }

@@ -19,8 +19,8 @@ struct TopicCreator: ClientMachine {
         self.partitions = partitions ?? Int.random(in: 1...4, using: &generator)
     }
 
-    mutating func next(unanswered: Int, _ model: inout ClusterModel) throws -> ClientRequest<String>? {
-        guard unanswered == 0, model.topics.count < count, model.topics.isEmpty || generator.chance(0.02) else {
+    mutating func next(outstanding: Int, _ model: inout ClusterModel) throws -> ClientRequest<String>? {
+        guard outstanding == 0, model.topics.count < count, model.topics.isEmpty || generator.chance(0.02) else {
             return nil
         }
         var segments = CreateTopicsRequest.CreatableTopicConfig()

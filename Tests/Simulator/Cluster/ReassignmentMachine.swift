@@ -12,8 +12,8 @@ struct ReassignmentMachine: ClientMachine {
         generator = SeededGenerator(seed: seed)
     }
 
-    mutating func next(unanswered: Int, _ model: inout ClusterModel) throws -> ClientRequest<String>? {
-        guard unanswered == 0, generator.chance(0.02), let place = model.places.randomElement(using: &generator) else {
+    mutating func next(outstanding: Int, _ model: inout ClusterModel) throws -> ClientRequest<String>? {
+        guard outstanding == 0, generator.chance(0.02), let place = model.places.randomElement(using: &generator) else {
             return nil
         }
         var partition = AlterPartitionReassignmentsRequest.ReassignablePartition()

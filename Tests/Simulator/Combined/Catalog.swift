@@ -93,13 +93,13 @@ extension ClusterMember {
             method: method, segments: path.split(separator: "/").map(String.init),
             query: query.map { ($0.key, $0.value) }, body: Array(body.utf8))
         let response = Shared<RegistryResponse?>(nil)
-        broker.serveRegistry(try RegistryOperation(request)) { answer in response.change { $0 = answer } }
+        broker.serveRegistry(try RegistryOperation(request)) { result in response.change { $0 = result } }
         _ = try driver.wait(atMost: .seconds(20)) { response.change { $0 != nil } }
-        guard let answer = response.change({ $0 }) else {
+        guard let result = response.change({ $0 }) else {
             throw NotYet("the registry of broker \(id) does not respond")
         }
-        let text = String(decoding: answer.body, as: UTF8.self)
-        guard answer.isSuccess else { throw NotYet(text) }
+        let text = String(decoding: result.body, as: UTF8.self)
+        guard result.isSuccess else { throw NotYet(text) }
         return text
     }
 }

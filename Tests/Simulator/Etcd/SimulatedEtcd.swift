@@ -64,15 +64,15 @@ package final class SimulatedEtcd: Sendable {
     fileprivate func join(_ client: Mailbox<Bool>) { state.withLock { $0.clients.append(client) } }
 
     /// Returns nil while etcd is away.
-    fileprivate func run<Answer>(_ body: (inout EtcdModel) -> Answer) -> Answer? {
-        let (answer, woken) = state.withLock { state -> (Answer?, [Mailbox<Bool>]) in
+    fileprivate func run<Response>(_ body: (inout EtcdModel) -> Response) -> Response? {
+        let (response, woken) = state.withLock { state -> (Response?, [Mailbox<Bool>]) in
             guard !state.isAway else { return (nil, []) }
             let before = state.model.revision
-            let answer = body(&state.model)
-            return (answer, state.model.revision > before ? state.clients : [])
+            let response = body(&state.model)
+            return (response, state.model.revision > before ? state.clients : [])
         }
         for client in woken { client.post(true) }
-        return answer
+        return response
     }
 }
 
@@ -102,44 +102,44 @@ private final class SimulatedEtcdClient: EtcdClient {
         loop.schedule(after: .milliseconds(Int64.random(in: 10...3_000, using: &random)), request)
     }
 
-    private func ask<Answer>(
-        _ body: @escaping (_ model: inout EtcdModel, _ now: Int64) -> Result<Answer, EtcdError>,
-        then: @escaping (Result<Answer, EtcdError>) -> Void
+    private func call<Response>(
+        _ body: @escaping (_ model: inout EtcdModel, _ now: Int64) -> Result<Response, EtcdError>,
+        then: @escaping (Result<Response, EtcdError>) -> Void
     ) {
         arriveLater { [self] in
             let now = loop.now.nanoseconds / 1_000_000
-            guard etcd.isReached(from: machine), let answer = etcd.run({ body(&$0, now) }) else { return fail(then) }
+            guard etcd.isReached(from: machine), let response = etcd.run({ body(&$0, now) }) else { return fail(then) }
             // What etcd has done is not known where only the response is lost.
-            later { [self] in if etcd.isReached(from: machine) { then(answer) } else { fail(then) } }
+            later { [self] in if etcd.isReached(from: machine) { then(response) } else { fail(then) } }
         }
     }
 
-    private func fail<Answer>(_ then: @escaping (Result<Answer, EtcdError>) -> Void) {
+    private func fail<Response>(_ then: @escaping (Result<Response, EtcdError>) -> Void) {
         loop.schedule(after: SimulatedEtcdClient.timeout) { then(.failure(.noResponse("etcd is away"))) }
     }
 
     func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
-        ask({ $0.run(transaction, now: $1) }, then: then)
+        call({ $0.run(transaction, now: $1) }, then: then)
     }
 
     func makeLease(seconds: Int, then: @escaping (Result<Int64, EtcdError>) -> Void) {
-        ask({ .success($0.makeLease(seconds: seconds, now: $1)) }, then: then)
+        call({ .success($0.makeLease(seconds: seconds, now: $1)) }, then: then)
     }
 
     func renewLease(_ lease: Int64, then: @escaping (Result<Int, EtcdError>) -> Void) {
-        ask({ .success($0.renewLease(lease, now: $1)) }, then: then)
+        call({ .success($0.renewLease(lease, now: $1)) }, then: then)
     }
 
     func endLease(_ lease: Int64) {
-        ask({ model, _ in .success(model.endLease(lease)) }, then: { _ in })
+        call({ model, _ in .success(model.endLease(lease)) }, then: { _ in })
     }
 
     func compact(before revision: Int64) {
-        ask({ model, _ in .success(model.compact(before: revision)) }, then: { _ in })
+        call({ model, _ in .success(model.compact(before: revision)) }, then: { _ in })
     }
 
     func readUsage(then: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {
-        ask({ _, _ in .success(EtcdUsage(size: 1, quota: 100)) }, then: then)
+        call({ _, _ in .success(EtcdUsage(size: 1, quota: 100)) }, then: then)
     }
 
     // MARK: Watches

@@ -130,15 +130,15 @@ package final class ScriptedLink: ClientLink {
     }
 
     /// The broker's response, a frame without its length.
-    package func answer(_ frame: [UInt8]) {
+    package func respond(_ frame: [UInt8]) {
         loop.post { [self] in
             guard isOpen else { return }
             handler?.linkReceived(loop.received(frame))
         }
     }
 
-    package func answer(_ frame: [UInt8], after wait: Interval) {
-        _ = loop.schedule(after: wait) { self.answer(frame) }
+    package func respond(_ frame: [UInt8], after wait: Interval) {
+        _ = loop.schedule(after: wait) { self.respond(frame) }
     }
 
     /// The connection breaks.

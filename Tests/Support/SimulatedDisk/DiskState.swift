@@ -178,7 +178,7 @@ extension DiskState {
     }
 
     /// How many bytes of a write at this position the space allows.
-    func room(for count: Int, at position: Int, in identifier: Identifier, capacity: Int) -> Int {
+    func space(for count: Int, at position: Int, in identifier: Identifier, capacity: Int) -> Int {
         let free = max(0, capacity - used) / SimulatedContent.pageSize * SimulatedContent.pageSize
         return max(0, min(count, (contents[identifier]?.allocatedEnd ?? 0) + free - position))
     }
@@ -195,9 +195,9 @@ extension DiskState {
         uses[identifier, default: Uses()].visible += visible
         uses[identifier, default: Uses()].recoverable += recoverable
         let left = uses[identifier, default: Uses()]
-        let room = contents[identifier]?.allocatedEnd ?? 0
-        if wasVisible, left.visible == 0 { used -= room }
-        if !wasVisible, left.visible > 0 { used += room }
+        let space = contents[identifier]?.allocatedEnd ?? 0
+        if wasVisible, left.visible == 0 { used -= space }
+        if !wasVisible, left.visible > 0 { used += space }
         if left.visible == 0, left.recoverable == 0 {
             contents[identifier] = nil
             modified[identifier] = nil

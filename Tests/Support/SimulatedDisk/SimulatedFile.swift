@@ -56,7 +56,7 @@ final class SimulatedFile: File {
             var count = wanted
             if case .short(let limit) = effect { count = min(count, max(1, limit)) }
             if let capacity = state.capacity {
-                count = state.disk.room(for: count, at: position, in: identifier, capacity: capacity)
+                count = state.disk.space(for: count, at: position, in: identifier, capacity: capacity)
                 if count == 0, wanted > 0 { throw ErrorNumber(ENOSPC) }
             }
             state.disk.withContent(identifier, modifiedAt: state.now) { $0.write(pieces, count: count, at: position) }
@@ -96,7 +96,7 @@ final class SimulatedFile: File {
         try machine.call(.allocate, path) { state, _ throws(ErrorNumber) in
             try state.countChange()
             if let capacity = state.capacity {
-                let needed = end - state.disk.room(for: end, at: 0, in: identifier, capacity: capacity)
+                let needed = end - state.disk.space(for: end, at: 0, in: identifier, capacity: capacity)
                 guard needed <= 0 else { throw ErrorNumber(ENOSPC) }
             }
             state.disk.withContent(identifier, modifiedAt: nil) { $0.allocate(to: end) }

@@ -2,10 +2,10 @@
 public struct Transcript: Sendable {
     public private(set) var text = ""
     /// The responses, by chapters.
-    public private(set) var answers: [Answer] = []
+    public private(set) var responses: [Response] = []
 
     /// One response: to which verb, in which chapter and states, with which errors anywhere in it.
-    public struct Answer: Hashable, Sendable {
+    public struct Response: Hashable, Sendable {
         public var chapter: String
         public var verb: String
         /// By the names of what had them when the question was asked.
@@ -33,7 +33,7 @@ public struct Transcript: Sendable {
             do {
                 for output in try player.play(String(line)) {
                     text += "    \(output.text)\n"
-                    if let answer = Answer(chapter, output) { answers.append(answer) }
+                    if let response = Response(chapter, output) { responses.append(response) }
                 }
             } catch {
                 throw TranscriptError("line \(number), \(line): \(error)")
@@ -43,7 +43,7 @@ public struct Transcript: Sendable {
     }
 }
 
-extension Transcript.Answer {
+extension Transcript.Response {
     /// nil where the output is no response.
     fileprivate init?(_ chapter: String, _ output: TranscriptOutput) {
         guard let states = output.states else { return nil }

@@ -39,7 +39,7 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
         case "fail": try endHold { player in player.failHeld() }
         case "restart": try restart()
         case _ where input.hasPrefix("+"): try pass(input.dropFirst())
-        default: try ask(TranscriptIDs.full(input))
+        default: try call(TranscriptIDs.full(input))
         }
         try settle()
         return outputs.take().map { output in
@@ -51,7 +51,7 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
 
     // MARK: Asking
 
-    private mutating func ask(_ input: String) throws {
+    private mutating func call(_ input: String) throws {
         let first = try TranscriptLine(input)
         for asker in try TranscriptPlayer.names(first.asker) {
             var line = try TranscriptLine(input, asker: asker)
@@ -103,7 +103,7 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
         while hasMore {
             hasMore = coordinator.hasRecords
             if hasMore { try write() }
-            try answer()
+            try respond()
         }
         follow()
     }
@@ -144,7 +144,7 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
 
     // MARK: Responses
 
-    private mutating func answer() throws {
+    private mutating func respond() throws {
         for (token, outcome) in coordinator.takeResponses() {
             guard let request = waiting.removeValue(forKey: token) else {
                 throw TranscriptError("\(outcome) is a response that nobody waits for")

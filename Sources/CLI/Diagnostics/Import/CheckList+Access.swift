@@ -32,7 +32,8 @@ extension CheckList {
                         "super.users=\(admins.isEmpty ? "User:admin" : admins)",
                     ]))
         }
-        if facts.unanswered.contains(where: { $0.ofSource && $0.error.code == .broker(.clusterAuthorizationFailed) }) {
+        if facts.failedQueries.contains(where: { $0.ofSource && $0.error.code == .broker(.clusterAuthorizationFailed) })
+        {
             diagnosis.find(
                 .warning, "login.restricted", "the login at the source is restricted",
                 why: "Topics and groups that it may not see are neither listed nor mirrored.",

@@ -30,7 +30,7 @@ package struct CheckList {
         checkLogins()
         checkSettings()
         checkTransactions()
-        for (question, ofSource, error) in facts.unanswered { note(question, ofSource: ofSource, error) }
+        for (question, ofSource, error) in facts.failedQueries { note(question, ofSource: ofSource, error) }
     }
 
     /// Lines below the first one of a finding's fix.
@@ -120,7 +120,7 @@ package struct CheckList {
         guard !facts.source.directories.isEmpty else {
             return diagnosis.observe("size", "not known, and so is the time")
         }
-        let (sizes, copied) = (facts.source.sizes, facts.target.sizes)
+        let (sizes, mirrored) = (facts.source.sizes, facts.target.sizes)
         let (brokers, standard) = (
             facts.target.metadata.brokers.count, facts.target["default.replication.factor"].flatMap { Int16($0) } ?? 1
         )
@@ -130,7 +130,7 @@ package struct CheckList {
             for index in 0..<topic.partitionCount {
                 let size = sizes[TopicPartition(topic: topic.name, partition: index)] ?? 0
                 let missing = max(
-                    size - (copied[TopicPartition(topic: facts.targetName(of: topic), partition: index)] ?? 0), 0)
+                    size - (mirrored[TopicPartition(topic: facts.targetName(of: topic), partition: index)] ?? 0), 0)
                 (all, rest) = (all + Double(size), rest + Double(missing))
                 needed += Double(missing) * Double(min(Int(max(topic.replicationFactor, standard)), brokers))
             }

@@ -69,8 +69,8 @@ package final class ImportExamination {
             case .success(let value): keep(value)
             case .failure(let error):
                 let ofSource = side == \.source
-                if !facts.unanswered.contains(where: { $0.question == question && $0.ofSource == ofSource }) {
-                    facts.unanswered.append((question, ofSource, error))
+                if !facts.failedQueries.contains(where: { $0.question == question && $0.ofSource == ofSource }) {
+                    facts.failedQueries.append((question, ofSource, error))
                 }
             }
             next()

@@ -7,7 +7,7 @@ import MirrorTools
 import Mirroring
 import PlainText
 
-/// What an import has found out about the two clusters. A fact that a cluster did not tell is nil or empty, and `unanswered` says why.
+/// What an import has found out about the two clusters. A fact that a cluster did not tell is nil or empty, and `failedQueries` says why.
 package struct ImportFacts {
     /// What both clusters are asked.
     package struct Cluster {
@@ -80,7 +80,7 @@ package struct ImportFacts {
     var tokens: [Token] = []
     /// How many bytes a second the source sent to this command.
     var measuredRate: Int64?
-    var unanswered: [(question: Question, ofSource: Bool, error: ClientError)] = []
+    var failedQueries: [(question: Question, ofSource: Bool, error: ClientError)] = []
 
     func targetName(of topic: SourceTopic) -> String { mirror.settings.topics.targetName(of: topic.name) }
 

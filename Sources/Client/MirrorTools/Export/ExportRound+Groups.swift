@@ -12,7 +12,7 @@ extension ExportRound {
 
     private typealias Offsets = [TopicPartition: GroupOffset]
 
-    func copyOffsets() {
+    func exportOffsets() {
         export.source.admin.survey.committedOffsets(
             matching: export.settings.groups,
             completion: step(ExportTrouble.source) { [self] groups in
@@ -37,9 +37,9 @@ extension ExportRound {
     private func translate(_ offsets: Offsets, of group: String, starts: [TopicPartition: Int64]) -> Offsets {
         var translated: Offsets = [:]
         for (partition, committed) in offsets {
-            guard let copy = copier.copies[partition], let start = starts[partition] else { continue }
-            if let offset = copy.table.translate(committed.offset) {
-                translated[copy.name] = GroupOffset(offset: max(offset, start), metadata: committed.metadata)
+            guard let exported = exporter.exports[partition], let start = starts[partition] else { continue }
+            if let offset = exported.table.translate(committed.offset) {
+                translated[exported.name] = GroupOffset(offset: max(offset, start), metadata: committed.metadata)
             } else {
                 export.note("the offset of group \(group) in \(partition) is not mirrored: it is older than the table")
             }
@@ -65,7 +65,7 @@ extension ExportRound {
             }
             switch due {
             case .failure(let error): refused(error)
-            case .success(let due) where due.isEmpty || copier.isClosed: next(.success(()))
+            case .success(let due) where due.isEmpty || exporter.isClosed: next(.success(()))
             case .success(let due):
                 // A coordinator refuses offsets from outside while the group has a member.
                 export.target.admin.groups.setOffsets(of: group, to: due) { [self] result in

@@ -9,8 +9,8 @@ extension ExportRound {
         var new: [(pair: Pair, table: OffsetTable)] = []
         var tails: [TopicPartition: Range<Int64>] = [:]
         for pair in pairs {
-            if let copy = copier.copies[pair.partition] {
-                try follow(pair, copy)
+            if let exported = exporter.exports[pair.partition] {
+                try follow(pair, exported)
             } else {
                 let table = try table(for: pair)
                 new.append((pair, table))
@@ -31,7 +31,7 @@ extension ExportRound {
                 if let foreign { throw foreign }
                 align(topics[...]) { [self] in
                     for (pair, table) in new { begin(pair, table) }
-                    copyOffsets()
+                    exportOffsets()
                 }
             }(result)
         }
@@ -41,39 +41,44 @@ extension ExportRound {
         let name = export.targetName(of: pair.partition)
         let former = stored?[name]
         // Where topics have no ids, an empty log shows that the mirrored topic was deleted.
-        guard let table = former, table.targetId.mayBe(pair.copy.id), !pair.copy.id.isZero || pair.target.upperBound > 0
+        guard let table = former, table.targetId.mayBe(pair.exported.id),
+            !pair.exported.id.isZero || pair.target.upperBound > 0
         else {
-            guard pair.copy.partitionCount <= pair.topic.partitionCount else {
-                throw .lost("\(name.topic) has more partitions at the target than at the source", copy: name.topic)
+            guard pair.exported.partitionCount <= pair.topic.partitionCount else {
+                throw .lost("\(name.topic) has more partitions at the target than at the source", exported: name.topic)
             }
             return OffsetTable(
-                sourceName: pair.topic.name, sourceId: pair.topic.id, targetId: pair.copy.id,
+                sourceName: pair.topic.name, sourceId: pair.topic.id, targetId: pair.exported.id,
                 position: pair.source.lowerBound, targetEnd: pair.target.lowerBound, replacing: former)
         }
         guard table.sourceName == pair.topic.name, table.sourceId.mayBe(pair.topic.id) else {
-            throw .madeAnew(pair.topic.name, copy: name.topic)
+            throw .madeAnew(pair.topic.name, exported: name.topic)
         }
         guard table.position <= pair.source.upperBound else { throw shortness(of: pair, at: table.position) }
         guard table.targetEnd <= pair.target.upperBound else {
             throw .lost(
                 "the target has lost records: \(name) ends at offset \(pair.target.upperBound), and was written up to \(table.targetEnd)",
-                copy: name.topic)
+                exported: name.topic)
         }
         return table
     }
 
     private func begin(_ pair: Pair, _ table: OffsetTable) {
         stored?[export.targetName(of: pair.partition)] = nil
-        copier.begin(pair.partition, table, sourceEnd: pair.source.upperBound, targetEnd: pair.target.upperBound)
+        exporter.begin(pair.partition, table, sourceEnd: pair.source.upperBound, targetEnd: pair.target.upperBound)
         read(pair, from: table.position)
     }
 
-    private func follow(_ pair: Pair, _ copy: ExportCopier.Copy) throws(ExportTrouble) {
-        guard copy.table.sourceId.mayBe(pair.topic.id) else { throw .madeAnew(pair.topic.name, copy: pair.copy.name) }
-        copier.forget(pair.partition, below: pair.source.lowerBound)
+    private func follow(_ pair: Pair, _ exported: RecordExporter.ExportedPartition) throws(ExportTrouble) {
+        guard exported.table.sourceId.mayBe(pair.topic.id) else {
+            throw .madeAnew(pair.topic.name, exported: pair.exported.name)
+        }
+        exporter.forget(pair.partition, below: pair.source.lowerBound)
         guard outOfRange.contains(pair.partition) else { return }
-        guard copy.read.position < pair.source.lowerBound else { throw shortness(of: pair, at: copy.read.position) }
-        read(pair, from: copy.read.position)
+        guard exported.read.position < pair.source.lowerBound else {
+            throw shortness(of: pair, at: exported.read.position)
+        }
+        read(pair, from: exported.read.position)
     }
 
     private func read(_ pair: Pair, from position: Int64) {
@@ -82,12 +87,12 @@ extension ExportRound {
             export.note(
                 "\(pair.partition): the source deleted offsets \(position) to \(start - 1) before they were mirrored")
         }
-        copier.read(pair.partition, from: max(position, start))
+        exporter.read(pair.partition, from: max(position, start))
     }
 
     private func shortness(of pair: Pair, at position: Int64) -> ExportTrouble {
         .lost(
             "the source has lost records: \(pair.partition) was mirrored up to offset \(position), and has become shorter",
-            copy: pair.copy.name)
+            exported: pair.exported.name)
     }
 }

@@ -5,7 +5,7 @@ import KafkaProtocol
 import MartletConfiguration
 import Mirroring
 
-/// One round of an export: it surveys both clusters, creates and aligns the mirrored topics, hands new partitions to the copier, and commits
+/// One round of an export: it surveys both clusters, creates and aligns the mirrored topics, hands new partitions to the exporter, and commits
 /// the offsets of groups. No topic of the target is changed before it is known to have only this mirror's records.
 final class ExportRound {
     /// A mirrored topic has so many replicas if the target has the brokers, or more if its source has.
@@ -15,30 +15,30 @@ final class ExportRound {
     struct Pair {
         let partition: TopicPartition
         let topic: SourceTopic
-        let copy: SourceTopic
+        let exported: SourceTopic
         var source: Range<Int64> = 0..<0
         var target: Range<Int64> = 0..<0
     }
 
-    let copier: ExportCopier
-    /// The journal's tables that the copier has not got, by the partitions of the mirrored topics; nil until it was read.
+    let exporter: RecordExporter
+    /// The journal's tables that the exporter has not got, by the partitions of the mirrored topics; nil until it was read.
     var stored: [TopicPartition: OffsetTable]?
     unowned let export: MirrorExport
     /// The partitions whose positions the source had refused before this round asked for its bounds.
     let outOfRange: Set<TopicPartition>
-    var topics: [(source: SourceTopic, copy: SourceTopic)] = []
+    var topics: [(source: SourceTopic, exported: SourceTopic)] = []
     var pairs: [Pair] = []
     /// Whether every selected partition is being mirrored.
     var isComplete = true
     var reader: AnyObject?
     private var completion: ((Result<Bool, ExportTrouble>) -> Void)?
 
-    init(_ export: MirrorExport, _ copier: ExportCopier, stored: [TopicPartition: OffsetTable]?) {
-        (self.export, self.copier, self.stored) = (export, copier, stored)
-        outOfRange = Set(copier.copies.filter(\.value.isOutOfRange).keys)
+    init(_ export: MirrorExport, _ exporter: RecordExporter, stored: [TopicPartition: OffsetTable]?) {
+        (self.export, self.exporter, self.stored) = (export, exporter, stored)
+        outOfRange = Set(exporter.exports.filter(\.value.isOutOfRange).keys)
     }
 
-    /// - Parameter completion: is told whether the round was complete. It is not called if the copier is closed before.
+    /// - Parameter completion: is told whether the round was complete. It is not called if the exporter is closed before.
     func run(completion: @escaping (Result<Bool, ExportTrouble>) -> Void) {
         self.completion = completion
         // The target's id and its brokers are needed from the first round on.
@@ -69,7 +69,7 @@ final class ExportRound {
         Result<Value, ClientError>
     ) -> Void {
         { [self] result in
-            guard !copier.isClosed, completion != nil else { return }
+            guard !exporter.isClosed, completion != nil else { return }
             do { try next(result.mapError(side).get()) } catch {
                 finish(.failure(error as? ExportTrouble ?? .doubt("\(error)")))
             }
@@ -99,7 +99,7 @@ final class ExportRound {
             name: export.journalName, partitionCount: 1, replicationFactor: replicas(atLeast: 1),
             configuration: settings)
         create([journal]) { [self] in
-            copier.producer.initTransactions(
+            exporter.producer.initTransactions(
                 completion: step(ExportRound.doubting) { [self] in
                     reader = JournalReading(
                         journal.name, client: export.target,
@@ -111,7 +111,7 @@ final class ExportRound {
         }
     }
 
-    /// A producer is initialized only once, so the next attempt needs another copier.
+    /// A producer is initialized only once, so the next attempt needs another exporter.
     private static func doubting(_ error: ClientError) -> ExportTrouble {
         error.isRetriable ? .doubt("the target: \(error)") : .target(error)
     }
@@ -139,16 +139,16 @@ final class ExportRound {
         export.target.admin.survey.topics(
             where: names.contains,
             completion: step(ExportTrouble.target) { [self] _, found in
-                let copies = Dictionary(found.map { ($0.name, $0) }) { first, _ in first }
-                for (partition, copy) in copier.copies
-                where copies[copy.name.topic]?.id.mayBe(copy.table.targetId) != true {
+                let exports = Dictionary(found.map { ($0.name, $0) }) { first, _ in first }
+                for (partition, exported) in exporter.exports
+                where exports[exported.name.topic]?.id.mayBe(exported.table.targetId) != true {
                     throw ExportTrouble.doubt("\(partition.topic) or its mirrored topic was deleted")
                 }
                 var missing: [NewTopic] = []
                 for source in sources {
                     let name = selection.targetName(of: source.name)
-                    if let copy = copies[name] {
-                        topics.append((source, copy))
+                    if let exported = exports[name] {
+                        topics.append((source, exported))
                     } else {
                         let replicas = replicas(atLeast: source.replicationFactor)
                         missing.append(
@@ -161,9 +161,9 @@ final class ExportRound {
     }
 
     private func findBounds() {
-        pairs = topics.flatMap { topic, copy in
-            (0..<min(topic.partitionCount, copy.partitionCount)).map {
-                Pair(partition: TopicPartition(topic: topic.name, partition: $0), topic: topic, copy: copy)
+        pairs = topics.flatMap { topic, exported in
+            (0..<min(topic.partitionCount, exported.partitionCount)).map {
+                Pair(partition: TopicPartition(topic: topic.name, partition: $0), topic: topic, exported: exported)
             }
         }
         let partitions = pairs.map(\.partition)
@@ -183,25 +183,25 @@ final class ExportRound {
     }
 
     /// Gives the mirrored topics the settings and the number of partitions that their sources have.
-    func align(_ rest: ArraySlice<(source: SourceTopic, copy: SourceTopic)>, then: @escaping () -> Void) {
-        for (index, (source, copy)) in zip(rest.indices, rest) {
-            let (changes, remarks) = source.changes(ofExported: copy, overrides: export.settings.topicOverrides)
+    func align(_ rest: ArraySlice<(source: SourceTopic, exported: SourceTopic)>, then: @escaping () -> Void) {
+        for (index, (source, exported)) in zip(rest.indices, rest) {
+            let (changes, remarks) = source.changes(ofExported: exported, overrides: export.settings.topicOverrides)
             for remark in remarks { export.note(remark) }
             let next = step(ExportRound.refusingSettings) { [self] in align(rest[(index + 1)...], then: then) }
             let widen = { [self] in
-                guard source.partitionCount > copy.partitionCount else { return next(.success(())) }
+                guard source.partitionCount > exported.partitionCount else { return next(.success(())) }
                 isComplete = false
-                export.target.admin.topics.createPartitions(of: copy.name, count: source.partitionCount) { result in
+                export.target.admin.topics.createPartitions(of: exported.name, count: source.partitionCount) { result in
                     // A broker's metadata may not show yet what the round before has added.
                     next(result.flatMapError { $0.code == .broker(.invalidPartitions) ? .success(()) : .failure($0) })
                 }
             }
             if !changes.isEmpty {
                 return export.target.admin.settings.alter(
-                    of: .topic(copy.name), changes.map(SettingOverride.init),
+                    of: .topic(exported.name), changes.map(SettingOverride.init),
                     completion: step(ExportRound.refusingSettings, widen))
             }
-            if source.partitionCount > copy.partitionCount { return widen() }
+            if source.partitionCount > exported.partitionCount { return widen() }
         }
         then()
     }

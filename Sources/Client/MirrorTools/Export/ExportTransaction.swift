@@ -22,18 +22,21 @@ final class ExportTransaction {
     }
 
     /// - Parameter completion: is given nil after the commit.
-    func write(_ parts: [TopicPartition: ExportCopier.Copy], completion: @escaping (ExportTrouble?) -> Void) {
-        for (partition, copy) in parts {
-            var table = copy.table
-            for (index, (offset, record)) in copy.waiting.enumerated() {
-                let expected = copy.nextTarget &+ Int64(index)
+    func write(
+        _ parts: [TopicPartition: RecordExporter.ExportedPartition], completion: @escaping (ExportTrouble?) -> Void
+    ) {
+        for (partition, exported) in parts {
+            var table = exported.table
+            for (index, (offset, record)) in exported.waiting.enumerated() {
+                let expected = exported.nextTarget &+ Int64(index)
                 guard table.append(source: offset, target: expected) else {
-                    return completion(.lost("\(partition) has offset \(offset) out of order", copy: copy.name.topic))
+                    return completion(
+                        .lost("\(partition) has offset \(offset) out of order", exported: exported.name.topic))
                 }
                 send(record, expecting: expected)
             }
-            table.advance(to: copy.read.position)
-            for (key, value) in table.takeEntries(of: copy.name) {
+            table.advance(to: exported.read.position)
+            for (key, value) in table.takeEntries(of: exported.name) {
                 send(ProducerRecord(topic: journal, partition: 0, key: Array(key.utf8), value: value), expecting: nil)
             }
             tables[partition] = table

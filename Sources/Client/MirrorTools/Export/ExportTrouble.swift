@@ -10,15 +10,17 @@ enum ExportTrouble: Error {
     case refusal(String, advice: String)
 
     /// The mirrored topic cannot be continued.
-    static func lost(_ reason: String, copy: String) -> ExportTrouble {
+    static func lost(_ reason: String, exported: String) -> ExportTrouble {
         .refusal(
             reason,
             advice:
-                "Delete the topic \(copy) at the target to have it mirrored anew, give the mirrored topics other names by --prefix, or leave it out by --exclude."
+                "Delete the topic \(exported) at the target to have it mirrored anew, give the mirrored topics other names by --prefix, or leave it out by --exclude."
         )
     }
 
-    static func madeAnew(_ topic: String, copy: String) -> ExportTrouble {
-        lost("the source's topic \(topic) is not the one that was mirrored: it was deleted and made anew", copy: copy)
+    static func madeAnew(_ topic: String, exported: String) -> ExportTrouble {
+        lost(
+            "the source's topic \(topic) is not the one that was mirrored: it was deleted and made anew",
+            exported: exported)
     }
 }

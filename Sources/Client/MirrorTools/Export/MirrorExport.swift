@@ -5,11 +5,11 @@ import Mirroring
 import PlainText
 import Runtime
 
-/// `mirror run` into a cluster that is not Martlet. An `ExportCopier` mirrors the records, and `ExportRound`s keep all else in line.
+/// `mirror run` into a cluster that is not Martlet. A `RecordExporter` mirrors the records, and `ExportRound`s keep all else in line.
 package final class MirrorExport {
     package struct Summary {
         /// How far each partition is mirrored, ordered by the names of the mirrored topics.
-        package let copies: [(name: TopicPartition, sourceOffset: Int64, targetOffset: Int64)]
+        package let exports: [(name: TopicPartition, sourceOffset: Int64, targetOffset: Int64)]
         package let bytes: Int64
         package let groupCount: Int
         package let isInterrupted: Bool
@@ -30,14 +30,14 @@ package final class MirrorExport {
     private let untilEnd: Bool
     private let session: MirrorSession
     private let completion: (Summary) -> Void
-    private var copier: ExportCopier?
+    private var exporter: RecordExporter?
     private var round: ExportRound?
     /// Set between rounds.
     private var timer: DeadlineToken?
     /// What kept the last round or transaction from its end.
     private var problem: String?
     private var notes: Set<String> = []
-    private var bytes: (copied: Int64, shown: Int64) = (0, 0)
+    private var bytes: (transferred: Int64, shown: Int64) = (0, 0)
     private var hasBegun = false
     private var isEnding = false
 
@@ -94,7 +94,7 @@ package final class MirrorExport {
     func hurry() { if timer != nil, problem == nil { schedule(after: .zero) } }
 
     private var isAtGoal: Bool {
-        untilEnd && copier?.copies.values.allSatisfy { $0.isStored && $0.table.position >= $0.goal } == true
+        untilEnd && exporter?.exports.values.allSatisfy { $0.isStored && $0.table.position >= $0.goal } == true
     }
 
     private func schedule(after wait: Interval) {
@@ -102,12 +102,12 @@ package final class MirrorExport {
         if let timer { eventLoop.cancel(timer) }
         timer = eventLoop.schedule(after: wait) { [self] in
             timer = nil
-            let next = ExportRound(self, copier ?? ExportCopier(self), stored: round?.stored)
-            (copier, round) = (next.copier, next)
+            let next = ExportRound(self, exporter ?? RecordExporter(self), stored: round?.stored)
+            (exporter, round) = (next.exporter, next)
             // The last round translates offsets by tables that were complete before it began.
-            let (wasAtGoal, count, began) = (isAtGoal, next.copier.copies.count, eventLoop.now)
+            let (wasAtGoal, count, began) = (isAtGoal, next.exporter.exports.count, eventLoop.now)
             next.run { [self] in
-                finished($0, isLast: wasAtGoal && copier?.copies.count == count, took: eventLoop.now - began)
+                finished($0, isLast: wasAtGoal && exporter?.exports.count == count, took: eventLoop.now - began)
             }
         }
     }
@@ -127,7 +127,7 @@ package final class MirrorExport {
 
     private func introduce() {
         hasBegun = true
-        let topics = Set((copier?.copies ?? [:]).keys.map(\.topic))
+        let topics = Set((exporter?.exports ?? [:]).keys.map(\.topic))
         session.report(
             .message(
                 "mirror \(name) fetches \(counted(topics.count, "topic")) from \(settings.source), with other offsets"))
@@ -135,7 +135,7 @@ package final class MirrorExport {
     }
 
     func committed(bytes count: Int64) {
-        bytes.copied += count
+        bytes.transferred += count
         if isAtGoal { hurry() }
     }
 
@@ -148,8 +148,8 @@ package final class MirrorExport {
         case .target(let error) where error.isRetriable: problem = "the target: \(error)"
         case .doubt(let reason):
             problem = "\(reason); going on from the last commit"
-            copier?.close()
-            (copier, round) = (nil, nil)
+            exporter?.close()
+            (exporter, round) = (nil, nil)
         case .source(let error): return end { [self] in session.fail(.source(error)) }
         case .target(let error): return end { [self] in session.fail(.target(error)) }
         case .refusal(let reason, let advice): return end { [self] in session.refuse(reason, advice: advice) }
@@ -162,16 +162,16 @@ package final class MirrorExport {
 
     private func showProgress() {
         guard !isEnding else { return }
-        let copies = copier?.copies ?? [:]
-        let blocked = copies.filter { untilEnd && $1.table.position >= $1.read.end && $1.table.position < $1.goal }
+        let exports = exporter?.exports ?? [:]
+        let blocked = exports.filter { untilEnd && $1.table.position >= $1.read.end && $1.table.position < $1.goal }
         let open = "a transaction is open at the source in \(named(blocked.keys.sorted().map(\.description)))"
         session.report(.waiting(problem.map { [$0] } ?? (blocked.isEmpty ? [] : [open])))
-        let lag = copies.values.map { max($0.read.end, $0.goal, $0.table.position) - $0.table.position }.reduce(0, &+)
+        let lag = exports.values.map { max($0.read.end, $0.goal, $0.table.position) - $0.table.position }.reduce(0, &+)
         session.report(
             .progress(
-                "\(byteCountText(bytes.copied)) mirrored, \(byteCountText(bytes.copied - bytes.shown))/s, \(counted(lag, "offset")) behind"
+                "\(byteCountText(bytes.transferred)) mirrored, \(byteCountText(bytes.transferred - bytes.shown))/s, \(counted(lag, "offset")) behind"
             ))
-        bytes.shown = bytes.copied
+        bytes.shown = bytes.transferred
         eventLoop.schedule(after: .seconds(1), showProgress)
     }
 
@@ -181,14 +181,14 @@ package final class MirrorExport {
         if let timer = timer.take() { eventLoop.cancel(timer) }
         var next: (() -> Void)? = then
         eventLoop.schedule(after: .seconds(5)) { next.take()?() }
-        if let copier { copier.end { next.take()?() } } else { next.take()?() }
+        if let exporter { exporter.end { next.take()?() } } else { next.take()?() }
     }
 
     private func summarize(isInterrupted: Bool) {
-        let copies = (copier?.copies ?? [:]).values.sorted { $0.name < $1.name }
+        let exports = (exporter?.exports ?? [:]).values.sorted { $0.name < $1.name }
         completion(
             Summary(
-                copies: copies.map { ($0.name, $0.table.position, $0.table.targetEnd) }, bytes: bytes.copied,
+                exports: exports.map { ($0.name, $0.table.position, $0.table.targetEnd) }, bytes: bytes.transferred,
                 groupCount: ledgers.count, isInterrupted: isInterrupted))
     }
 }

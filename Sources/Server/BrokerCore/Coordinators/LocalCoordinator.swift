@@ -156,7 +156,7 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
             guard let batch = decided.batch(at: writer.loop.wallClockMs),
                 writer.append(batch, to: hosted, then: { [self] in acknowledged(version, $0) })
             else { return fail(version) }
-            if PlantedBug.decisionAnsweredBeforeSync.isOn { acknowledged(version, .committed) }
+            if PlantedBug.decisionAcknowledgedBeforeSync.isOn { acknowledged(version, .committed) }
         }
     }
 

@@ -220,7 +220,9 @@ package final class ClientSession: ConnectionHandler {
 
     /// Responds to a produce request if the outcome of every batch is known, and queues it until then otherwise.
     func enqueue(_ pending: PendingProduce) {
-        if pending.unfinished == 0, produces.isEmpty || PlantedBug.answerOvertakesAnother.isOn { return write(pending) }
+        if pending.unfinished == 0, produces.isEmpty || PlantedBug.responseOvertakesAnother.isOn {
+            return write(pending)
+        }
         produces.append()
         armTimeout()
     }

@@ -113,7 +113,7 @@ public struct PartitionAppender {
             if hosted.rules.verification.timestampType == .logAppendTime {
                 produced.logAppendTimeMs = appended.maxTimestamp
             }
-            produced.isWaiting = token != nil && !PlantedBug.produceAnsweredBeforeSync.isOn
+            produced.isWaiting = token != nil && !PlantedBug.produceAcknowledgedBeforeSync.isOn
         case .duplicate(let earlier):
             produced.baseOffset = earlier.baseOffset
             produced.logAppendTimeMs = earlier.maxTimestamp

@@ -24,8 +24,8 @@ struct InspectorMachine: ClientMachine {
         model.topics.map { ($0.name, $0.partitions.count) } + [("__consumer_offsets", offsetsPartitions)]
     }
 
-    mutating func next(unanswered: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>? {
-        guard unanswered == 0, !model.topics.isEmpty, generator.chance(0.7) else { return nil }
+    mutating func next(outstanding: Int, _ model: inout ClusterModel) throws -> ClientRequest<Purpose>? {
+        guard outstanding == 0, !model.topics.isEmpty, generator.chance(0.7) else { return nil }
         let history = model.transactions
         guard history.isSettling, history.busyProducers.isEmpty else {
             return try askForOffsets(of: history.recentGroups, isStable: generator.chance(0.7), model)

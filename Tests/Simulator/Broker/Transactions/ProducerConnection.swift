@@ -4,7 +4,7 @@ import Runtime
 /// One connection of a transactional producer. It takes requests while it is still connecting.
 final class ProducerConnection: ConnectionHandler {
     enum Outcome {
-        case answered(UnsafeRawBufferPointer)
+        case responded(UnsafeRawBufferPointer)
         /// The request was sent, and may still have its effect.
         case lost
         case notSent
@@ -69,7 +69,7 @@ final class ProducerConnection: ConnectionHandler {
     func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition {
         var body: UnsafeRawBufferPointer?
         world.attempt { _ in body = try pipeline.received(UnsafeRawBufferPointer(frame)).body }
-        if let body, !hasEnded { finishOldest(.answered(body)) }
+        if let body, !hasEnded { finishOldest(.responded(body)) }
         return .consumed
     }
 

@@ -147,7 +147,7 @@ struct TransactionalIdentity {
 }
 
 /// What a producer takes from the response to a step.
-struct TransactionAnswer {
+struct TransactionStepResponse {
     let error: ErrorCode
     /// Who writes from now on.
     private(set) var producer: ProducerIDAndEpoch?
@@ -167,8 +167,8 @@ struct TransactionAnswer {
             let response = try AddPartitionsToTxnResponse(from: &cursor, version: version)
             code = response.resultsByTopicV3AndBelow.first?.resultsByPartition.first?.partitionErrorCode
         case .produce(_, let batch):
-            let answer = try ClientRequest(.produce, version: version, [batch]) { _ in }.outcomes(body, model)[0].answer
-            (code, offset) = (answer.errorCode.rawValue, answer.baseOffset)
+            let result = try ClientRequest(.produce, version: version, [batch]) { _ in }.outcomes(body, model)[0].result
+            (code, offset) = (result.errorCode.rawValue, result.baseOffset)
         case .addOffsets: code = try AddOffsetsToTxnResponse(from: &cursor, version: version).errorCode
         case .commitOffset:
             let response = try TxnOffsetCommitResponse(from: &cursor, version: version)

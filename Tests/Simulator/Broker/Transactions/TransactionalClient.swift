@@ -84,10 +84,10 @@ final class TransactionalClient {
             switch outcome {
             case .lost: machine.failed(request.purpose, isLost: true, at: loop.now, &model)
             case .notSent: machine.failed(request.purpose, isLost: false, at: loop.now, &model)
-            case .answered(let body):
-                let answer = try TransactionAnswer(body, to: request, model)
-                (error, model.answering) = (answer.error, brokers[broker].hostText)
-                try machine.received(answer, to: request.purpose, at: loop.now, &model)
+            case .responded(let body):
+                let response = try TransactionStepResponse(body, to: request, model)
+                (error, model.responding) = (response.error, brokers[broker].hostText)
+                try machine.received(response, to: request.purpose, at: loop.now, &model)
             }
         }
         let isMisdirected = error?.isRetriable != false && error != .concurrentTransactions

@@ -40,7 +40,7 @@ struct TransactionalProducerMachine {
     ]
     /// Replaces the stages once all requests have a response.
     private var recovery: TransactionStep?
-    private var unanswered = 0
+    private var outstanding = 0
     private var retries: Int64 = 0
 
     init(_ index: Int, _ identity: TransactionalIdentity, _ script: Script, seed: UInt64) {
@@ -55,11 +55,11 @@ struct TransactionalProducerMachine {
     /// What is sent next; nil while the producer waits.
     mutating func next(at now: MonotonicTime, _ model: inout ClusterModel) throws -> Request? {
         guard now >= pausedUntil, !model.places.isEmpty else { return nil }
-        if unanswered == 0 { advance(at: now, &model) }
+        if outstanding == 0 { advance(at: now, &model) }
         guard now >= pausedUntil, !stages.isEmpty, let step = stages[0].popLast() else { return nil }
         if step == .initialize { model.transactions.ids[identity.id]?.asked(by: index) }
         if step == .end(isCommit: true) { try requestCommit(&model.transactions) }
-        unanswered += 1
+        outstanding += 1
         return try identity.request(step, model)
     }
 
@@ -138,19 +138,20 @@ struct TransactionalProducerMachine {
     // MARK: Responses
 
     mutating func received(
-        _ answer: TransactionAnswer, to step: TransactionStep, at now: MonotonicTime, _ model: inout ClusterModel
+        _ response: TransactionStepResponse, to step: TransactionStep, at now: MonotonicTime,
+        _ model: inout ClusterModel
     ) throws {
-        model.note("\(now.nanoseconds / 1_000): \(name), \(step.name) at \(model.answering): \(answer.error)")
-        if answer.error.isRetriable { return failed(step, isLost: false, at: now, &model) }
-        (unanswered, retries) = (unanswered - 1, 0)
-        guard answer.error == .none else { return try refused(step, answer.error, at: now, &model) }
+        model.note("\(now.nanoseconds / 1_000): \(name), \(step.name) at \(model.responding): \(response.error)")
+        if response.error.isRetriable { return failed(step, isLost: false, at: now, &model) }
+        (outstanding, retries) = (outstanding - 1, 0)
+        guard response.error == .none else { return try refused(step, response.error, at: now, &model) }
         switch step {
         case .initialize: instance = model.transactions.ids[identity.id]?.granted(to: index) ?? 0
-        case .produce(_, let batch): try model.acknowledged(batch, at: answer.offset)
+        case .produce(_, let batch): try model.acknowledged(batch, at: response.offset)
         case .end(let isCommit): try ended(isCommit: isCommit, &model)
         default: break
         }
-        if let producer = answer.producer {
+        if let producer = response.producer {
             (identity.producer, sequences) = (producer, [:])
         }
     }
@@ -159,7 +160,7 @@ struct TransactionalProducerMachine {
     ///
     /// - Parameter isLost: the request was sent and has no response, so it may still arrive.
     mutating func failed(_ step: TransactionStep, isLost: Bool, at now: MonotonicTime, _ model: inout ClusterModel) {
-        (unanswered, retries) = (unanswered - 1, retries + 1)
+        (outstanding, retries) = (outstanding - 1, retries + 1)
         stages[0].append(step)
         pause(upTo: min(1 << min(retries, 13), max(200, (model.calmUntil - now).milliseconds)), at: now)
         if step == .initialize { model.transactions.ids[identity.id]?.failed(for: index, isLost: isLost) }

@@ -188,7 +188,7 @@ struct ParsingTests {
         #expect(error?.command.fullName == "tool topic create")
     }
 
-    @Test func helpAndVersionAreAnswersNotErrors() throws {
+    @Test func helpAndVersionAreNotErrors() throws {
         for words in [
             ["help", "topic", "create"], ["topic", "help", "create"], ["topic", "create", "--help"],
             ["topic", "create", "-p", "1", "-h"],

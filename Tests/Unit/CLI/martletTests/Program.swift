@@ -11,9 +11,9 @@ enum Program {
 
     /// The path of the program. It is in the same directory as the test's executable.
     static let path: String = {
-        var room = [CChar](repeating: 0, count: 4_096)
-        let length = readlink("/proc/self/exe", &room, room.count)
-        let executable = String(decoding: room.prefix(max(0, length)).map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        var space = [CChar](repeating: 0, count: 4_096)
+        let length = readlink("/proc/self/exe", &space, space.count)
+        let executable = String(decoding: space.prefix(max(0, length)).map { UInt8(bitPattern: $0) }, as: UTF8.self)
         return executable[..<(executable.lastIndex(of: "/") ?? executable.startIndex)] + "/martlet"
     }()
 

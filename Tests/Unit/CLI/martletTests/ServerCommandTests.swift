@@ -37,9 +37,9 @@ struct ServerCommandTests {
 
         /// The lines of the next message.
         func next() -> [String] {
-            var room = [UInt8](repeating: 0, count: 4_096)
-            let count = recv(descriptor, &room, room.count, 0)
-            return String(decoding: room.prefix(max(count, 0)), as: UTF8.self).split(separator: "\n").map(String.init)
+            var space = [UInt8](repeating: 0, count: 4_096)
+            let count = recv(descriptor, &space, space.count, 0)
+            return String(decoding: space.prefix(max(count, 0)), as: UTF8.self).split(separator: "\n").map(String.init)
         }
     }
 

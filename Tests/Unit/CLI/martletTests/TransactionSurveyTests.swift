@@ -23,9 +23,9 @@ struct TransactionSurveyTests {
             partitions: Set(partitions), clientId: nil, clientHost: nil)
     }
 
-    private func hangs(_ answers: [TransactionDescription]..., then later: OpenTransactions) -> Bool {
+    private func hangs(_ responses: [TransactionDescription]..., then later: OpenTransactions) -> Bool {
         var survey = TransactionSurvey(open(at: 5))
-        for answer in answers { survey.applyOwners(answer) }
+        for response in responses { survey.applyOwners(response) }
         survey.confirm(later)
         return !survey.hanging.isEmpty
     }

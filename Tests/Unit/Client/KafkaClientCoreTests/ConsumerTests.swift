@@ -265,7 +265,7 @@ struct ConsumerTests {
     }
 
     /// Metadata that was on its way for another topic says nothing of this one.
-    @Test func anAnswerThatWasAskedForOtherTopicsIsNoLook() {
+    @Test func aResponseForOtherTopicsDoesNotCount() {
         let test = TestClient()
         for name in ["a", "b", "c"] { test.broker.createTopic(name) }
         var found = 0

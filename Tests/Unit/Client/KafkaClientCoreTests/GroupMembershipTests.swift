@@ -126,7 +126,7 @@ struct GroupMembershipTests {
         #expect(member.memberId.isEmpty && member.generation == -1)
     }
 
-    @Test func aSessionWithoutAnswersIsOver() throws {
+    @Test func aSessionWithoutResponsesIsOver() throws {
         var member = try stable()
         #expect(member.sessionEnded() == [.abandon, .join])
         #expect(member.sessionEnded() == [])

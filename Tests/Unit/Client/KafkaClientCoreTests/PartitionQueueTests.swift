@@ -78,7 +78,7 @@ struct PartitionQueueTests {
         #expect(try take(&queue) == ["0:0/0"])
     }
 
-    @Test func failedBatchesGoAgainInOrderWithTheirSequencesOnceAllAreAnswered() throws {
+    @Test func failedBatchesGoAgainInOrderWithTheirSequencesOnceAllGetResponses() throws {
         var queue = startedQueue([1, 1, 1, 1, 1])
         #expect(try take(&queue).count == 5)
         queue.enqueue(batch(5))

@@ -121,7 +121,7 @@ struct ProducerLossTests {
         #expect(written(test)[0] == [0])
     }
 
-    @Test func whatWasSentWithoutAnAnswerIsInDoubt() {
+    @Test func whatWasSentWithoutAResponseIsInDoubt() {
         let test = TestClient()
         test.broker.createTopic("t")
         let producer = test.producer {

@@ -229,7 +229,7 @@ struct ProducerTests {
         #expect(told.count == before && test.broker.values(t0) == ["50", "51", "52"])
     }
 
-    @Test func aBrokerThatDoesNotAnswerDoesNotHoldUpGivingUp() {
+    @Test func aBrokerThatDoesNotRespondDoesNotHoldUpGivingUp() {
         let test = TestClient()
         test.broker.createTopic("t")
         test.broker.fault = { $0 == .produce ? .silence : nil }
@@ -311,19 +311,19 @@ struct ProducerTests {
         #expect(test.broker.values(t0) == ["0", "1", "2"])
     }
 
-    @Test func aFullProducerSaysSoAndWhenItHasRoomAgain() {
+    @Test func aFullProducerSaysSoAndWhenItHasSpaceAgain() {
         let test = TestClient()
         test.broker.createTopic("t")
         let producer = test.producer { $0.bufferMemory = 400 }
-        var rooms = 0
-        producer.onSpaceAvailable = { rooms += 1 }
+        var notifications = 0
+        producer.onSpaceAvailable = { notifications += 1 }
         let reports = Reports()
         send(0..<5, to: producer, reports)
         #expect(!producer.isFull)
         send(5..<20, to: producer, reports)
         #expect(producer.isFull)
         #expect(flush(producer, test))
-        #expect(rooms == 1)
+        #expect(notifications == 1)
         #expect(!producer.isFull)
     }
 
@@ -357,7 +357,7 @@ struct ProducerTests {
         #expect(reports.errors.isEmpty)
     }
 
-    @Test func aTopicIsNotCalledUnknownWhileNoBrokerAnswers() {
+    @Test func aTopicIsNotCalledUnknownWhileNoBrokerResponds() {
         let test = TestClient()
         var isDescribed = false
         test.client.describeCluster(topics: ["t"]) { _ in isDescribed = true }

@@ -130,7 +130,7 @@ struct TransactionalProducerTests {
         #expect(versions(of: .initProducerId).count == 1)
     }
 
-    @Test func aRefusalAfterALostAnswerLeavesTheCommitUnknown() {
+    @Test func aRefusalAfterALostResponseLeavesTheCommitUnknown() {
         start(2)
         send("a")
         inject(.dropAfter, .error(.producerFenced), into: .endTxn)
@@ -138,7 +138,7 @@ struct TransactionalProducerTests {
         #expect(coordinator.outcomes == [true])
     }
 
-    @Test func noAbortFollowsACommitWithoutAnswer() {
+    @Test func noAbortFollowsACommitWithoutResponse() {
         start(1)
         send("a")
         test.broker.fault = { $0 == .endTxn ? .silence : nil }

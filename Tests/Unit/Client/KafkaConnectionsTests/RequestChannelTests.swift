@@ -116,8 +116,8 @@ struct RequestChannelTests {
         #expect(asked.map(\.requestApiVersion) == [ApiVersionsRequest.versions.upperBound])
         #expect(asked[0].clientId == "me")
         writer.truncate(to: 0)
-        let answer = try versions(0, ApiVersionsRequest.versions.upperBound, metadata: 1...7)
-        #expect(receive(answer, &channel, &writer) == "negotiated")
+        let result = try versions(0, ApiVersionsRequest.versions.upperBound, metadata: 1...7)
+        #expect(receive(result, &channel, &writer) == "negotiated")
         let sent = try headers(writer)
         #expect(sent.map(\.requestApiKey) == [3])
         #expect(sent.map(\.requestApiVersion) == [7])
@@ -162,7 +162,7 @@ struct RequestChannelTests {
         #expect(channel.load == 0)
     }
 
-    @Test func answersOutOfTurnAndGarbageAreViolations() throws {
+    @Test func responsesOutOfTurnAndGarbageAreViolations() throws {
         var channel = RequestChannel(clientId: "me")
         var writer = ByteWriter()
         channel.opened(into: &writer)

@@ -80,8 +80,8 @@ import Testing
             ([("no.such.key", 1, nil)], ["max.message.bytes": "7", "cleanup.policy": "compact"]),
         ]
         for (changes, expected) in steps {
-            let answers = try alter(&cluster, [resource(Self.topicType, "t", changes)])
-            #expect(answers.map(\.errorCode) == [0])
+            let responses = try alter(&cluster, [resource(Self.topicType, "t", changes)])
+            #expect(responses.map(\.errorCode) == [0])
             #expect(stored(cluster, .topic("t")) == expected)
         }
     }
@@ -107,9 +107,9 @@ import Testing
         var cluster = try TestCluster()
         _ = try cluster.create([topic("t")])
         let before = cluster.controller.image
-        let answers = try alter(&cluster, [resource(row.type, row.name, [(row.key, row.operation, row.value)])])
-        #expect(answers.map(\.errorCode) == [row.code])
-        #expect(answers.map(\.resourceName) == [row.name])
+        let responses = try alter(&cluster, [resource(row.type, row.name, [(row.key, row.operation, row.value)])])
+        #expect(responses.map(\.errorCode) == [row.code])
+        #expect(responses.map(\.resourceName) == [row.name])
         #expect(cluster.controller.image == before)
     }
 
@@ -117,13 +117,13 @@ import Testing
         var cluster = try TestCluster()
         _ = try cluster.create([topic("a"), topic("b")])
         let change: [(String, Int8, String?)] = [("retention.ms", 0, "1")]
-        let answers = try alter(
+        let responses = try alter(
             &cluster,
             [
                 resource(2, "a", change), resource(2, "b", change), resource(2, "a", change),
                 resource(2, "b", change + change), resource(32, "a", []),
             ])
-        #expect(answers.map(\.errorCode) == [42, 42, 42, 42, 0])
+        #expect(responses.map(\.errorCode) == [42, 42, 42, 42, 0])
         let doubled = try alter(&cluster, [resource(2, "a", change + change)])
         #expect(doubled.map(\.errorMessage) == ["Error due to duplicate config keys"])
         #expect(stored(cluster, .topic("a")).isEmpty)
@@ -132,8 +132,8 @@ import Testing
     @Test func validationChangesNothing() throws {
         var cluster = try TestCluster()
         _ = try cluster.create([topic("t")])
-        let answers = try alter(&cluster, [resource(2, "t", [("retention.ms", 0, "1")])], validateOnly: true)
-        #expect(answers.map(\.errorCode) == [0])
+        let responses = try alter(&cluster, [resource(2, "t", [("retention.ms", 0, "1")])], validateOnly: true)
+        #expect(responses.map(\.errorCode) == [0])
         #expect(stored(cluster, .topic("t")).isEmpty)
     }
 
@@ -157,8 +157,8 @@ import Testing
 
     @Test func oneMinInSyncReplicasForAllBrokersCanBeChanged() throws {
         var cluster = try TestCluster()
-        let answers = try alter(&cluster, [resource(4, "", [("min.insync.replicas", 0, "2")])])
-        #expect(answers.map(\.errorCode) == [0])
+        let responses = try alter(&cluster, [resource(4, "", [("min.insync.replicas", 0, "2")])])
+        #expect(responses.map(\.errorCode) == [0])
         #expect(stored(cluster, .allBrokers) == ["min.insync.replicas": "2"])
     }
 
@@ -182,21 +182,21 @@ import Testing
     @Test func loggersAreTheirOwnersAffair() throws {
         var cluster = try TestCluster()
         var asked: [String] = []
-        let answers = try alter(
+        let responses = try alter(
             &cluster,
             [resource(8, "1", [("root", 0, "INFO"), ("x", 0, "INFO")]), resource(8, "2", [("root", 0, "INFO")])]
         ) { name throws(ControllerError) in
             asked.append(name)
             if name == "x" { throw ControllerError(.invalidConfig, "Logger x does not exist!") }
         }
-        #expect(answers.map(\.errorCode) == [40, 42])
+        #expect(responses.map(\.errorCode) == [40, 42])
         #expect(asked == ["root", "x"])
     }
 
     @Test func aValueIsShortEnoughToBeShown() throws {
         var cluster = try TestCluster()
         let long = String(repeating: "x", count: 32_768)
-        let answers = try alter(&cluster, [resource(4, "1", [("no.such", 0, long)])])
-        #expect(answers.map(\.errorCode) == [40])
+        let responses = try alter(&cluster, [resource(4, "1", [("no.such", 0, long)])])
+        #expect(responses.map(\.errorCode) == [40])
     }
 }

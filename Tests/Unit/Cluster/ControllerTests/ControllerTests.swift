@@ -11,25 +11,25 @@ import Testing
     @Test func byNameAndById() throws {
         var cluster = try TestCluster()
         let ids = try cluster.create([topic("a"), topic("b"), topic("c")]).map(\.topicId)
-        let answers = try cluster.delete([
+        let responses = try cluster.delete([
             deletion("a"), deletion(id: ids[1]), deletion("x"), deletion(id: UUID(high: 1, low: 1)),
         ])
-        #expect(answers.map(\.errorCode) == [0, 0, 3, 100])
-        #expect(answers.map(\.name) == ["a", "b", "x", nil])
-        #expect(answers.map(\.topicId) == [ids[0], ids[1], .zero, UUID(high: 1, low: 1)])
+        #expect(responses.map(\.errorCode) == [0, 0, 3, 100])
+        #expect(responses.map(\.name) == ["a", "b", "x", nil])
+        #expect(responses.map(\.topicId) == [ids[0], ids[1], .zero, UUID(high: 1, low: 1)])
         #expect(cluster.controller.image.topics.count == 1)
     }
 
     @Test func whatIsNamedTwiceStays() throws {
         var cluster = try TestCluster()
         let ids = try cluster.create([topic("a"), topic("b"), topic("c")]).map(\.topicId)
-        let answers = try cluster.delete([
+        let responses = try cluster.delete([
             deletion("a"), deletion("a"), deletion(id: ids[1]), deletion(id: ids[1]), deletion("c"),
             deletion(id: ids[2]), deletion(), deletion("a", id: ids[0]),
         ])
-        #expect(answers.map(\.errorCode) == [42, 42, 42, 42, 42])
-        #expect(answers.map(\.name) == ["a", nil, "c", nil, "a"])
-        #expect(answers.map(\.topicId) == [.zero, ids[1], ids[2], .zero, ids[0]])
+        #expect(responses.map(\.errorCode) == [42, 42, 42, 42, 42])
+        #expect(responses.map(\.name) == ["a", nil, "c", nil, "a"])
+        #expect(responses.map(\.topicId) == [.zero, ids[1], ids[2], .zero, ids[0]])
         #expect(cluster.controller.image.topics.count == 3)
     }
 

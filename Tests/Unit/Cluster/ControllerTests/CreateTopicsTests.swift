@@ -10,16 +10,16 @@ import Testing
 @Suite struct CreateTopicsTests {
     @Test func aTopicIsThereWithItsPartitionsAndSettings() throws {
         var cluster = try TestCluster()
-        let answers = try cluster.create([
+        let responses = try cluster.create([
             topic("a", partitions: 3), topic("b", configs: [("retention.ms", "1"), ("retention.ms", "1000")]),
         ])
-        #expect(answers.map(\.errorCode) == [0, 0])
-        #expect(answers.map(\.errorMessage) == [nil, nil])
-        #expect(answers.map(\.numPartitions) == [3, 1])
-        #expect(answers.map(\.replicationFactor) == [1, 1])
+        #expect(responses.map(\.errorCode) == [0, 0])
+        #expect(responses.map(\.errorMessage) == [nil, nil])
+        #expect(responses.map(\.numPartitions) == [3, 1])
+        #expect(responses.map(\.replicationFactor) == [1, 1])
         let image = cluster.controller.image
         let created = try #require(image.topics["a"])
-        #expect(created.id == answers[0].topicId)
+        #expect(created.id == responses[0].topicId)
         #expect(created.partitions.count == 3)
         for partition in created.partitions {
             #expect(
@@ -31,26 +31,26 @@ import Testing
         #expect(try cluster.create([topic("a", partitions: 3)])[0].errorCode == 36)
     }
 
-    @Test func validateOnlyAnswersAndCreatesNothing() throws {
+    @Test func validateOnlyRespondsAndCreatesNothing() throws {
         var cluster = try TestCluster()
-        let answers = try cluster.create([topic("a", partitions: 2), topic("b", partitions: 0)], validateOnly: true)
-        #expect(answers.map(\.errorCode) == [0, 37])
-        #expect(answers[0].numPartitions == 2)
-        #expect(!answers[0].topicId.isZero)
+        let responses = try cluster.create([topic("a", partitions: 2), topic("b", partitions: 0)], validateOnly: true)
+        #expect(responses.map(\.errorCode) == [0, 37])
+        #expect(responses[0].numPartitions == 2)
+        #expect(!responses[0].topicId.isZero)
         #expect(cluster.controller.image.topics.count == 0)
     }
 
     @Test func defaultsComeFromTheBroker() throws {
         var cluster = try TestCluster(
             brokers: 3, settings: [("num.partitions", "4"), ("default.replication.factor", "2")])
-        let answer = try cluster.create([topic("a", partitions: -1, replicas: -1)])[0]
-        #expect((answer.numPartitions, answer.replicationFactor) == (4, 2))
+        let response = try cluster.create([topic("a", partitions: -1, replicas: -1)])[0]
+        #expect((response.numPartitions, response.replicationFactor) == (4, 2))
     }
 
     @Test func theConfigurationIsReturnedWithItsSources() throws {
         var cluster = try TestCluster(settings: [("log.segment.bytes", "2000000")])
-        let answer = try cluster.create([topic("a", configs: [("cleanup.policy", "compact")])])[0]
-        let configs = try #require(answer.configs)
+        let response = try cluster.create([topic("a", configs: [("cleanup.policy", "compact")])])[0]
+        let configs = try #require(response.configs)
         #expect(configs.map(\.name) == TopicKey.described(for: [:]).map(\.name))
         func config(_ name: String) -> [String?] {
             configs.filter { $0.name == name }.flatMap { [$0.value, String($0.configSource)] }
@@ -62,11 +62,11 @@ import Testing
         #expect(config("retention.ms") == ["604800000", "5"])
     }
 
-    @Test func aNameThatIsThereTwiceIsAnsweredOnce() throws {
+    @Test func aNameThatIsThereTwiceGetsOneResponse() throws {
         var cluster = try TestCluster()
-        let answers = try cluster.create([topic("x"), topic("x", partitions: 2), topic("y")])
-        #expect(answers.map(\.name) == ["x", "y"])
-        #expect(answers.map(\.errorCode) == [42, 0])
+        let responses = try cluster.create([topic("x"), topic("x", partitions: 2), topic("y")])
+        #expect(responses.map(\.name) == ["x", "y"])
+        #expect(responses.map(\.errorCode) == [42, 0])
     }
 
     @Test func namesThatLookAlikeDoNotMix() throws {
@@ -100,11 +100,11 @@ import Testing
     @Test func theSettingsOfManyTopicsAreNotAllTold() throws {
         var cluster = try TestCluster()
         let count = Controller.maximumDescribedTopics
-        let answers = try cluster.create((0..<count + 10).map { topic("t\($0)") })
-        #expect(answers.allSatisfy { $0.errorCode == 0 })
-        #expect(answers[count - 1].configs?.isEmpty == false)
-        #expect(answers[..<count].allSatisfy { $0.topicConfigErrorCode == 0 })
-        #expect(answers[count...].allSatisfy { $0.configs == nil && $0.topicConfigErrorCode == 44 })
+        let responses = try cluster.create((0..<count + 10).map { topic("t\($0)") })
+        #expect(responses.allSatisfy { $0.errorCode == 0 })
+        #expect(responses[count - 1].configs?.isEmpty == false)
+        #expect(responses[..<count].allSatisfy { $0.topicConfigErrorCode == 0 })
+        #expect(responses[count...].allSatisfy { $0.configs == nil && $0.topicConfigErrorCode == 44 })
         #expect(cluster.controller.image.topics.count == count + 10)
     }
 
@@ -118,10 +118,10 @@ import Testing
 
     @Test func manualAssignmentsAreKept() throws {
         var cluster = try TestCluster(brokers: 3)
-        let answer = try cluster.create([
+        let response = try cluster.create([
             topic("a", partitions: -1, replicas: -1, assignments: [(1, [3, 1]), (0, [2, 3])])
         ])[0]
-        #expect((answer.numPartitions, answer.replicationFactor) == (2, 2))
+        #expect((response.numPartitions, response.replicationFactor) == (2, 2))
         #expect(cluster.controller.image.topics["a"]?.partitions.map(\.replicas) == [[2, 3], [3, 1]])
         #expect(cluster.controller.image.topics["a"]?.partitions.map(\.leader) == [2, 3])
     }
@@ -130,12 +130,12 @@ import Testing
         var cluster = try TestCluster(brokers: 2)
         let epoch = try #require(cluster.controller.image.brokers[1]?.epoch)
         try cluster.take([.brokerFencing(BrokerFencingRecord(brokerId: 1, brokerEpoch: epoch, isFenced: true))])
-        let answers = try cluster.create([
+        let responses = try cluster.create([
             topic("a", partitions: 4, replicas: 2),
             topic("b", partitions: -1, replicas: -1, assignments: [(0, [1, 2])]),
             topic("c", partitions: -1, replicas: -1, assignments: [(0, [1])]),
         ])
-        #expect(answers.map(\.errorCode) == [0, 0, 39])
+        #expect(responses.map(\.errorCode) == [0, 0, 39])
         let topics = cluster.controller.image.topics
         for name in ["a", "b"] {
             #expect(topics[name]?.partitions.allSatisfy { $0.leader == 2 && $0.inSyncReplicas == [2] } == true)
@@ -187,8 +187,8 @@ import Testing
 
     @Test func morethanThereAreIsRefused() throws {
         var cluster = try TestCluster(brokers: 2)
-        let answer = try cluster.create([topic("a", replicas: 3)])[0]
-        #expect(answer.errorCode == 38)
-        #expect(answer.errorMessage?.contains("3 time(s)") == true)
+        let response = try cluster.create([topic("a", replicas: 3)])[0]
+        #expect(response.errorCode == 38)
+        #expect(response.errorMessage?.contains("3 time(s)") == true)
     }
 }

@@ -29,19 +29,19 @@ import Testing
             for step in steps where (step["step"] as? String)?.hasPrefix("CreateTopics") == true {
                 let label = "\(name): \(step["step"] ?? "")"
                 guard let request = step["request"] as? Object, !label.hasSuffix("internal topic") else { continue }
-                let answers = try cluster.create(
+                let responses = try cluster.create(
                     objects(request["Topics"]).map(readTopic), validateOnly: request["ValidateOnly"] as? Bool ?? false)
                 let expected = objects((step["result"] as? Object)?["Topics"])
-                #expect(answers.map(\.name) == expected.compactMap { $0["Name"] as? String }, "\(label)")
-                for (answer, row) in zip(answers, expected) {
-                    #expect(Int(answer.errorCode) == row["ErrorCode"] as? Int, "\(label)")
-                    compare(answer.errorMessage, row["ErrorMessage"], label)
+                #expect(responses.map(\.name) == expected.compactMap { $0["Name"] as? String }, "\(label)")
+                for (response, row) in zip(responses, expected) {
+                    #expect(Int(response.errorCode) == row["ErrorCode"] as? Int, "\(label)")
+                    compare(response.errorMessage, row["ErrorMessage"], label)
                     if let count = row["NumPartitions"] as? Int {
-                        #expect(Int(answer.numPartitions) == count, "\(label)")
-                        #expect(Int(answer.replicationFactor) == row["ReplicationFactor"] as? Int, "\(label)")
+                        #expect(Int(response.numPartitions) == count, "\(label)")
+                        #expect(Int(response.replicationFactor) == row["ReplicationFactor"] as? Int, "\(label)")
                     }
                     if let id = row["TopicId"] as? String {
-                        #expect(answer.topicId.isZero == (id == Bytes.UUID.zero.description), "\(label)")
+                        #expect(response.topicId.isZero == (id == Bytes.UUID.zero.description), "\(label)")
                     }
                     compared += 1
                 }
@@ -54,8 +54,8 @@ import Testing
         for (name, steps) in try scenarios("create_topics_returned_configs") {
             var cluster = try TestCluster()
             let configs = [("retention.ms", "99999"), ("cleanup.policy", "compact")] as [(String, String?)]
-            let answer = try cluster.create([topic("x", configs: configs)])[0]
-            let found = (answer.configs ?? []).map { [$0.name, $0.value ?? "null", String($0.configSource)] }
+            let response = try cluster.create([topic("x", configs: configs)])[0]
+            let found = (response.configs ?? []).map { [$0.name, $0.value ?? "null", String($0.configSource)] }
             let expected = steps.compactMap { $0["result"] as? Object }.map { row in
                 let value = row["Name"] as? String == "flush.messages" ? "1" : row["Value"] ?? "null"
                 return ["\(row["Name"] ?? "")", "\(value)", "\(row["ConfigSource"] ?? "")"]

@@ -60,7 +60,7 @@ import Testing
         #expect(replicas(cluster, "t").count == 2)
     }
 
-    @Test func aTopicNamedTwiceIsAnsweredOnce() throws {
+    @Test func aTopicNamedTwiceGetsOneResponse() throws {
         var cluster = try TestCluster()
         _ = try cluster.create([topic("t")])
         var row = CreatePartitionsRequest.CreatePartitionsTopic()
@@ -163,7 +163,7 @@ import Testing
         return try #require(result.reply.responses.first?.partitions.first).errorCode
     }
 
-    @Test func oneNodesAnswers() throws {
+    @Test func oneNodesResponses() throws {
         var cluster = try TestCluster(brokers: 2)
         _ = try cluster.create([topic("t", partitions: -1, replicas: -1, assignments: [(0, [1, 2])])])
         let before = cluster.controller.image

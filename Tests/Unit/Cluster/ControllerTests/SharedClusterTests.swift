@@ -17,8 +17,8 @@ import Testing
         ])
         cluster.controller = Controller(configuration: other, image: cluster.image)
         #expect(cluster.controller.bootstrap(isShared: true).records.isEmpty)
-        let answer = try cluster.create([topic("t", partitions: -1, replicas: -1)])[0]
-        #expect((answer.numPartitions, answer.replicationFactor) == (4, 2))
+        let response = try cluster.create([topic("t", partitions: -1, replicas: -1)])[0]
+        #expect((response.numPartitions, response.replicationFactor) == (4, 2))
         let rules = cluster.controller.electionRules(of: "t")
         #expect(rules.minimumInSyncReplicas == 1 && !rules.isUncleanAllowed)
         #expect(cluster.controller.chosenReplicationFactor(ofInternal: "__consumer_offsets") == nil)

@@ -56,7 +56,7 @@ final class EtcdServer {
         self.process = process
         for _ in 0..<600 {
             guard process.isRunning else { throw Failure(description: "etcd ended with \(process.terminationStatus)") }
-            if (try? ask("/health", [])) != nil { return }
+            if (try? call("/health", [])) != nil { return }
             usleep(50_000)
         }
         throw Failure(description: "etcd does not respond")
@@ -71,17 +71,17 @@ final class EtcdServer {
     }
 
     /// Sends a request to the gateway, and waits until it is carried out.
-    func post(_ path: String, _ body: String) throws { try ask("/v3/\(path)", ["-d", body]) }
+    func post(_ path: String, _ body: String) throws { try call("/v3/\(path)", ["-d", body]) }
 
     /// The version that the server reports, such as `3.6.16`.
     func version() throws -> String {
         let file = folder + "/version.json"
-        try ask("/version", ["-o", file])
+        try call("/version", ["-o", file])
         return try JSONDecoder().decode([String: String].self, from: Data(contentsOf: URL(filePath: file)))[
             "etcdserver"] ?? ""
     }
 
-    private func ask(_ path: String, _ arguments: [String]) throws {
+    private func call(_ path: String, _ arguments: [String]) throws {
         let address = "\(scheme)://127.0.0.1:\(port)\(path)"
         try EtcdServer.run("curl", ["-s", "--insecure", "--fail", "--max-time", "10", address] + arguments)
     }

@@ -23,7 +23,7 @@ import Testing
         }
         var request = IncrementalAlterConfigsRequest()
         request.resources = [resource]
-        return try client.ask(request, version: 1).responses.map(\.errorCode)
+        return try client.call(request, version: 1).responses.map(\.errorCode)
     }
 
     private func describe(
@@ -36,13 +36,13 @@ import Testing
         var request = DescribeConfigsRequest()
         request.resources = [resource]
         request.includeSynonyms = true
-        return try client.ask(request, version: 4).results.first?.configs.first
+        return try client.call(request, version: 4).results.first?.configs.first
     }
 
     private let topic: Int8 = 2
     private let broker: Int8 = 4
 
-    @Test(arguments: [1, 3]) func aTopicsLimitCountsFromTheAnswerOn(shards: Int) throws {
+    @Test(arguments: [1, 3]) func aTopicsLimitCountsFromTheResponseOn(shards: Int) throws {
         let server = try TestBroker(settings: ["martlet.shards": "\(shards)"])
         defer { server.stop() }
         let client = try WireClient(port: server.port)
@@ -96,14 +96,14 @@ import Testing
         #expect(try describe(again, broker, "1", "message.max.bytes")?.configSource == 2)
         #expect(try describe(again, 16, "m", "interval.ms")?.value == "60000")
         #expect(try again.produce([UInt8](repeating: 1, count: 500), to: "t").error == .messageTooLarge)
-        let listed = try again.ask(ListConfigResourcesRequest(), version: 1)
+        let listed = try again.call(ListConfigResourcesRequest(), version: 1)
         #expect(
             Set(listed.configResources.map { "\($0.resourceType) \($0.resourceName)" }) == [
                 "2 t", "4 1", "8 1", "16 m",
             ])
     }
 
-    @Test(arguments: [1, 3]) func newPartitionsTakeRecordsFromTheAnswerOn(shards: Int) throws {
+    @Test(arguments: [1, 3]) func newPartitionsTakeRecordsFromTheResponseOn(shards: Int) throws {
         let server = try TestBroker(settings: ["martlet.shards": "\(shards)"])
         defer { server.stop() }
         let client = try WireClient(port: server.port)
@@ -114,7 +114,7 @@ import Testing
         row.assignments = nil
         var request = CreatePartitionsRequest()
         request.topics = [row]
-        #expect(try client.ask(request, version: 3).results.map(\.errorCode) == [0])
+        #expect(try client.call(request, version: 3).results.map(\.errorCode) == [0])
         for partition in Int32(0)..<7 { #expect(try client.produce([1], to: "t", partition: partition).error == .none) }
         #expect(try client.produce([1], to: "t", partition: 7).error == .unknownTopicOrPartition)
     }
@@ -139,7 +139,7 @@ import Testing
             row.partitions = [partition]
             var request = OffsetForLeaderEpochRequest()
             request.topics = [row]
-            return try again.ask(request, version: 4).topics.first?.partitions.first
+            return try again.call(request, version: 4).topics.first?.partitions.first
         }
         #expect(try end(of: 0)?.endOffset == 4)
         #expect(try end(of: 1)?.endOffset == 5)
@@ -220,7 +220,7 @@ import Testing
     private func places(_ client: WireClient) throws -> [Set<Int32>] {
         var request = DescribeLogDirsRequest()
         request.topics = nil
-        let response = try client.ask(request, version: 5)
+        let response = try client.call(request, version: 5)
         #expect(response.results.allSatisfy { $0.errorCode == 0 && $0.totalBytes > 0 && $0.usableBytes > 0 })
         return response.results.map { result in
             Set(result.topics.flatMap { $0.partitions.filter { !$0.isFutureKey }.map(\.partitionIndex) })
@@ -243,7 +243,7 @@ import Testing
         directory.topics = [topic]
         var request = AlterReplicaLogDirsRequest()
         request.dirs = [directory]
-        return try client.ask(request, version: 2).results.first?.partitions.first?.errorCode
+        return try client.call(request, version: 2).results.first?.partitions.first?.errorCode
     }
 
     @Test func nobodyHasCredentials() throws {
@@ -252,14 +252,14 @@ import Testing
         let client = try WireClient(port: server.port)
         var request = DescribeUserScramCredentialsRequest()
         request.users = nil
-        #expect(try client.ask(request, version: 0).results.isEmpty)
+        #expect(try client.call(request, version: 0).results.isEmpty)
         request.users = ["a", "b", "b"].map { name in
             var user = DescribeUserScramCredentialsRequest.UserName()
             user.name = name
             return user
         }
-        let answers = try client.ask(request, version: 0).results
-        #expect(answers.map(\.errorCode) == [91, 92])
+        let responses = try client.call(request, version: 0).results
+        #expect(responses.map(\.errorCode) == [91, 92])
     }
 
     @Test func theMetadataHasThisBrokerAsItsVoter() throws {
@@ -274,7 +274,7 @@ import Testing
             topic.partitions = [partition]
             var request = DescribeQuorumRequest()
             request.topics = [topic]
-            let response = try client.ask(request, version: version)
+            let response = try client.call(request, version: version)
             let row = try #require(response.topics.first?.partitions.first)
             #expect(row.leaderId == 1)
             #expect(row.currentVoters.map(\.replicaId) == [1])

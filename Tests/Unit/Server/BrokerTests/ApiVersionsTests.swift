@@ -7,8 +7,8 @@ import Testing
 /// Compares the advertised versions with the response of Apache Kafka 4.3.1 (`wire/golden` in WIRE_HOME).
 @Suite struct ApiVersionsTests {
     private struct Golden: Decodable {
-        struct Step: Decodable { let result: Answer }
-        struct Answer: Decodable {
+        struct Step: Decodable { let result: Response }
+        struct Response: Decodable {
             let apiKeys: [Row]
             let supportedFeatures: [Supported]
             let finalizedFeatures: [Finalized]
@@ -29,7 +29,7 @@ import Testing
         init?(intValue: Int) { return nil }
     }
 
-    private func golden() throws -> Golden.Answer? {
+    private func golden() throws -> Golden.Response? {
         let home = try ExternalPath.wire.path()
         let file = URL(fileURLWithPath: "\(home)/wire/golden/apiversions/api_versions_table_4.json")
         let decoder = JSONDecoder()
@@ -45,7 +45,7 @@ import Testing
         var request = ApiVersionsRequest()
         request.clientSoftwareName = "test"
         request.clientSoftwareVersion = "1"
-        return try WireClient(port: broker.port).ask(request, version: version)
+        return try WireClient(port: broker.port).call(request, version: version)
     }
 
     @Test(.needs(.wire)) func everyRangeIsTheReferences() throws {

@@ -185,7 +185,7 @@ final class Lines: LogSink {
         }
         var request = FindCoordinatorRequest()
         request.key = "g"
-        _ = try ClusterClient(of: cluster).ask(1, request, 3...3)
+        _ = try ClusterClient(of: cluster).call(1, request, 3...3)
         cluster.pass(.seconds(5))
         cluster.stop(1)
         try cluster.start(1)
@@ -207,12 +207,12 @@ final class Lines: LogSink {
         var leave = LeaveGroupRequest()
         leave.groupId = "log-group"
         leave.memberId = joined.memberId
-        #expect(try client.ask(leave, version: 2).errorCode == 0)
+        #expect(try client.call(leave, version: 2).errorCode == 0)
         #expect(lines.contains("DEBUG group: left group=log-group", "member=\(joined.memberId)"))
         #expect(lines.contains("INFO group: rebalanced group=log-group generation=2 members=0 because="))
         var delete = DeleteGroupsRequest()
         delete.groupsNames = ["log-group"]
-        #expect(try client.ask(delete, version: 2).results.first?.errorCode == 0)
+        #expect(try client.call(delete, version: 2).results.first?.errorCode == 0)
         #expect(lines.contains("INFO group: deleted group=log-group"))
     }
 
@@ -223,7 +223,7 @@ final class Lines: LogSink {
         do { try client(server).createTopic("log-closed") }
         let other = try client(server)
         while !lines.contains("DEBUG broker: connection closed", "listener=LOGTEST") {
-            _ = try other.ask(ApiVersionsRequest(), version: 0)
+            _ = try other.call(ApiVersionsRequest(), version: 0)
         }
         #expect(lines.contains("INFO controller: created topic topic=log-closed", "partitions=1"))
     }

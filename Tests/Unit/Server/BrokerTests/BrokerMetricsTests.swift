@@ -33,9 +33,9 @@ import Testing
         }
 
         func samples() throws -> [String: Double] {
-            let answer = try TestHTTPResponse(port: http, "/metrics")
-            #expect(answer.status == 200)
-            return answer.samples
+            let response = try TestHTTPResponse(port: http, "/metrics")
+            #expect(response.status == 200)
+            return response.samples
         }
 
         deinit { server.stop() }
@@ -92,11 +92,11 @@ import Testing
     @Test func rejectedBatchesAreCounted() throws {
         let broker = try Served()
         try broker.client.createTopic("small", settings: ["max.message.bytes": "200"])
-        let answer = try broker.client.produce([UInt8](repeating: 0, count: 500), to: "small")
-        #expect(answer.error == .messageTooLarge)
+        let response = try broker.client.produce([UInt8](repeating: 0, count: 500), to: "small")
+        #expect(response.error == .messageTooLarge)
         let samples = try broker.samples()
         let topics = "kafka_server_brokertopicmetrics_"
-        #expect(samples["\(topics)bytesrejected_total{topic=\"small\"}"] == Double(answer.batchSize))
+        #expect(samples["\(topics)bytesrejected_total{topic=\"small\"}"] == Double(response.batchSize))
         #expect(samples["\(topics)messagesin_total{topic=\"small\"}"] == 0)
         #expect(
             samples["kafka_network_requestmetrics_errors_total{request=\"Produce\",error=\"MESSAGE_TOO_LARGE\"}"] == 1)
@@ -132,7 +132,7 @@ import Testing
 
         var delete = DeleteTopicsRequest()
         delete.topicNames = ["a", "c"]
-        _ = try broker.client.ask(delete, version: 4)
+        _ = try broker.client.call(delete, version: 4)
         try broker.client.createTopic("e")
         _ = try broker.client.produce([1], to: "e")
         #expect(
@@ -171,7 +171,7 @@ import Testing
         #expect(try #require(samples["\(throttle){request=\"CreateTopics\",quantile=\"0.99\"}"]) > 1_000)
     }
 
-    @Test(arguments: [1, 3]) func groupsAreMeasuredAsFarAsThereIsRoom(shards: Int) throws {
+    @Test(arguments: [1, 3]) func groupsAreMeasuredAsFarAsThereIsSpace(shards: Int) throws {
         let broker = try Served(["martlet.shards": "\(shards)", "martlet.metrics.partitions": "60"])
         try broker.client.createTopic("t", partitions: 2)
         for _ in 0..<3 { _ = try broker.client.produce([1], to: "t") }
@@ -225,7 +225,7 @@ import Testing
         var heartbeat = ConsumerGroupHeartbeatRequest()
         (heartbeat.groupId, heartbeat.memberId, heartbeat.rebalanceTimeoutMs) = ("consumer", "m", 10_000)
         (heartbeat.subscribedTopicNames, heartbeat.topicPartitions) = (["t"], [])
-        #expect(try broker.client.ask(heartbeat, version: 1).errorCode == 0)
+        #expect(try broker.client.call(heartbeat, version: 1).errorCode == 0)
 
         let samples = try broker.samples()
         func all(_ family: String, _ group: String) -> [Double?] {
@@ -313,13 +313,13 @@ import Testing
         var pending = TxnOffsetCommitRequest()
         (pending.transactionalId, pending.groupId, pending.topics) = ("open", "g", [.init()])
         (pending.topics[0].name, pending.topics[0].partitions) = ("t", [.init()])
-        _ = try broker.client.ask(pending, version: 3)
+        _ = try broker.client.call(pending, version: 3)
         let source = try Served()
         defer { withExtendedLifetime(source) {} }
         try source.client.createTopic("copied", partitions: 1)
         let address = "127.0.0.1:\(try #require(source.server.endpoints.first).port)"
         let command = MirrorCommand(.create, "m", settings: ["bootstrap.servers": address, "topics": "copied"])
-        #expect(try broker.client.ask(command, version: 0).errorCode == 0)
+        #expect(try broker.client.call(command, version: 0).errorCode == 0)
         // Shares of time need an earlier sample, a transaction has a series once it is a second old, and a mirror with its first topic.
         for _ in 0..<300 {
             let series = try broker.samples().keys

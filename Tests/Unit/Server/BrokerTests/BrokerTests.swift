@@ -22,9 +22,9 @@ import Testing
         try client.createTopic("t", partitions: 6)
         for round in 0..<5 {
             for partition in Int32(0)..<6 {
-                let answer = try client.produce(Array("\(partition).\(round)".utf8), to: "t", partition: partition)
-                #expect(answer.error == .none)
-                #expect(answer.baseOffset == Int64(round))
+                let response = try client.produce(Array("\(partition).\(round)".utf8), to: "t", partition: partition)
+                #expect(response.error == .none)
+                #expect(response.baseOffset == Int64(round))
             }
         }
         for partition in Int32(0)..<6 {
@@ -34,7 +34,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [1, 3]) func producesInFlightAreAnsweredInOrder(shards: Int) throws {
+    @Test(arguments: [1, 3]) func producesInFlightGetResponsesInOrder(shards: Int) throws {
         let broker = try TestBroker(settings: ["martlet.shards": "\(shards)"])
         defer { broker.stop() }
         let client = try WireClient(port: broker.port)
@@ -42,9 +42,9 @@ import Testing
         let batch = WireClient.batch(Array("x".utf8))
         for number in 0..<200 { try client.sendProduce(batch, to: "t", partition: Int32(number % 4)) }
         for number in 0..<200 {
-            let answer = try client.receiveProduced()
-            #expect(answer.error == .none)
-            #expect(answer.baseOffset == Int64(number / 4))
+            let response = try client.receiveProduced()
+            #expect(response.error == .none)
+            #expect(response.baseOffset == Int64(number / 4))
         }
     }
 
@@ -115,7 +115,7 @@ import Testing
         _ = try client.produce([1], to: "t")
         var request = DeleteTopicsRequest()
         request.topicNames = ["t"]
-        #expect(try client.ask(request, version: 5).responses.map(\.errorCode) == [0])
+        #expect(try client.call(request, version: 5).responses.map(\.errorCode) == [0])
         #expect(try client.produce([1], to: "t").error == .unknownTopicOrPartition)
         try client.createTopic("t")
         #expect(try client.produce([1], to: "t").baseOffset == 0)

@@ -30,7 +30,7 @@ final class ClusterClient {
         }
     }
 
-    struct Unanswered: Error {}
+    struct NoResponse: Error {}
 
     /// What a fetch says of its only partition.
     struct Fetched: Sendable, Equatable {
@@ -61,29 +61,29 @@ final class ClusterClient {
 
     deinit { cluster.simulation.kill(process) }
 
-    func ask<Answer: Sendable>(
+    func call<Response: Sendable>(
         _ broker: Int, _ key: ApiKey, _ versions: ClosedRange<Int16>,
         encode: @escaping @Sendable (inout ByteWriter, Int16) throws(EncodeError) -> Void,
-        decode: @escaping @Sendable (ReceivedResponse) throws -> Answer
-    ) throws -> Answer {
-        let answer = Held<Result<Answer, any Error>>()
+        decode: @escaping @Sendable (ReceivedResponse) throws -> Response
+    ) throws -> Response {
+        let response = Held<Result<Response, any Error>>()
         _ = cluster.simulation.run(in: process) {
             mailbox.post { links in
                 links.link(to: broker).send(
                     OutgoingRequest(
                         apiKey: key, versions: versions, deadline: links.loop.now + .seconds(30), encode: encode,
-                        complete: { received in answer.put(Result { try decode(received.get()) }) }))
+                        complete: { received in response.put(Result { try decode(received.get()) }) }))
             }
         }
-        cluster.wait { answer.value != nil }
-        guard let value = answer.value else { throw Unanswered() }
+        cluster.wait { response.value != nil }
+        guard let value = response.value else { throw NoResponse() }
         return try value.get()
     }
 
-    func ask<Request: KafkaRequest & Sendable>(
+    func call<Request: KafkaRequest & Sendable>(
         _ broker: Int, _ request: Request, _ versions: ClosedRange<Int16>
     ) throws -> Request.Response where Request.Response: Sendable {
-        try ask(broker, Request.apiKey, versions) { (writer, version) throws(EncodeError) in
+        try call(broker, Request.apiKey, versions) { (writer, version) throws(EncodeError) in
             try request.encode(into: &writer, version: version)
         } decode: { received in
             var cursor = ByteCursor(received.body)
@@ -106,7 +106,7 @@ final class ClusterClient {
         var request = CreateTopicsRequest()
         request.topics = [topic]
         request.timeoutMs = 10_000
-        #expect(try ask(1, request, 5...7).topics.map(\.errorCode) == [0])
+        #expect(try call(1, request, 5...7).topics.map(\.errorCode) == [0])
     }
 
     /// Who leads the topic `t`, as a broker tells clients.
@@ -115,7 +115,7 @@ final class ClusterClient {
         topic.name = "t"
         var request = MetadataRequest()
         request.topics = [topic]
-        return try #require(try ask(broker, request, 9...9).topics.first?.partitions.first?.leaderId)
+        return try #require(try call(broker, request, 9...9).topics.first?.partitions.first?.leaderId)
     }
 
     /// Moves the partition of the topic `t`, and waits until the given brokers have it and no others.
@@ -137,7 +137,7 @@ final class ClusterClient {
         (topic.name, topic.partitions) = ("t", [partition])
         var request = AlterPartitionReassignmentsRequest()
         request.topics = [topic]
-        #expect(try ask(1, request, 0...0).responses.flatMap(\.partitions).map(\.errorCode) == [0])
+        #expect(try call(1, request, 0...0).responses.flatMap(\.partitions).map(\.errorCode) == [0])
     }
 
     /// Sends one record to the topic `t`. By default all in-sync replicas have it when this returns.
@@ -146,7 +146,7 @@ final class ClusterClient {
     }
 
     func produce(batch: [UInt8], to broker: Int, acks: Int16 = -1) throws -> ErrorCode {
-        try ask(broker, .produce, 9...12) { (writer, version) throws(EncodeError) in
+        try call(broker, .produce, 9...12) { (writer, version) throws(EncodeError) in
             var request = try ProduceRequestWriter(
                 version: version, acks: acks, timeoutMs: 10_000, topicCount: 1, into: &writer)
             try request.beginTopic(name: "t", topicId: .zero, partitionCount: 1, into: &writer)
@@ -157,7 +157,7 @@ final class ClusterClient {
             for topic in try ProduceResponseView(received.body, version: received.version).topics {
                 for partition in topic.partitions { return partition.errorCode }
             }
-            throw Unanswered()
+            throw NoResponse()
         }
     }
 
@@ -187,11 +187,11 @@ final class ClusterClient {
         }
     }
 
-    private func fetch<Answer: Sendable>(
+    private func fetch<Response: Sendable>(
         from offset: Int64, of broker: Int, rack: String = "", version: Int16 = 12, wait: Int32 = 0,
-        _ read: @escaping @Sendable (FetchResponseView.Partition) throws -> Answer
-    ) throws -> Answer {
-        try ask(broker, .fetch, version...version) { (writer, version) throws(EncodeError) in
+        _ read: @escaping @Sendable (FetchResponseView.Partition) throws -> Response
+    ) throws -> Response {
+        try call(broker, .fetch, version...version) { (writer, version) throws(EncodeError) in
             var parameters = FetchParameters()
             (parameters.maxWaitMs, parameters.minBytes, parameters.maxBytes) = (wait, 1, 1 << 20)
             var request = try FetchRequestWriter(version: version, parameters: parameters, topicCount: 1, into: &writer)
@@ -205,7 +205,7 @@ final class ClusterClient {
             for topic in try FetchResponseView(received.body, version: received.version).topics {
                 for partition in topic.partitions { return try read(partition) }
             }
-            throw Unanswered()
+            throw NoResponse()
         }
     }
 }

@@ -65,7 +65,7 @@ import Testing
         #expect([1, 2, 3].allSatisfy { copy(of: $0, cluster)?.image == cluster.image })
     }
 
-    @Test func aBrokerStartsAndServesWithoutRoomForItsCopy() throws {
+    @Test func aBrokerStartsAndServesWithoutSpaceForItsCopy() throws {
         let cluster = try SimulatedCluster(seed: 1, brokers: 1)
         cluster.stop(1)
         let old = try #require(copy(of: 1, cluster))

@@ -167,7 +167,7 @@ import Testing
             (resource.resourceType, resource.resourceName, resource.configs) = (4, "1", [change])
             var request = IncrementalAlterConfigsRequest()
             request.resources = [resource]
-            let row = try #require(try client.ask(1, request, 1...1).responses.first)
+            let row = try #require(try client.call(1, request, 1...1).responses.first)
             return row.errorCode == 0 ? "done" : row.errorMessage ?? ""
         }
         #expect(try move(to: nil) == "done" && move(to: "etcd://etcd:2379/test") == "done")

@@ -39,10 +39,10 @@ import Testing
         var found: [(offset: Int64, key: String, first: UInt8?)] = []
         var offset: Int64 = 0
         while true {
-            let answer = try client.fetch("t", partition: partition, from: offset)
-            #expect(answer.error == .none)
-            guard answer.error == .none, offset < answer.highWatermark else { return found }
-            try answer.records.withUnsafeBytes { buffer in
+            let response = try client.fetch("t", partition: partition, from: offset)
+            #expect(response.error == .none)
+            guard response.error == .none, offset < response.highWatermark else { return found }
+            try response.records.withUnsafeBytes { buffer in
                 var batches = RecordBatches(buffer)
                 while let batch = try batches.next() {
                     offset = batch.header.nextOffset

@@ -42,9 +42,9 @@ import Testing
         for partition in Int32(0)..<3 {
             let batches = [WireClient.batch([1]), costly, WireClient.batch([2]), broken, costly, WireClient.batch([3])]
             try client.write(try batches.flatMap { try client.produceFrame($0, to: "t", partition: partition) })
-            let answers = try batches.map { _ in try client.receiveProduced() }
-            #expect(answers.map(\.baseOffset) == [0, 1, 2, -1, 3, 4])
-            #expect(answers[3].error == .corruptMessage)
+            let responses = try batches.map { _ in try client.receiveProduced() }
+            #expect(responses.map(\.baseOffset) == [0, 1, 2, -1, 3, 4])
+            #expect(responses[3].error == .corruptMessage)
         }
     }
 

@@ -134,17 +134,17 @@ import Testing
             var next: Int64 = 0
             var found: Set<Int64> = []
             while next < DamageTests.recordCount {
-                let answer = try client.fetch(topic, from: next)
-                if answer.error == .corruptMessage {
+                let response = try client.fetch(topic, from: next)
+                if response.error == .corruptMessage {
                     outcome = .corrupt
                     found.insert(next)
                     next += 1
                     continue
                 }
                 var served: [Int64: [UInt8]] = [:]
-                try split(answer.records, into: &served)
-                guard answer.error == .none, let last = served.keys.max(), last >= next else {
-                    faults.append("\(name): \(topic) at \(next): \(answer.error), \(answer.records.count) bytes")
+                try split(response.records, into: &served)
+                guard response.error == .none, let last = served.keys.max(), last >= next else {
+                    faults.append("\(name): \(topic) at \(next): \(response.error), \(response.records.count) bytes")
                     break
                 }
                 for (offset, bytes) in served where batches[offset] != bytes {

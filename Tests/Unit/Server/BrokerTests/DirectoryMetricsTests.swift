@@ -67,11 +67,11 @@ import Testing
     private func described(_ client: WireClient) throws -> DescribeLogDirsResponse.DescribeLogDirsPartition {
         var request = DescribeLogDirsRequest()
         request.topics = nil
-        let directory = try #require(client.ask(request, version: 4).results.first)
+        let directory = try #require(client.call(request, version: 4).results.first)
         return try #require(directory.topics.first { $0.name == "t" }?.partitions.first)
     }
 
-    @Test func theRoomOfEachDirectoryIsMeasured() throws {
+    @Test func theSpaceOfEachDirectoryIsMeasured() throws {
         let broker = try Served()
         let label = "{logDirectory=\"\(broker.directory.path)\"}"
         var samples = try broker.samples()

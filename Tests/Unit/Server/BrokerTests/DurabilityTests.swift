@@ -28,11 +28,11 @@ import Testing
         let log = "\(directory.path)/t-0/00000000000000000000.log"
         var end: Int64 = 0
         for number in 0..<50 {
-            let answer = try client.produce(Array("record \(number)".utf8), to: "t", acks: acks)
-            #expect(answer.error == .none)
-            #expect(answer.baseOffset == Int64(number))
+            let response = try client.produce(Array("record \(number)".utf8), to: "t", acks: acks)
+            #expect(response.error == .none)
+            #expect(response.baseOffset == Int64(number))
             let begin = end
-            end += Int64(answer.batchSize)
+            end += Int64(response.batchSize)
             #expect(recording.trace.isDurable(log, begin..<end), "acknowledged before it was synced: \(number)")
         }
     }
@@ -47,10 +47,10 @@ import Testing
         defer { server.stop() }
         let client = try WireClient(port: try #require(server.endpoints.first).port)
         try client.createTopic("t")
-        let answer = try client.produce(Array("record".utf8), to: "t")
-        #expect(answer.error == .none)
+        let response = try client.produce(Array("record".utf8), to: "t")
+        #expect(response.error == .none)
         #expect(
-            !recording.trace.isDurable("\(directory.path)/t-0/00000000000000000000.log", 0..<Int64(answer.batchSize)))
+            !recording.trace.isDurable("\(directory.path)/t-0/00000000000000000000.log", 0..<Int64(response.batchSize)))
     }
 
     /// A record that a consumer has read must survive a crash, so records are not served before they are durable.

@@ -12,21 +12,21 @@ import Testing
     /// Sends requests, and counts the error codes in the responses.
     private struct Asker {
         let client: WireClient
-        private(set) var answered: [ApiKey: [ErrorCode: Double]] = [:]
+        private(set) var responded: [ApiKey: [ErrorCode: Double]] = [:]
 
         init(_ client: WireClient) { self.client = client }
 
         /// Sends the request in its newest version, and in an older one if that has its errors in other fields.
-        mutating func ask<Request: KafkaRequest>(
+        mutating func call<Request: KafkaRequest>(
             _: Request.Type, version: Int16? = nil, _ fill: (inout Request) -> Void = { _ in }
         ) throws {
             let version = version ?? Request.apiKey.row.versions.upperBound
             var request = Request()
             fill(&request)
-            try client.ask(request, version: version).forEachError(in: version) { note(Request.apiKey, $0) }
+            try client.call(request, version: version).forEachError(in: version) { note(Request.apiKey, $0) }
         }
 
-        mutating func note(_ key: ApiKey, _ error: ErrorCode) { answered[key, default: [:]][error, default: 0] += 1 }
+        mutating func note(_ key: ApiKey, _ error: ErrorCode) { responded[key, default: [:]][error, default: 0] += 1 }
     }
 
     private static func counted(_ broker: BrokerMetricsTests.Served) throws -> [String: Double] {
@@ -39,7 +39,7 @@ import Testing
         return keys.wait()
     }
 
-    @Test func everyAnswerIsCounted() throws {
+    @Test func everyResponseIsCounted() throws {
         let broker = try BrokerMetricsTests.Served()
         let client = broker.client
         try client.createTopic("t")
@@ -62,9 +62,9 @@ import Testing
 
         let after = try ErrorCountTests.counted(broker)
         for key in try ErrorCountTests.servedKeys(broker.server) {
-            let answered = asker.answered[key] ?? [:]
-            #expect(!answered.isEmpty, "the test asks \(key)")
-            for (error, count) in answered {
+            let responded = asker.responded[key] ?? [:]
+            #expect(!responded.isEmpty, "the test asks \(key)")
+            for (error, count) in responded {
                 for name in key.metricNames {
                     let series = "kafka_network_requestmetrics_errors_total{request=\"\(name)\",error=\"\(error)\"}"
                     let difference = (after[series] ?? 0) - (before[series] ?? 0)
@@ -73,13 +73,13 @@ import Testing
             }
         }
         var all = 0.0
-        for (key, errors) in asker.answered { all += errors.values.reduce(0, +) * Double(key.metricNames.count) }
+        for (key, errors) in asker.responded { all += errors.values.reduce(0, +) * Double(key.metricNames.count) }
         let (earlier, later) = (before.values.reduce(0, +), after.values.reduce(0, +))
         #expect(later - earlier == all, "and nothing else is")
     }
 
     private static func askOfTopics(_ asker: inout Asker) throws {
-        try asker.ask(ListOffsetsRequest.self) { request in
+        try asker.call(ListOffsetsRequest.self) { request in
             request.topics = ["t", "missing"].map { name in
                 var topic = ListOffsetsRequest.ListOffsetsTopic()
                 topic.name = name
@@ -87,8 +87,8 @@ import Testing
                 return topic
             }
         }
-        try asker.ask(MetadataRequest.self) { $0.topics = nil }
-        try asker.ask(CreateTopicsRequest.self) { request in
+        try asker.call(MetadataRequest.self) { $0.topics = nil }
+        try asker.call(CreateTopicsRequest.self) { request in
             request.topics = ["t", "a"].map { name in
                 var topic = CreateTopicsRequest.CreatableTopic()
                 topic.name = name
@@ -97,26 +97,26 @@ import Testing
                 return topic
             }
         }
-        try asker.ask(DeleteTopicsRequest.self, version: 4) { $0.topicNames = ["a", "missing"] }
-        try asker.ask(DeleteRecordsRequest.self) { request in
+        try asker.call(DeleteTopicsRequest.self, version: 4) { $0.topicNames = ["a", "missing"] }
+        try asker.call(DeleteRecordsRequest.self) { request in
             var topic = DeleteRecordsRequest.DeleteRecordsTopic()
             topic.name = "t"
             topic.partitions = [.init()]
             request.topics = [topic]
         }
-        try asker.ask(OffsetForLeaderEpochRequest.self) { request in
+        try asker.call(OffsetForLeaderEpochRequest.self) { request in
             var topic = OffsetForLeaderEpochRequest.OffsetForLeaderTopic()
             topic.topic = "t"
             topic.partitions = [.init()]
             request.topics = [topic]
         }
-        try asker.ask(CreatePartitionsRequest.self) { request in
+        try asker.call(CreatePartitionsRequest.self) { request in
             var topic = CreatePartitionsRequest.CreatePartitionsTopic()
             topic.name = "t"
             topic.count = 1
             request.topics = [topic]
         }
-        try asker.ask(AlterReplicaLogDirsRequest.self) { request in
+        try asker.call(AlterReplicaLogDirsRequest.self) { request in
             var topic = AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic()
             topic.name = "t"
             topic.partitions = [0]
@@ -125,96 +125,96 @@ import Testing
             directory.topics = [topic]
             request.dirs = [directory]
         }
-        try asker.ask(DescribeProducersRequest.self) { request in
+        try asker.call(DescribeProducersRequest.self) { request in
             var topic = DescribeProducersRequest.TopicRequest()
             topic.name = "t"
             topic.partitionIndexes = [0, 9]
             request.topics = [topic]
         }
-        try asker.ask(DescribeTopicPartitionsRequest.self) { request in
+        try asker.call(DescribeTopicPartitionsRequest.self) { request in
             var topic = DescribeTopicPartitionsRequest.TopicRequest()
             topic.name = "t"
             request.topics = [topic]
         }
-        try asker.ask(DescribeLogDirsRequest.self)
-        try asker.ask(ElectLeadersRequest.self) { $0.topicPartitions = nil }
-        try asker.ask(AlterPartitionReassignmentsRequest.self)
-        try asker.ask(ListPartitionReassignmentsRequest.self)
+        try asker.call(DescribeLogDirsRequest.self)
+        try asker.call(ElectLeadersRequest.self) { $0.topicPartitions = nil }
+        try asker.call(AlterPartitionReassignmentsRequest.self)
+        try asker.call(ListPartitionReassignmentsRequest.self)
     }
 
     private static func askOfGroups(_ asker: inout Asker) throws {
         for version in [0, 6] as [Int16] {
-            try asker.ask(FindCoordinatorRequest.self, version: version) { request in
+            try asker.call(FindCoordinatorRequest.self, version: version) { request in
                 if version == 0 { request.key = "g" } else { request.coordinatorKeys = ["g", "h"] }
             }
         }
         var commit = OffsetCommitRequest.OffsetCommitRequestTopic()
         commit.name = "t"
         commit.partitions = [.init()]
-        try asker.ask(OffsetCommitRequest.self, version: 8) { request in
+        try asker.call(OffsetCommitRequest.self, version: 8) { request in
             request.groupId = "g"
             request.topics = [commit]
         }
-        try asker.ask(OffsetFetchRequest.self, version: 5) { request in
+        try asker.call(OffsetFetchRequest.self, version: 5) { request in
             request.groupId = "g"
             request.topics = nil
         }
-        try asker.ask(OffsetFetchRequest.self, version: 9) { request in
+        try asker.call(OffsetFetchRequest.self, version: 9) { request in
             var group = OffsetFetchRequest.OffsetFetchRequestGroup()
             group.groupId = "g"
             group.topics = nil
             request.groups = [group]
         }
-        try asker.ask(JoinGroupRequest.self) { $0.groupId = "g" }
-        try asker.ask(HeartbeatRequest.self) { $0.groupId = "g" }
-        try asker.ask(LeaveGroupRequest.self) { request in
+        try asker.call(JoinGroupRequest.self) { $0.groupId = "g" }
+        try asker.call(HeartbeatRequest.self) { $0.groupId = "g" }
+        try asker.call(LeaveGroupRequest.self) { request in
             request.groupId = "g"
             request.members = [.init()]
         }
-        try asker.ask(SyncGroupRequest.self) { $0.groupId = "g" }
-        try asker.ask(DescribeGroupsRequest.self) { $0.groups = ["g", "missing"] }
-        try asker.ask(ListGroupsRequest.self)
-        try asker.ask(DeleteGroupsRequest.self) { $0.groupsNames = ["missing"] }
-        try asker.ask(OffsetDeleteRequest.self) { $0.groupId = "missing" }
-        try asker.ask(ConsumerGroupHeartbeatRequest.self) { $0.groupId = "g" }
-        try asker.ask(ConsumerGroupDescribeRequest.self) { $0.groupIds = ["g", "missing"] }
+        try asker.call(SyncGroupRequest.self) { $0.groupId = "g" }
+        try asker.call(DescribeGroupsRequest.self) { $0.groups = ["g", "missing"] }
+        try asker.call(ListGroupsRequest.self)
+        try asker.call(DeleteGroupsRequest.self) { $0.groupsNames = ["missing"] }
+        try asker.call(OffsetDeleteRequest.self) { $0.groupId = "missing" }
+        try asker.call(ConsumerGroupHeartbeatRequest.self) { $0.groupId = "g" }
+        try asker.call(ConsumerGroupDescribeRequest.self) { $0.groupIds = ["g", "missing"] }
     }
 
     private static func askOfTransactions(_ asker: inout Asker) throws {
-        try asker.ask(AddPartitionsToTxnRequest.self)
-        try asker.ask(AddOffsetsToTxnRequest.self)
-        try asker.ask(EndTxnRequest.self)
-        try asker.ask(WriteTxnMarkersRequest.self) { request in
+        try asker.call(AddPartitionsToTxnRequest.self)
+        try asker.call(AddOffsetsToTxnRequest.self)
+        try asker.call(EndTxnRequest.self)
+        try asker.call(WriteTxnMarkersRequest.self) { request in
             request.markers = [.init()]
             request.markers[0].topics = [.init()]
             request.markers[0].topics[0].partitionIndexes = [0]
         }
-        try asker.ask(TxnOffsetCommitRequest.self) { request in
+        try asker.call(TxnOffsetCommitRequest.self) { request in
             request.topics = [.init()]
             request.topics[0].partitions = [.init()]
         }
-        try asker.ask(DescribeAclsRequest.self)
-        try asker.ask(CreateAclsRequest.self) { $0.creations = [.init()] }
-        try asker.ask(DeleteAclsRequest.self) { $0.filters = [.init()] }
-        try asker.ask(DescribeTransactionsRequest.self) { $0.transactionalIds = ["missing"] }
-        try asker.ask(ListTransactionsRequest.self)
+        try asker.call(DescribeAclsRequest.self)
+        try asker.call(CreateAclsRequest.self) { $0.creations = [.init()] }
+        try asker.call(DeleteAclsRequest.self) { $0.filters = [.init()] }
+        try asker.call(DescribeTransactionsRequest.self) { $0.transactionalIds = ["missing"] }
+        try asker.call(ListTransactionsRequest.self)
     }
 
     private static func askOfTheCluster(_ asker: inout Asker) throws {
-        try asker.ask(ApiVersionsRequest.self)
-        try asker.ask(ManageMirrorsRequest.self)
-        try asker.ask(ForwardSchemaRequest.self) {
+        try asker.call(ApiVersionsRequest.self)
+        try asker.call(ManageMirrorsRequest.self)
+        try asker.call(ForwardSchemaRequest.self) {
             $0.requestData = RegistryRequest(method: "DELETE", segments: ["config"], query: [], body: []).encoded
         }
-        try asker.ask(SaslHandshakeRequest.self)
-        try asker.ask(SaslAuthenticateRequest.self)
-        try asker.ask(CreateDelegationTokenRequest.self)
-        try asker.ask(RenewDelegationTokenRequest.self)
-        try asker.ask(ExpireDelegationTokenRequest.self)
-        try asker.ask(DescribeDelegationTokenRequest.self)
-        try asker.ask(AlterUserScramCredentialsRequest.self) { $0.deletions = [.init()] }
-        try asker.ask(InitProducerIdRequest.self) { $0.transactionalId = nil }
-        try asker.ask(DescribeConfigsRequest.self) { request in
+        try asker.call(SaslHandshakeRequest.self)
+        try asker.call(SaslAuthenticateRequest.self)
+        try asker.call(CreateDelegationTokenRequest.self)
+        try asker.call(RenewDelegationTokenRequest.self)
+        try asker.call(ExpireDelegationTokenRequest.self)
+        try asker.call(DescribeDelegationTokenRequest.self)
+        try asker.call(AlterUserScramCredentialsRequest.self) { $0.deletions = [.init()] }
+        try asker.call(InitProducerIdRequest.self) { $0.transactionalId = nil }
+        try asker.call(DescribeConfigsRequest.self) { request in
             request.resources = ["t", "missing"].map { name in
                 var resource = DescribeConfigsRequest.DescribeConfigsResource()
                 resource.resourceType = 2
@@ -222,20 +222,20 @@ import Testing
                 return resource
             }
         }
-        try asker.ask(AlterConfigsRequest.self) { request in
+        try asker.call(AlterConfigsRequest.self) { request in
             var resource = AlterConfigsRequest.AlterConfigsResource()
             resource.resourceType = 2
             resource.resourceName = "missing"
             request.resources = [resource]
         }
-        try asker.ask(IncrementalAlterConfigsRequest.self) { request in
+        try asker.call(IncrementalAlterConfigsRequest.self) { request in
             var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
             resource.resourceType = 2
             resource.resourceName = "missing"
             request.resources = [resource]
         }
-        try asker.ask(DescribeClientQuotasRequest.self)
-        try asker.ask(AlterClientQuotasRequest.self) { request in
+        try asker.call(DescribeClientQuotasRequest.self)
+        try asker.call(AlterClientQuotasRequest.self) { request in
             var entity = AlterClientQuotasRequest.EntityData()
             entity.entityType = "client-id"
             entity.entityName = "c"
@@ -243,11 +243,11 @@ import Testing
             entry.entity = [entity]
             request.entries = [entry]
         }
-        try asker.ask(DescribeUserScramCredentialsRequest.self)
-        try asker.ask(DescribeQuorumRequest.self)
-        try asker.ask(UpdateFeaturesRequest.self)
-        try asker.ask(DescribeClusterRequest.self)
-        try asker.ask(UnregisterBrokerRequest.self) { $0.brokerId = 99 }
-        try asker.ask(ListConfigResourcesRequest.self)
+        try asker.call(DescribeUserScramCredentialsRequest.self)
+        try asker.call(DescribeQuorumRequest.self)
+        try asker.call(UpdateFeaturesRequest.self)
+        try asker.call(DescribeClusterRequest.self)
+        try asker.call(UnregisterBrokerRequest.self) { $0.brokerId = 99 }
+        try asker.call(ListConfigResourcesRequest.self)
     }
 }

@@ -25,8 +25,8 @@ private struct OrderBook {
     }
 
     func all() throws -> [String] {
-        let answer = try client().fetch("orders", from: 0)
-        return try answer.records.withUnsafeBytes { bytes in
+        let response = try client().fetch("orders", from: 0)
+        return try response.records.withUnsafeBytes { bytes in
             var orders: [String] = []
             var batches = RecordBatches(bytes)
             while let batch = try batches.next() {

@@ -19,7 +19,7 @@ import Testing
 
     enum Fault: CaseIterable {
         case tooLong, negative, tls, malformedHeader, unknownApi, oldVersion, undecodableBody, undecodableProduce
-        case oldProduce, failedWithoutAnswer
+        case oldProduce, failedWithoutResponse
 
         func frame(_ client: WireClient) throws -> [UInt8] {
             let nothing: (inout ByteWriter) throws(EncodeError) -> Void = { _ in }
@@ -33,7 +33,7 @@ import Testing
             case .undecodableBody: try client.frame(.createTopics, version: 7, nothing)
             case .undecodableProduce: try client.frame(.produce, version: 7, nothing)
             case .oldProduce: try client.frame(.produce, version: 0, nothing)
-            case .failedWithoutAnswer: try client.produceFrame(WireClient.batch([1]), to: "nowhere", acks: 0)
+            case .failedWithoutResponse: try client.produceFrame(WireClient.batch([1]), to: "nowhere", acks: 0)
             }
         }
     }
@@ -41,7 +41,7 @@ import Testing
     /// Sends everything in one TCP segment, so that the malformed bytes are read while the produce requests wait for
     /// their sync.
     @Test(arguments: Fault.allCases)
-    func requestsBeforeAFaultAreAnswered(fault: Fault) throws {
+    func requestsBeforeAFaultGetResponses(fault: Fault) throws {
         let server = try start()
         defer { server.stop() }
         let client = try WireClient(port: try #require(server.endpoints.first).port)
@@ -50,9 +50,9 @@ import Testing
         let produces = try client.produceFrame(batch, to: "t") + client.produceFrame(batch, to: "t")
         try client.write(produces + fault.frame(client) + client.produceFrame(batch, to: "t"))
         for offset in 0..<Int64(2) {
-            let answer = try client.receiveProduced()
-            #expect(answer.error == .none)
-            #expect(answer.baseOffset == offset)
+            let response = try client.receiveProduced()
+            #expect(response.error == .none)
+            #expect(response.baseOffset == offset)
         }
         #expect(client.receiveEnd())
         let other = try WireClient(port: try #require(server.endpoints.first).port)
@@ -60,7 +60,7 @@ import Testing
     }
 
     /// A fetch is waiting for records when the malformed bytes are read.
-    @Test func aWaitingFetchIsAnsweredBeforeAFault() throws {
+    @Test func aWaitingFetchGetsAResponseBeforeAFault() throws {
         let server = try start()
         defer { server.stop() }
         let port = try #require(server.endpoints.first).port

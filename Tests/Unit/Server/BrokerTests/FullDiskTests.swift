@@ -83,7 +83,7 @@ import Testing
     }
 
     /// The checkpoint still has the offsets of the old topic.
-    @Test func aNewTopicOfTheNameOpensWhenThereIsRoom() throws {
+    @Test func aNewTopicOfTheNameOpensWhenThereIsSpace() throws {
         let disk = SimulatedFileSystem()
         let server = try start(disk)
         defer { server.stop() }
@@ -166,7 +166,7 @@ import Testing
 
     // MARK: New topics
 
-    @Test func aTopicThatHasNoRoomIsCreatedAndOpensLater() throws {
+    @Test func aTopicThatHasNoSpaceIsCreatedAndOpensLater() throws {
         let disk = SimulatedFileSystem()
         let server = try start(disk)
         defer { server.stop() }
@@ -204,7 +204,7 @@ extension WireClient {
         row.partitions = [wanted]
         var request = ListOffsetsRequest()
         request.topics = [row]
-        let answer = try ask(request, version: 4)
-        return answer.topics.first?.partitions.first.map { ErrorCode(rawValue: $0.errorCode) }
+        let response = try call(request, version: 4)
+        return response.topics.first?.partitions.first.map { ErrorCode(rawValue: $0.errorCode) }
     }
 }

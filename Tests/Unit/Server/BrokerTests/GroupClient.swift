@@ -11,13 +11,13 @@ extension WireClient {
         request.coordinatorKeys = [group]
         var found = ErrorCode.coordinatorNotAvailable
         while found == .coordinatorNotAvailable {
-            let response = try ask(request, version: 4)
+            let response = try call(request, version: 4)
             found = ErrorCode(rawValue: try #require(response.coordinators.first).errorCode)
         }
         #expect(found == .none)
         var describe = DescribeGroupsRequest()
         describe.groups = [group]
-        while try ask(describe, version: 5).groups.first?.errorCode == ErrorCode.coordinatorLoadInProgress.rawValue {}
+        while try call(describe, version: 5).groups.first?.errorCode == ErrorCode.coordinatorLoadInProgress.rawValue {}
     }
 
     func join(
@@ -34,7 +34,7 @@ extension WireClient {
             row.name = name
             return row
         }
-        return try ask(request, version: version)
+        return try call(request, version: version)
     }
 
     func sync(
@@ -50,7 +50,7 @@ extension WireClient {
             row.assignment = bytes
             return row
         }
-        return try ask(request, version: 2)
+        return try call(request, version: 2)
     }
 
     func heartbeat(_ group: String, _ joined: JoinGroupResponse) throws -> ErrorCode {
@@ -58,7 +58,7 @@ extension WireClient {
         request.groupId = group
         request.generationId = joined.generationId
         request.memberId = joined.memberId
-        return ErrorCode(rawValue: try ask(request, version: 2).errorCode)
+        return ErrorCode(rawValue: try call(request, version: 2).errorCode)
     }
 
     func commit(
@@ -76,7 +76,7 @@ extension WireClient {
         request.memberId = member
         request.generationIdOrMemberEpoch = generation
         request.topics = [named]
-        let response = try ask(request, version: 8)
+        let response = try call(request, version: 8)
         return ErrorCode(rawValue: try #require(response.topics.first?.partitions.first).errorCode)
     }
 
@@ -94,7 +94,7 @@ extension WireClient {
         var request = OffsetCommitRequest()
         request.groupId = group
         request.topics = [named]
-        let response = try ask(request, version: 8)
+        let response = try call(request, version: 8)
         return Set(response.topics.flatMap(\.partitions).map { ErrorCode(rawValue: $0.errorCode) })
     }
 
@@ -107,7 +107,7 @@ extension WireClient {
         var request = DeleteRecordsRequest()
         request.topics = [named]
         request.timeoutMs = 10_000
-        let response = try ask(request, version: 2)
+        let response = try call(request, version: 2)
         return response.topics.first?.partitions.first.map { ErrorCode(rawValue: $0.errorCode) }
     }
 
@@ -121,7 +121,7 @@ extension WireClient {
         asked.topics = [named]
         var request = OffsetFetchRequest()
         request.groups = [asked]
-        let response = try #require(ask(request, version: 8).groups.first)
+        let response = try #require(call(request, version: 8).groups.first)
         #expect(response.errorCode == 0)
         return try #require(response.topics.first?.partitions.first).committedOffset
     }

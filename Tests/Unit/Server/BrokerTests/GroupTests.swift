@@ -33,7 +33,7 @@ import Testing
             #expect(try client.committed("t", partition: 2, in: group) == 5)
             #expect(try client.committed("t", partition: 1, in: group) == -1)
         }
-        let listed = try client.ask(ListGroupsRequest(), version: 5)
+        let listed = try client.call(ListGroupsRequest(), version: 5)
         #expect(listed.errorCode == 0)
         #expect(listed.groups.map(\.groupId) == ["a", "b", "c", "d"])
         #expect(listed.groups.allSatisfy { $0.groupState == "Stable" && $0.groupType == "classic" })
@@ -121,7 +121,7 @@ import Testing
         for partition in Int32(0)..<100 { #expect(try client.committed("t", partition: partition, in: "g") == 7) }
     }
 
-    @Test func aDecisionThatNoSegmentHasRoomForIsRefused() throws {
+    @Test func aDecisionThatNoSegmentHasSpaceForIsRefused() throws {
         let broker = try broker([
             "offsets.topic.num.partitions": "1", "offsets.topic.segment.bytes": "\(1 << 20)",
         ])
@@ -148,7 +148,7 @@ import Testing
         #expect(try client.commit(9, of: "absent", in: "g") == .unknownTopicOrPartition)
         var request = DeleteTopicsRequest()
         request.topicNames = ["t"]
-        #expect(try client.ask(request, version: 5).responses.first?.errorCode == 0)
+        #expect(try client.call(request, version: 5).responses.first?.errorCode == 0)
         try client.createTopic("t")
         #expect(try client.committed("t", in: "g") == -1)
     }

@@ -59,7 +59,7 @@ import Testing
         var request = DeleteRecordsRequest()
         request.timeoutMs = 10_000
         request.topics = [topic]
-        #expect(try client.ask(request, version: 2).topics.first?.partitions.first?.lowWatermark == 3)
+        #expect(try client.call(request, version: 2).topics.first?.partitions.first?.lowWatermark == 3)
         try copy(data, to: crashed)
         files.gate.holdDeletions(false)
         server.stop()

@@ -61,7 +61,7 @@ import Testing
         #expect(Watcher(2).look(alive: [2, 3]) == [1: 10], "the first broker is dead itself")
     }
 
-    @Test func aBrokerThatWasWithoutAnswersWaitsForALease() {
+    @Test func aBrokerThatWasWithoutResponsesWaitsForALease() {
         let watcher = Watcher(1)
         #expect(watcher.look(alive: [1], after: 2_000).isEmpty)
         for _ in 0..<7 { #expect(watcher.look(alive: [1]).isEmpty) }

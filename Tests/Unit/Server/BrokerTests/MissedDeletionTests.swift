@@ -31,7 +31,7 @@ import Testing
         (topic.name, topic.partitions) = ("t", [partition])
         var request = DeleteRecordsRequest()
         (request.topics, request.timeoutMs) = ([topic], 10_000)
-        #expect(try client.ask(1, request, 2...2).topics.flatMap(\.partitions).map(\.lowWatermark) == [3])
+        #expect(try client.call(1, request, 2...2).topics.flatMap(\.partitions).map(\.lowWatermark) == [3])
         try client.move(to: [2])
         cluster.kill(2)
         try cluster.start(2)

@@ -17,7 +17,7 @@ import Testing
     }
 
     private func groups(_ client: WireClient) throws -> [Name] {
-        try client.ask(ListGroupsRequest(), version: 5).groups.map { Name($0.groupId) }
+        try client.call(ListGroupsRequest(), version: 5).groups.map { Name($0.groupId) }
     }
 
     @Test func groupsKeepOffsetsOfTheirOwn() throws {
@@ -40,7 +40,7 @@ import Testing
         #expect(try groups(client) == [Name(Self.decomposed), Name(Self.composed)])
         var delete = DeleteGroupsRequest()
         delete.groupsNames = [Self.composed]
-        #expect(try client.ask(delete, version: 2).results.map(\.errorCode) == [0])
+        #expect(try client.call(delete, version: 2).results.map(\.errorCode) == [0])
         #expect(try client.committed("t", in: Self.decomposed) == 7)
         #expect(try groups(client) == [Name(Self.decomposed)])
     }
@@ -58,14 +58,14 @@ import Testing
             request.rebalanceTimeoutMs = 10_000
             request.topicPartitions = []
             request.subscribedTopicNames = ["t"]
-            let response = try client.ask(request, version: 1)
+            let response = try client.call(request, version: 1)
             #expect(response.errorCode == 0)
             #expect(Name(response.memberId ?? "") == Name(name))
             #expect(response.memberEpoch >= Int32(epoch))
         }
         var describe = ConsumerGroupDescribeRequest()
         describe.groupIds = ["g"]
-        let members = try #require(client.ask(describe, version: 1).groups.first).members
+        let members = try #require(client.call(describe, version: 1).groups.first).members
         #expect(members.map { Name($0.memberId) } == [Name(Self.decomposed), Name(Self.composed)])
         #expect(members.map { Name($0.instanceId ?? "") } == [Name(Self.decomposed), Name(Self.composed)])
     }
@@ -79,7 +79,7 @@ import Testing
             try client.setQuota([kind: Self.decomposed], "producer_byte_rate", 2_000)
         }
         var values: [Name: [Double]] = [:]
-        for entry in try client.ask(DescribeClientQuotasRequest(), version: 1).entries ?? [] {
+        for entry in try client.call(DescribeClientQuotasRequest(), version: 1).entries ?? [] {
             values[Name(entry.entity.first?.entityName ?? ""), default: []] += entry.values.map(\.value)
         }
         #expect(values == [Name(Self.composed): [1_000, 1_000], Name(Self.decomposed): [2_000, 2_000]])
@@ -111,12 +111,12 @@ import Testing
             topic.name = name
             return topic
         }
-        let codes = try client.ask(request, version: 9).topics.map(\.errorCode)
+        let codes = try client.call(request, version: 9).topics.map(\.errorCode)
         #expect(codes == [0, ErrorCode.invalidTopicException.rawValue])
         var delete = DeleteTopicsRequest()
         delete.topicNames = [kelvin]
         #expect(
-            try client.ask(delete, version: 5).responses.map(\.errorCode)
+            try client.call(delete, version: 5).responses.map(\.errorCode)
                 == [ErrorCode.unknownTopicOrPartition.rawValue])
     }
 }

@@ -19,7 +19,7 @@ import Testing
             topic("t", [(5, -1), (0, -1), (9, -1), (3, -2), (4, -1), (2, 7), (2, 7), (1, -99), (1, -1)]),
             topic("missing", [(0, -1)]), topic("t", [(1, -1), (6, -6)]),
         ]
-        let response = try client.ask(request, version: 10)
+        let response = try client.call(request, version: 10)
         #expect(response.topics.map(\.name) == ["t", "missing"])
         let rows = response.topics.map {
             $0.partitions.map { [Int64($0.partitionIndex), Int64($0.errorCode), $0.offset] }
@@ -60,7 +60,7 @@ import Testing
             deletion("t", [(3, 2), (0, -1), (7, 0), (1, 4), (2, 1)]), deletion("__consumer_offsets", [(0, 0)]),
             deletion("missing", [(0, 0)]),
         ]
-        let response = try client.ask(request, version: 2)
+        let response = try client.call(request, version: 2)
         let rows = response.topics.map {
             $0.partitions.map { [Int64($0.partitionIndex), Int64($0.errorCode), $0.lowWatermark] }
         }
@@ -93,7 +93,7 @@ import Testing
             topic.partitionIndexes = indexes
             return topic
         }
-        let response = try client.ask(request, version: 0)
+        let response = try client.call(request, version: 0)
         let rows = response.topics.map { $0.partitions.map { [Int($0.partitionIndex), Int($0.errorCode)] } }
         #expect(rows == [[[2, 0], [0, 0], [8, 3], [1, 0]], [[0, 3]], [[1, 17]]])
         let hasMessage = response.topics.map { $0.partitions.map { $0.errorMessage != nil } }
@@ -104,8 +104,8 @@ import Testing
         let broker = try TestBroker()
         defer { broker.stop() }
         let client = try WireClient(port: broker.port)
-        let told = try client.ask(MetadataRequest(), version: 12).brokers
-        let described = try client.ask(DescribeClusterRequest(), version: 1).brokers
+        let told = try client.call(MetadataRequest(), version: 12).brokers
+        let described = try client.call(DescribeClusterRequest(), version: 1).brokers
         #expect(told.map(\.port) == [Int32(broker.port)])
         #expect(told.map(\.nodeId) == described.map(\.brokerId))
         #expect(told.map(\.host) == described.map(\.host))

@@ -47,9 +47,9 @@ import Testing
     @Test func whatIsNotStoredEndsNothing() {
         var outcomes: [Bool] = []
         for _ in 0..<3 { takeTen { _, isStored in outcomes.append(isStored) } }
-        log.answer(.failed("broken"))
+        log.respond(.failed("broken"))
         #expect(queue.hasFailed)
-        log.answer(.refused("full"))
+        log.respond(.refused("full"))
         #expect(log.store())
         #expect(outcomes == [false, false, true] && !queue.hasFailed)
         #expect(queue.follower.image.nextProducerId == 10)
@@ -82,7 +82,7 @@ import Testing
         takeTen { _, isStored in lines.append("stored later: \(isStored)") }
         #expect(lines.isEmpty)
         log.store()
-        log.answer(.refused("closed"))
+        log.respond(.refused("closed"))
         #expect(lines == ["stored", "closed", "stored later: false"])
     }
 }
@@ -118,21 +118,21 @@ private final class ScriptedLog: MetadataLog {
         deliver(.entries([MetadataEntry(id: id(count), predecessor: id(count - 1), batch: batch)]))
     }
 
-    func answer(_ outcome: ProposalOutcome) { proposed.removeFirst().then(outcome) }
+    func respond(_ outcome: ProposalOutcome) { proposed.removeFirst().then(outcome) }
 
     /// Stores the pending proposal. Returns false if there is none.
     @discardableResult
     func store() -> Bool {
         guard let records = proposed.first?.records else { return false }
         append(records)
-        answer(.stored(position))
+        respond(.stored(position))
         return true
     }
 
     /// Stores an entry of another writer before the pending proposal.
     func overtake(_ records: [MetadataRecord]) {
         append(records)
-        answer(.overtaken)
+        respond(.overtaken)
     }
 
     func eraseHistory(before offset: Int64, keeping image: ClusterImage, now: Int64, then: @escaping (String?) -> Void)

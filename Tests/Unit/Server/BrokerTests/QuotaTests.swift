@@ -26,7 +26,7 @@ import Testing
 
     // MARK: Produce
 
-    @Test(arguments: [1, 3]) func theAnswerComesAndThenNothingIsReadForSoLong(shards: Int) throws {
+    @Test(arguments: [1, 3]) func theResponseComesAndThenNothingIsReadForSoLong(shards: Int) throws {
         let server = try broker(shards: shards)
         defer { server.stop() }
         let admin = try WireClient(port: server.port, clientID: "admin")
@@ -51,7 +51,7 @@ import Testing
         #expect(try admin.receiveProducedThrottle() == 0)
     }
 
-    @Test func whoWantsNoAnswerIsNotReadEither() throws {
+    @Test func aClientThatWantsNoResponseIsNotReadEither() throws {
         let server = try broker()
         defer { server.stop() }
         let client = try WireClient(port: server.port, clientID: "c")
@@ -60,7 +60,7 @@ import Testing
         let batch = WireClient.batch(value)
         let elapsed = try measure {
             try client.sendProduce(batch, to: "t", partition: 0, acks: 0)
-            _ = try client.ask(ApiVersionsRequest(), version: 0)
+            _ = try client.call(ApiVersionsRequest(), version: 0)
         }
         #expect(elapsed >= .milliseconds(Int64(batch.count) - 1_000))
     }
@@ -136,22 +136,22 @@ import Testing
         func fetch() throws -> (throttleMs: Int32, bytes: Int?) {
             epoch += 1
             try client.sendSessionFetch("t", from: 0, session: session, epoch: epoch)
-            let answer = try client.receiveThrottledFetch()
-            #expect(answer.session == session)
-            return (answer.throttleMs, answer.records?.count)
+            let response = try client.receiveThrottledFetch()
+            #expect(response.session == session)
+            return (response.throttleMs, response.records?.count)
         }
         #expect(try fetch() == (0, size))
         // Another batch would be twice the quota: the response has no records until the quota allows them, and then has
         // all of them.
         var throttled = 0
-        var answer = try fetch()
-        while answer.throttleMs > 0, throttled < 10 {
-            #expect(answer.bytes == nil)
+        var response = try fetch()
+        while response.throttleMs > 0, throttled < 10 {
+            #expect(response.bytes == nil)
             throttled += 1
-            answer = try fetch()
+            response = try fetch()
         }
         #expect(throttled >= 1)
-        #expect(answer == (0, size))
+        #expect(response == (0, size))
     }
 
     @Test func aFullFetchOverTheQuotaOpensNoSession() throws {
@@ -161,17 +161,17 @@ import Testing
         try client.createTopic("t")
         let size = try client.produce(value, to: "t").batchSize
         try client.setQuota(["user": nil, "client-id": nil], "consumer_byte_rate", Double(size))
-        var answers: [Bool] = []
+        var responses: [Bool] = []
         repeat {
             try client.sendSessionFetch("t", from: 0, session: 0, epoch: 0)
-            let answer = try client.receiveThrottledFetch()
-            #expect((answer.throttleMs > 0) == (answer.records == nil))
-            #expect((answer.throttleMs > 0) == (answer.session == 0))
-            answers.append(answer.records != nil)
-        } while answers.count < 10 && (answers.count < 3 || answers.last == false)
-        #expect(answers.first == true)
-        #expect(answers[1] == false)
-        #expect(answers.last == true)
+            let response = try client.receiveThrottledFetch()
+            #expect((response.throttleMs > 0) == (response.records == nil))
+            #expect((response.throttleMs > 0) == (response.session == 0))
+            responses.append(response.records != nil)
+        } while responses.count < 10 && (responses.count < 3 || responses.last == false)
+        #expect(responses.first == true)
+        #expect(responses[1] == false)
+        #expect(responses.last == true)
     }
 
     // MARK: Request time
@@ -193,13 +193,13 @@ import Testing
         list.replicaId = -1
         list.topics = [listing]
         let throttles = [
-            try client().ask(ApiVersionsRequest(), version: 3).throttleTimeMs,
-            try client().ask(MetadataRequest(), version: 9).throttleTimeMs,
-            try client().ask(InitProducerIdRequest(), version: 4).throttleTimeMs,
-            try client().ask(describe, version: 4).throttleTimeMs,
-            try client().ask(list, version: 6).throttleTimeMs,
-            try client().ask(DescribeClientQuotasRequest(), version: 1).throttleTimeMs,
-            try client().ask(CreateTopicsRequest(), version: 7).throttleTimeMs,
+            try client().call(ApiVersionsRequest(), version: 3).throttleTimeMs,
+            try client().call(MetadataRequest(), version: 9).throttleTimeMs,
+            try client().call(InitProducerIdRequest(), version: 4).throttleTimeMs,
+            try client().call(describe, version: 4).throttleTimeMs,
+            try client().call(list, version: 6).throttleTimeMs,
+            try client().call(DescribeClientQuotasRequest(), version: 1).throttleTimeMs,
+            try client().call(CreateTopicsRequest(), version: 7).throttleTimeMs,
         ]
         #expect(throttles == [Int32](repeating: 1_000, count: throttles.count))
         // A fetch without records, one whose session is not known, and a produce.
@@ -213,7 +213,7 @@ import Testing
         try producing.sendProduce(WireClient.batch(value), to: "t", partition: 0)
         #expect(try producing.receiveProducedThrottle() == 1_000)
         // Clients without a quota do not pause.
-        #expect(try admin.ask(ApiVersionsRequest(), version: 3).throttleTimeMs == 0)
+        #expect(try admin.call(ApiVersionsRequest(), version: 3).throttleTimeMs == 0)
     }
 
     // MARK: Changes of partitions
@@ -233,8 +233,8 @@ import Testing
             var request = CreateTopicsRequest()
             request.topics = [topic]
             let client = try WireClient(port: server.port, clientID: "c")
-            let answer = try client.ask(request, version: version)
-            return (answer.topics.first?.errorCode, answer.throttleTimeMs)
+            let response = try client.call(request, version: version)
+            return (response.topics.first?.errorCode, response.throttleTimeMs)
         }
         // While any of the budget is left, any number is allowed.
         #expect(try create("a", version: 7) == (0, 0))
@@ -251,19 +251,19 @@ import Testing
         growing.assignments = nil
         var more = CreatePartitionsRequest()
         more.topics = [growing]
-        let growth = try WireClient(port: server.port, clientID: "c").ask(more, version: 3)
+        let growth = try WireClient(port: server.port, clientID: "c").call(more, version: 3)
         #expect(growth.results.map(\.errorCode) == [89])
         #expect(growth.throttleTimeMs > 0)
         var delete = DeleteTopicsRequest()
         delete.topicNames = ["old"]
-        let deletion = try WireClient(port: server.port, clientID: "c").ask(delete, version: 5)
+        let deletion = try WireClient(port: server.port, clientID: "c").call(delete, version: 5)
         #expect(deletion.responses.map(\.errorCode) == [89])
         #expect(deletion.throttleTimeMs > 0)
-        let done = try WireClient(port: server.port, clientID: "c").ask(delete, version: 4)
+        let done = try WireClient(port: server.port, clientID: "c").call(delete, version: 4)
         #expect(done.responses.map(\.errorCode) == [0])
         #expect(done.throttleTimeMs > 0)
         // Other clients have their own budget.
-        #expect(try admin.ask(more, version: 3).results.map(\.errorCode) == [0])
+        #expect(try admin.call(more, version: 3).results.map(\.errorCode) == [0])
     }
 
     // MARK: Connections
@@ -274,7 +274,7 @@ import Testing
         let admin = try WireClient(port: server.port, clientID: "admin")
         try admin.setQuota(["ip": "127.0.0.1"], "connection_creation_rate", 1)
         var served = 0
-        for _ in 0..<20 where (try? WireClient(port: server.port).ask(ApiVersionsRequest(), version: 0)) != nil {
+        for _ in 0..<20 where (try? WireClient(port: server.port).call(ApiVersionsRequest(), version: 0)) != nil {
             served += 1
         }
         // The quota of ten seconds. A refused connection is closed after a second, and in that time another one becomes
@@ -282,7 +282,7 @@ import Testing
         #expect(served >= 10)
         #expect(served < 20)
         try admin.setQuota(["ip": "127.0.0.1"], "connection_creation_rate", nil)
-        for _ in 0..<20 { _ = try WireClient(port: server.port).ask(ApiVersionsRequest(), version: 0) }
+        for _ in 0..<20 { _ = try WireClient(port: server.port).call(ApiVersionsRequest(), version: 0) }
     }
 }
 
@@ -303,6 +303,6 @@ extension WireClient {
         entry.ops = [operation]
         var request = AlterClientQuotasRequest()
         request.entries = [entry]
-        #expect(try ask(request, version: 1).entries.map(\.errorCode) == [0])
+        #expect(try call(request, version: 1).entries.map(\.errorCode) == [0])
     }
 }

@@ -47,7 +47,7 @@ struct RecordTimesTests {
         #expect(times[place(1, 7)] == 2_000)
     }
 
-    @Test func whatThereIsNoRoomForHasItsTurn() {
+    @Test func whatThereIsNoSpaceForHasItsTurn() {
         var times = RecordTimes()
         let all = lags(Array(repeating: 3, count: RecordTimes.lookupLimit * 5 / 2))
         var seen: Set<GroupLag.Place> = []

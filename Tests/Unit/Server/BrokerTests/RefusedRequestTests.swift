@@ -63,14 +63,14 @@ import Testing
         #expect(try client.deleteRecords(before: 1, of: "t2") == ErrorCode.none)
         var request = DeleteTopicsRequest()
         (request.topicNames, request.timeoutMs) = (["t2"], 10_000)
-        #expect(try client.ask(request, version: 5).responses.map(\.errorCode) == [0])
+        #expect(try client.call(request, version: 5).responses.map(\.errorCode) == [0])
         // A new topic of the same name is not opened before the checkpoints are rid of the deleted one.
         try client.createTopic("t3")
         #expect(try client.produce([1], to: "t3").error == .none)
     }
 
     /// The deletion of a topic waits for disk space, but a stop of the broker does not wait for it.
-    @Test func aDeletionWithoutRoomDoesNotHoldUpTheStop() throws {
+    @Test func aDeletionWithoutSpaceDoesNotHoldUpTheStop() throws {
         let server = try start()
         let before = try client(server)
         fill(try makeTopic("t1", before))
@@ -108,13 +108,13 @@ import Testing
             (directory.path, directory.topics) = (path, [topic])
             var request = AlterReplicaLogDirsRequest()
             request.dirs = [directory]
-            return try client.ask(request, version: 2).results.flatMap(\.partitions).map(\.errorCode)
+            return try client.call(request, version: 2).results.flatMap(\.partitions).map(\.errorCode)
         }
         func destinations() throws -> [String] {
             var request = DescribeLogDirsRequest()
             request.topics = nil
-            let answer = try client.ask(request, version: 4)
-            return answer.results.filter { $0.topics.contains { $0.partitions.contains(where: \.isFutureKey) } }
+            let response = try client.call(request, version: 4)
+            return response.results.filter { $0.topics.contains { $0.partitions.contains(where: \.isFutureKey) } }
                 .map(\.logDir)
         }
         disk.withFaults { $0.script(.write, on: "t3-0/00000000000000000000.log", .broken) }

@@ -18,8 +18,8 @@ import Testing
         ]
         curl.standardOutput = output
         try curl.run()
-        let answer = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-        #expect(answer.hasPrefix(#"{"subject":"a","version":1,"id":1,"#))
+        let response = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+        #expect(response.hasPrefix(#"{"subject":"a","version":1,"id":1,"#))
     }
 
     private typealias Record = (key: [UInt8], value: [UInt8]?)

@@ -15,7 +15,7 @@ import Testing
     @Test func aGroupIsDeletedOnce() throws {
         var request = DeleteGroupsRequest()
         request.groupsNames = ["a", "b", "a"]
-        #expect(try client.ask(1, request, 2...2).results.map(\.groupId).sorted() == ["a", "b"])
+        #expect(try client.call(1, request, 2...2).results.map(\.groupId).sorted() == ["a", "b"])
     }
 
     @Test func theLastOffsetOfDeleteRecordsCounts() throws {
@@ -27,7 +27,7 @@ import Testing
             return topic
         }
         request.timeoutMs = 10_000
-        #expect(try client.ask(1, request, 2...2).topics.map { $0.partitions.map(\.lowWatermark) } == [[1]])
+        #expect(try client.call(1, request, 2...2).topics.map { $0.partitions.map(\.lowWatermark) } == [[1]])
     }
 
     @Test func listOffsetsRefusesAPartitionOfTwoTopicEntries() throws {
@@ -35,7 +35,7 @@ import Testing
         (topic.name, topic.partitions) = ("t", [.init()])
         var request = ListOffsetsRequest()
         (request.replicaId, request.topics) = (-1, [topic, topic])
-        let errors = try client.ask(1, request, 7...7).topics.map { $0.partitions.map(\.errorCode) }
+        let errors = try client.call(1, request, 7...7).topics.map { $0.partitions.map(\.errorCode) }
         #expect(errors == [[ErrorCode.invalidRequest.rawValue]])
     }
 
@@ -47,6 +47,6 @@ import Testing
             (directory.topics[0].name, directory.topics[0].partitions) = ("t", [0])
             return directory
         }
-        #expect(try client.ask(1, request, 2...2).results.map { $0.partitions.map(\.errorCode) } == [[0]])
+        #expect(try client.call(1, request, 2...2).results.map { $0.partitions.map(\.errorCode) } == [[0]])
     }
 }

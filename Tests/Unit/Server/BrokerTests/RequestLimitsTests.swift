@@ -17,9 +17,9 @@ import Testing
         try bystander.createTopic("t")
     }
 
-    private func expectClosed(_ ask: (WireClient) throws -> Void) throws {
+    private func expectClosed(_ call: (WireClient) throws -> Void) throws {
         let client = try WireClient(port: broker.port)
-        #expect(throws: WireClient.Closed.self) { try ask(client) }
+        #expect(throws: WireClient.Closed.self) { try call(client) }
         #expect(try bystander.produce([1], to: "t").error == .none)
     }
 
@@ -95,17 +95,17 @@ import Testing
             row.partitionIndex = index
             return row
         }
-        try expectClosed { _ = try $0.ask(offsets, version: 5) }
+        try expectClosed { _ = try $0.call(offsets, version: 5) }
         var deletion = DeleteRecordsRequest()
         deletion.topics = [.init()]
         deletion.topics[0].name = "t"
         deletion.topics[0].partitions = .init(repeating: .init(), count: 2_000)
-        try expectClosed { _ = try $0.ask(deletion, version: 1) }
+        try expectClosed { _ = try $0.call(deletion, version: 1) }
         var producers = DescribeProducersRequest()
         producers.topics = [.init()]
         producers.topics[0].name = "t"
         producers.topics[0].partitionIndexes = Array(0..<2_000)
-        try expectClosed { _ = try $0.ask(producers, version: 0) }
+        try expectClosed { _ = try $0.call(producers, version: 0) }
     }
 
     @Test func longNamesCloseTheConnectionIfThereAreMany() throws {
@@ -113,20 +113,20 @@ import Testing
         let long = String(repeating: "n", count: 30_000)
         var groups = DescribeGroupsRequest()
         groups.groups = Array(repeating: long, count: 300)
-        try expectClosed { _ = try $0.ask(groups, version: 5) }
+        try expectClosed { _ = try $0.call(groups, version: 5) }
         var producers = DescribeProducersRequest()
         producers.topics = [.init()]
         (producers.topics[0].name, producers.topics[0].partitionIndexes) = (long, [0])
-        #expect(try bystander.ask(producers, version: 0).topics.count == 1)
+        #expect(try bystander.call(producers, version: 0).topics.count == 1)
         producers.topics[0].partitionIndexes = Array(0..<900)
-        try expectClosed { _ = try $0.ask(producers, version: 0) }
+        try expectClosed { _ = try $0.call(producers, version: 0) }
     }
 
     @Test func rowsThatTakeSeveralTicksKeepTheirOrder() throws {
         defer { broker.stop() }
         var request = FindCoordinatorRequest()
         request.coordinatorKeys = (0..<20_000).map { "g\($0)" }
-        #expect(try bystander.ask(request, version: 4).coordinators.map(\.key) == request.coordinatorKeys)
+        #expect(try bystander.call(request, version: 4).coordinators.map(\.key) == request.coordinatorKeys)
     }
 
     @Test func aMirrorCommandIsDecodedOnlyAfterItsRightAndWithinLimits() throws {
@@ -134,13 +134,13 @@ import Testing
         var command = ManageMirrorsRequest()
         command.action = 1
         command.settings = .init(repeating: .init(), count: 25_000)
-        try expectClosed { _ = try $0.ask(command, version: 0) }
+        try expectClosed { _ = try $0.call(command, version: 0) }
         let guarded = try TestBroker(settings: [
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
         ])
         defer { guarded.stop() }
-        let answer = try WireClient(port: guarded.port).ask(command, version: 0)
-        #expect(answer.errorCode == ErrorCode.clusterAuthorizationFailed.rawValue)
+        let response = try WireClient(port: guarded.port).call(command, version: 0)
+        #expect(response.errorCode == ErrorCode.clusterAuthorizationFailed.rawValue)
     }
 
     @Test func moreNamesThanAnybodyHasCloseTheConnection() throws {
@@ -152,11 +152,11 @@ import Testing
             return topic
         }
         metadata.allowAutoTopicCreation = false
-        try expectClosed { _ = try $0.ask(metadata, version: 8) }
+        try expectClosed { _ = try $0.call(metadata, version: 8) }
         metadata.topics = metadata.topics.map { Array($0.prefix(15_000)) }
-        #expect(try bystander.ask(metadata, version: 8).topics.count == 15_000)
+        #expect(try bystander.call(metadata, version: 8).topics.count == 15_000)
         var deletion = DeleteTopicsRequest()
         deletion.topicNames = (0..<25_000).map { "n\($0)" }
-        try expectClosed { _ = try $0.ask(deletion, version: 5) }
+        try expectClosed { _ = try $0.call(deletion, version: 5) }
     }
 }

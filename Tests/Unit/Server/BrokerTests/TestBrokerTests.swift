@@ -12,7 +12,7 @@ import Testing
         resource.configurationKeys = [key]
         var request = DescribeConfigsRequest()
         request.resources = [resource]
-        return try WireClient(port: broker.port).ask(request, version: 4).results.first?.configs.first?.value
+        return try WireClient(port: broker.port).call(request, version: 4).results.first?.configs.first?.value
     }
 
     @Test(arguments: [([:], "0"), (["group.initial.rebalance.delay.ms": "500"], "500")])

@@ -80,10 +80,10 @@ extension BrokerLogTests {
         let sasl = try WireClient(port: port, clientID: "vain-sasl")
         var versions = ApiVersionsRequest()
         (versions.clientSoftwareName, versions.clientSoftwareVersion) = ("vain-library", "1.2")
-        _ = try sasl.ask(versions, version: 3)
-        #expect(try sasl.ask(SaslHandshakeRequest(), version: 1).errorCode == ErrorCode.illegalSaslState.rawValue)
-        #expect(try sasl.ask(SaslAuthenticateRequest(), version: 2).errorCode == ErrorCode.illegalSaslState.rawValue)
-        #expect(try sasl.ask(ApiVersionsRequest(), version: 0).errorCode == 0, "the connection continues")
+        _ = try sasl.call(versions, version: 3)
+        #expect(try sasl.call(SaslHandshakeRequest(), version: 1).errorCode == ErrorCode.illegalSaslState.rawValue)
+        #expect(try sasl.call(SaslAuthenticateRequest(), version: 2).errorCode == ErrorCode.illegalSaslState.rawValue)
+        #expect(try sasl.call(ApiVersionsRequest(), version: 0).errorCode == 0, "the connection continues")
 
         let old = try WireClient(port: port, clientID: "vain-old")
         try old.send(.fetch, version: 1) { _ in }

@@ -33,7 +33,7 @@ final class WireClient {
     deinit { close(descriptor) }
 
     /// Sends a request and reads its response.
-    func ask<Request: KafkaRequest>(_ request: Request, version: Int16) throws -> Request.Response {
+    func call<Request: KafkaRequest>(_ request: Request, version: Int16) throws -> Request.Response {
         try send(Request.apiKey, version: version) { (writer) throws(EncodeError) in
             try request.encode(into: &writer, version: version)
         }
@@ -62,9 +62,9 @@ final class WireClient {
         return writer.bytes
     }
 
-    func receive<Answer>(
-        _ key: ApiKey, version: Int16, _ body: (inout ByteCursor) throws(DecodeError) -> Answer
-    ) throws -> Answer {
+    func receive<Response>(
+        _ key: ApiKey, version: Int16, _ body: (inout ByteCursor) throws(DecodeError) -> Response
+    ) throws -> Response {
         let length = try read(4).withUnsafeBytes { Int(Int32(bigEndian: $0.loadUnaligned(as: Int32.self))) }
         return try read(length).withUnsafeBytes { bytes in
             var cursor = ByteCursor(bytes)
@@ -166,8 +166,8 @@ extension WireClient {
     ) throws -> (error: ErrorCode, baseOffset: Int64, batchSize: Int) {
         let batch = Self.batch(value)
         try sendProduce(batch, to: topic, partition: partition, acks: acks)
-        let answer = try receiveProduced()
-        return (answer.error, answer.baseOffset, batch.count)
+        let response = try receiveProduced()
+        return (response.error, response.baseOffset, batch.count)
     }
 
     static func batch(_ value: [UInt8]) -> [UInt8] {

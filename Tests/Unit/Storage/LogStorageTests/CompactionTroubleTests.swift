@@ -232,7 +232,7 @@ struct CompactionTroubleTests {
         #expect(try committed(harness) == before)
     }
 
-    @Test func readersKeepTheirFilesAndJobsAreAnsweredAnew() throws {
+    @Test func readersKeepTheirFilesAndJobsAreRepeated() throws {
         let disk = SimulatedFileSystem(seed: 1)
         let harness = try filled(disk)
         guard case .bytes(let held) = harness.read(from: 0, maximumBytes: 1 << 20) else {

@@ -168,7 +168,7 @@ struct DiskTroubleTests {
         #expect(try disk.list("/t-0").contains("leader-epoch-checkpoint"))
     }
 
-    @Test func aSealThatFoundNoRoomIsMadeUpFor() throws {
+    @Test func aSealThatFoundNoSpaceIsMadeUpFor() throws {
         while harness.log.size < 2000 { try harness.append(Batch(valueSize: 100)) }
         disk.withFaults { $0.script(.write, on: ".index", .full) }
         while harness.log.segmentCount == 1 { try harness.append(Batch(valueSize: 1000)) }

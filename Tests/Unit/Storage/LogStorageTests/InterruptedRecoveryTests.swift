@@ -64,7 +64,7 @@ struct InterruptedRecoveryTests {
     }
 
     /// The snapshot behind a segment tells recovery that the segment's indexes are complete.
-    @Test func noSnapshotStandsBehindAnIndexThatFoundNoRoom() throws {
+    @Test func noSnapshotStandsBehindAnIndexThatFoundNoSpace() throws {
         var generator = SeededGenerator(seed: 4)
         for round in 0..<40 {
             let disk = SimulatedFileSystem(seed: 1)

@@ -115,7 +115,7 @@ struct LogTests {
         #expect(try harness.offsets().count == 201)
     }
 
-    @Test func rollsBySizeAndKeepsNoRoomBehindASealedSegment() throws {
+    @Test func rollsBySizeAndKeepsNoSpaceBehindASealedSegment() throws {
         for _ in 0..<100 { try harness.append(Batch(valueSize: 100)) }
         let logs = try harness.fileSystem.list(harness.directory).filter { $0.hasSuffix(".log") }
         #expect(logs.count == harness.log.segmentCount)

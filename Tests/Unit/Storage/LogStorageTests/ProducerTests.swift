@@ -35,7 +35,7 @@ struct ProducerTests {
         #expect(AppendError.outOfOrderSequence.code == 45)
     }
 
-    @Test func whatWasSentBeforeIsAnsweredWithItsOffset() throws {
+    @Test func aDuplicateGetsItsFormerOffset() throws {
         for sequence in 0..<7 { try send(Int32(sequence)) }
         for sequence in 2..<7 {
             guard case .duplicate(let batch) = try send(Int32(sequence)) else {

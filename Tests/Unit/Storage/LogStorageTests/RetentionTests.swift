@@ -60,7 +60,7 @@ struct RetentionTests {
     }
 
     /// What has to be written before the segments go, the producers' snapshot, gets the space of their indexes.
-    @Test func allSegmentsGoWhereThereIsNoRoomLeft() throws {
+    @Test func allSegmentsGoWhereThereIsNoSpaceLeft() throws {
         let disk = SimulatedFileSystem()
         let harness = try LogHarness(disk, "/t-0", configuration: .small)
         for index in 0..<100 {
@@ -175,7 +175,7 @@ struct RetentionTests {
         #expect(harness.log.offset(forLeaderEpoch: 2)?.endOffset == 75)
     }
 
-    @Test func aJobThatReadsWhatIsDeletedMeanwhileIsAnsweredAnew() throws {
+    @Test func aJobThatReadsWhatIsDeletedMeanwhileIsRepeated() throws {
         let simulated = SimulatedFileSystem(seed: 1)
         let harness = try LogHarness(simulated, "/t-0", configuration: self.harness.configuration)
         for index in 0..<100 { try harness.append(Batch(timestamp: Int64(index * 10), valueSize: 100)) }

@@ -97,12 +97,12 @@ final class LogHarness {
     }
 
     /// Runs the jobs that a question needs.
-    func settle<Value>(_ answer: LogQueryResult<Value>) -> Value {
-        var answer = answer
+    func settle<Value>(_ response: LogQueryResult<Value>) -> Value {
+        var response = response
         while true {
-            switch answer {
+            switch response {
             case .ready(let value): return value
-            case .needsDisk(let job): answer = log.finish(job.run())
+            case .needsDisk(let job): response = log.finish(job.run())
             case .failed(let error): fatalError("the disk failed: \(error)")
             }
         }

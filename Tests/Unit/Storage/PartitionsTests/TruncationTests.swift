@@ -18,12 +18,12 @@ import Testing
     init() throws { host = try HostThread() }
 
     /// Runs a step on the shard, and waits until it has called back.
-    private func wait<Answer: Sendable>(
-        _ step: @escaping @Sendable (HostedPartition, @escaping @Sendable (Answer) -> Void) -> Void
-    ) throws -> Answer {
-        let answer = try Rendezvous<Answer>()
-        host.call { step($0, { answer.put($0) }) }
-        return answer.wait()
+    private func wait<Response: Sendable>(
+        _ step: @escaping @Sendable (HostedPartition, @escaping @Sendable (Response) -> Void) -> Void
+    ) throws -> Response {
+        let response = try Rendezvous<Response>()
+        host.call { step($0, { response.put($0) }) }
+        return response.wait()
     }
 
     private func offsets() throws -> Range<Int64> {

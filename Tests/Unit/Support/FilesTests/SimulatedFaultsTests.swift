@@ -90,7 +90,7 @@ import Testing
         try file.writeAll([1], at: 1 << 20)
     }
 
-    @Test func reservedRoomCounts() throws {
+    @Test func reservedSpaceCounts() throws {
         let disk = SimulatedFileSystem(capacity: 1 << 20)
         let file = try disk.put("a", in: "f")
         try file.allocate(at: 0, count: 1 << 20)

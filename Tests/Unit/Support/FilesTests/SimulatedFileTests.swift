@@ -48,7 +48,7 @@ import Testing
         #expect(disk.usedBytes == used)
     }
 
-    @Test func roomIsFreeWhenTheLastHandleGoes() throws {
+    @Test func spaceIsFreeWhenTheLastHandleGoes() throws {
         do {
             let file = try disk.put("abc", in: "a")
             try disk.removeFile("a")

@@ -43,12 +43,12 @@ import Testing
     @Test func bodiesOfAnySizeArriveWhole() throws {
         try serve(echo) { _, client, url, done in
             let bodies = [0, 1, 70_000, 3 << 20].map { [UInt8](repeating: 7, count: $0) }
-            var answered = 0
+            var responded = 0
             for body in bodies {
                 client.send(HTTPClientRequest(url: url + "/echo", body: body, timeout: .seconds(20))) { result in
                     #expect((try? result.get()) == HTTPClientResponse(status: 200, body: body))
-                    answered += 1
-                    if answered == bodies.count { done() }
+                    responded += 1
+                    if responded == bodies.count { done() }
                 }
             }
         }
@@ -67,7 +67,7 @@ import Testing
         #expect(throws: HTTPClientError.self) { try request.redirected(to: "file:///keys") }
     }
 
-    @Test func statusesAreAnswersAndHeadersAreSent() throws {
+    @Test func statusesAreResponsesAndHeadersAreSent() throws {
         try serve(echo) { _, client, url, done in
             var request = HTTPClientRequest(url: url + "/echo", body: [1], timeout: .seconds(20))
             request.headers = [("X-Name", "teapot")]

@@ -99,7 +99,7 @@ struct HTTPServerTests {
         #expect(try header.response().status == 431)
     }
 
-    @Test func answerMayComeLaterFromAnotherThread() throws {
+    @Test func responseMayComeLaterFromAnotherThread() throws {
         let waiting = Mutex<[HTTPResponder]>([])
         let arrived = try Rendezvous<Bool>()
         let (server, port) = try serve { routes in
@@ -122,7 +122,7 @@ struct HTTPServerTests {
         #expect(try late.response().text == "hello\n")
     }
 
-    @Test func droppedResponderAnswersForItself() throws {
+    @Test func droppedResponderRespondsByItself() throws {
         let (server, port) = try serve { routes in routes.add(.get, "/forgotten") { _, _ in } }
         defer { server.stop() }
         let client = try TestSocket(port: port)
@@ -140,7 +140,7 @@ struct HTTPServerTests {
         #expect(try client.isClosedByServer())
     }
 
-    @Test func slowClientsMakeRoomForOthers() throws {
+    @Test func slowClientsMakeSpaceForOthers() throws {
         var limits = HTTPLimits()
         limits.connections = 20
         let (server, port) = try serve(limits: limits) { _ in }

@@ -77,7 +77,7 @@ struct StreamAndStopTests {
         }
     }
 
-    @Test func stopAnswersWhoWaitsAndEndsStreams() throws {
+    @Test func stopRespondsToWaitingRequestsAndEndsStreams() throws {
         let held = Mutex<[HTTPResponder]>([])
         let stream = HTTPBodyStream()
         let arrived = try Rendezvous<Bool>()
@@ -103,11 +103,11 @@ struct StreamAndStopTests {
         held.withLock { $0.removeAll() }
     }
 
-    @Test func stopUnderLoadLosesNoAnswerThatItBegan() throws {
+    @Test func stopUnderLoadLosesNoResponseThatItBegan() throws {
         let (server, port) = try serve { routes in
             routes.add(.get, "/stream") { _, responder in responder.respond(.text("whole\n")) }
         }
-        let counts = Mutex((answered: 0, refused: 0, broken: 0))
+        let counts = Mutex((responded: 0, refused: 0, broken: 0))
         let running = try Rendezvous<Bool>()
         var threads: [EventLoopHandle] = []
         for index in 0..<4 {
@@ -121,7 +121,7 @@ struct StreamAndStopTests {
                         }
                         counts.withLock {
                             if response.status == 200 && response.text == "whole\n" {
-                                $0.answered += 1
+                                $0.responded += 1
                             } else {
                                 $0.refused += 1
                             }
@@ -134,7 +134,7 @@ struct StreamAndStopTests {
         server.stop()
         for thread in threads { thread.join() }
         let result = counts.withLock { $0 }
-        #expect(result.answered > 0)
+        #expect(result.responded > 0)
         // Requests after the beginning of the stop may be refused or find the connection closed. Each client has one
         // request at a time.
         #expect(result.broken <= 4)

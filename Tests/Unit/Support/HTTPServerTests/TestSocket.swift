@@ -50,13 +50,13 @@ final class TestSocket {
 
     /// Reads more bytes. Returns false at the end of the stream.
     private func receive() throws -> Bool {
-        var room = [UInt8](repeating: 0, count: 65_536)
-        let count = recv(descriptor, &room, room.count, 0)
+        var space = [UInt8](repeating: 0, count: 65_536)
+        let count = recv(descriptor, &space, space.count, 0)
         if count < 0 {
             if errno == ECONNRESET { return false }
             throw Failure(what: "recv: \(errno)")
         }
-        received.append(contentsOf: room[..<count])
+        received.append(contentsOf: space[..<count])
         return count > 0
     }
 

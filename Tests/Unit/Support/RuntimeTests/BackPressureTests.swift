@@ -7,12 +7,12 @@ import Testing
 @Suite struct BackPressureTests {
     /// A peer that asks and does not read: it is not read from either, and what waits for it stays within limits.
     @Test func aPeerThatDoesNotReadIsNotReadFrom() throws {
-        let answer = pattern(100_000)
+        let response = pattern(100_000)
         let drained = Reports<Int>()
         let server = try TestServer { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { _ in
-                connection.answer(answer)
+                connection.respond(response)
                 return .consumed
             }
             handler.onOutputDrained = { drained.report($0.pendingOutputBytes) }
@@ -30,10 +30,10 @@ import Testing
         let (received, most) = try server.untilNothingIsServed()
         #expect(received < 200)
         #expect(most < 2 << 20)
-        for _ in 0..<count { #expect(try client.receiveFrame().count == answer.count) }
+        for _ in 0..<count { #expect(try client.receiveFrame().count == response.count) }
         try sender.finish()
         #expect(drained.next() != nil)
-        #expect(try server.ask { $0.options.memory.used } == 0)
+        #expect(try server.call { $0.options.memory.used } == 0)
     }
 
     /// Many peers inside frames that together exceed the budget: reading stops, yet each of them gets through.
@@ -44,7 +44,7 @@ import Testing
         let server = try TestServer(eventLoop: eventLoop) { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { frame in
-                connection.answer([frame.reduce(0, &+)])
+                connection.respond([frame.reduce(0, &+)])
                 return .consumed
             }
             return handler
@@ -69,8 +69,8 @@ import Testing
             }
         }
         for peer in peers { try peer.finish() }
-        #expect(try server.ask { $0.statistics.starvations } > 0)
-        #expect(try server.ask { $0.options.memory.used } == 0)
+        #expect(try server.call { $0.statistics.starvations } > 0)
+        #expect(try server.call { $0.options.memory.used } == 0)
     }
 
     /// Who may own more than the budget, and gives its frame up, does not keep others waiting while it is owed a response.
@@ -82,7 +82,7 @@ import Testing
         let server = try TestServer(eventLoop: eventLoop) { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { frame in
-                connection.answer([frame.reduce(0, &+)])
+                connection.respond([frame.reduce(0, &+)])
                 return .consumed
             }
             handler.onInputEnded = { _ in inputEnds.report(true) }
@@ -94,7 +94,7 @@ import Testing
         let first = try TestClient(port: server.port)
         try first.send([UInt8](bytes[..<10_000_000]))
         #expect(try server.await { $0.bytesReceived == 10_000_000 })
-        #expect(try server.ask { $0.options.memory.used } > 1 << 20)
+        #expect(try server.call { $0.options.memory.used } > 1 << 20)
         let others = try (0..<2).map { _ in try TestClient(port: server.port) }
         let senders = try others.map { other in try Background { try other.send(bytes) } }
         #expect(try server.await { $0.starvations > 0 })
@@ -105,21 +105,21 @@ import Testing
     }
 
     /// What is written to a connection that has closed, or taken back, is in no budget: a large buffer of it is not kept.
-    @Test func largeBuffersOfAnswersThatNobodyGetsAreNotKept() throws {
+    @Test func largeBuffersOfResponsesThatNobodyGetsAreNotKept() throws {
         let server = try TestServer { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { frame in
-                let answer = [UInt8](repeating: 1, count: 8 << 20)
+                let response = [UInt8](repeating: 1, count: 8 << 20)
                 if frame.first == 1 {
                     connection.close()
-                    connection.answer(answer)
+                    connection.respond(response)
                 } else {
                     connection.withOutput { writer in
                         let start = writer.count
-                        writer.write(answer)
+                        writer.write(response)
                         writer.truncate(to: start)
                     }
-                    connection.answer([7])
+                    connection.respond([7])
                 }
                 return .consumed
             }
@@ -136,7 +136,7 @@ import Testing
             #expect(client.receiveEnd())
         }
         #expect(try server.await { $0.connectionsClosed == 2 })
-        let kept = try server.ask { eventLoop in
+        let kept = try server.call { eventLoop in
             (eventLoop.outputBuffers + [eventLoop.discarded].compactMap { $0 }).map { $0.writer.capacity }.max() ?? 0
         }
         #expect(kept <= 512 << 10)
@@ -146,11 +146,11 @@ import Testing
     @Test func smallRequestsAreServedBeyondTheBudget() throws {
         var eventLoop = EventLoopOptions()
         eventLoop.memory = MemoryBudget(limit: 1 << 20)
-        let answer = pattern(500_000)
+        let response = pattern(500_000)
         let server = try TestServer(eventLoop: eventLoop) { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { frame in
-                connection.answer(frame.count == 1 ? [frame[0]] : answer)
+                connection.respond(frame.count == 1 ? [frame[0]] : response)
                 return .consumed
             }
             return handler
@@ -160,13 +160,13 @@ import Testing
         var rounds = 0
         // Output counts before the socket has taken what it can: only what stays is what the deaf have not taken.
         func isUsedUp() throws -> Bool {
-            try (0..<20).allSatisfy { _ in try server.ask { $0.options.memory.used } > 1 << 20 }
+            try (0..<20).allSatisfy { _ in try server.call { $0.options.memory.used } > 1 << 20 }
         }
         while try !isUsedUp(), rounds < 1_000 {
             for client in deaf { try client.send(frame([1, 2])) }
             rounds += 1
         }
-        #expect(try server.ask { $0.options.memory.used } > 1 << 20)
+        #expect(try server.call { $0.options.memory.used } > 1 << 20)
         for _ in 0..<3 {
             let client = try TestClient(port: server.port)
             for number in 0..<100 {
@@ -175,19 +175,19 @@ import Testing
             }
         }
         // Each of the deaf may be over its high-water mark by one response.
-        let most = deaf.count * (ConnectionOptions().outputHighWater + answer.count) + (1 << 20)
-        #expect(try server.ask { $0.options.memory.used } <= most)
+        let most = deaf.count * (ConnectionOptions().outputHighWater + response.count) + (1 << 20)
+        #expect(try server.call { $0.options.memory.used } <= most)
     }
 
     /// Beyond the budget each of many peers that do not take their output gets one more response, however much it asks.
-    @Test func beyondTheBudgetOneAnswerWaitsAtATime() throws {
+    @Test func beyondTheBudgetOneResponseWaitsAtATime() throws {
         var eventLoop = EventLoopOptions()
         eventLoop.memory = MemoryBudget(limit: 1 << 20)
         let (large, small) = (pattern(4 << 20), pattern(60_000))
         let server = try TestServer(eventLoop: eventLoop) { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { frame in
-                connection.answer(frame.count == 1 ? large : small)
+                connection.respond(frame.count == 1 ? large : small)
                 return .consumed
             }
             return handler
@@ -196,7 +196,7 @@ import Testing
         let first = try TestClient(port: server.port, receiveBuffer: 4_096)
         try first.send(frame([1]))
         #expect(try server.await { $0.framesReceived == 1 })
-        let before = try server.ask { $0.options.memory.used }
+        let before = try server.call { $0.options.memory.used }
         #expect(before > 1 << 20)
         let deaf = try (0..<20).map { _ in try TestClient(port: server.port, receiveBuffer: 4_096) }
         let requests = Array(repeating: frame([1, 2]), count: 100).flatMap(\.self)
@@ -209,7 +209,7 @@ import Testing
             for _ in 0..<100 { #expect(try client.receiveFrame().count == small.count) }
         }
         #expect(try first.receiveFrame().count == large.count)
-        #expect(try server.ask { $0.options.memory.used } == 0)
+        #expect(try server.call { $0.options.memory.used } == 0)
     }
 
     /// A peer that announces much and sends little gets little memory.
@@ -219,10 +219,10 @@ import Testing
         let client = try TestClient(port: server.port)
         try client.send([0x05, 0xF5, 0xE1, 0x00])
         #expect(try server.await { $0.bytesReceived == 4 })
-        #expect(try server.ask { $0.options.memory.used } <= 4 + 16 << 10)
+        #expect(try server.call { $0.options.memory.used } <= 4 + 16 << 10)
         try client.send(pattern(1_000_000))
         #expect(try server.await { $0.bytesReceived == 1_000_004 })
-        #expect(try server.ask { $0.options.memory.used } <= 2 * 1_000_004 + 16 << 10)
+        #expect(try server.call { $0.options.memory.used } <= 2 * 1_000_004 + 16 << 10)
     }
 }
 
@@ -233,7 +233,7 @@ import Testing
             ProcessSetup.raiseDescriptorLimit()
             let server = try TestServer { EchoHandler($0) }
             func resident() throws -> Int {
-                try server.ask { _ in
+                try server.call { _ in
                     var usage = [UInt8](repeating: 0, count: 200)
                     let file = open("/proc/self/statm", O_RDONLY)
                     defer { close(file) }
@@ -258,8 +258,8 @@ import Testing
             print(
                 "5,000 idle connections: \((after - before) / 5_000) bytes each (both ends), \(after >> 20) MiB resident"
             )
-            #expect(try server.ask { $0.connectionCount } == 5_001)
-            #expect(try server.ask { $0.options.memory.used } == 0)
+            #expect(try server.call { $0.connectionCount } == 5_001)
+            #expect(try server.call { $0.options.memory.used } == 0)
             #expect(after - before < 100 << 20)
             // All of them are still served.
             for client in clients {

@@ -3,7 +3,7 @@ import Runtime
 import Testing
 
 @Suite struct ClosingTests {
-    @Test func answersStillGoOutAfterThePeerFinished() throws {
+    @Test func responsesStillGoOutAfterThePeerFinished() throws {
         let closings = Reports<CloseReason>()
         let server = try TestServer { connection in
             let handler = ScriptedHandler(connection)
@@ -16,7 +16,7 @@ import Testing
                 // The responses come later than the peer's end, each in its own tick.
                 func next() {
                     guard !owed.isEmpty else { return connection.close(afterFlush: true) }
-                    connection.answer(owed.removeFirst())
+                    connection.respond(owed.removeFirst())
                     connection.eventLoop.schedule(after: .milliseconds(2), next)
                 }
                 next()
@@ -77,7 +77,7 @@ import Testing
 
     /// The responses are written a tick later, when the bad length has been read.
     @Test(arguments: [[0xFF, 0xFF, 0xFF, 0xFF], [0x16, 0x03, 0x01, 0x00], Array("GET / HTTP/1.1\r\n\r\n".utf8)])
-    func framesBeforeABadLengthAreAnswered(rubbish: [UInt8]) throws {
+    func framesBeforeABadLengthGetResponses(rubbish: [UInt8]) throws {
         let closings = Reports<CloseReason>()
         let server = try TestServer { connection in
             let handler = ScriptedHandler(connection)
@@ -88,7 +88,7 @@ import Testing
             }
             handler.onInputEnded = { connection in
                 connection.eventLoop.perform {
-                    for answer in owed { connection.answer(answer) }
+                    for response in owed { connection.respond(response) }
                     connection.close(afterFlush: true)
                 }
             }
@@ -111,7 +111,7 @@ import Testing
             let handler = ScriptedHandler(connection)
             handler.onFrame = { frame in
                 connection.maximumFrameSize = 100
-                connection.answer([UInt8](frame))
+                connection.respond([UInt8](frame))
                 return .consumed
             }
             return handler
@@ -129,9 +129,9 @@ import Testing
         let server = try TestServer { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { _ in
-                connection.answer(pattern(3_000_000))
+                connection.respond(pattern(3_000_000))
                 connection.close(afterFlush: true)
-                connection.answer([1])
+                connection.respond([1])
                 return .consumed
             }
             return handler
@@ -151,7 +151,7 @@ import Testing
         let server = try TestServer(options: options) { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { _ in
-                connection.answer(pattern(50_000_000))
+                connection.respond(pattern(50_000_000))
                 connection.close(afterFlush: true)
                 return .consumed
             }
@@ -208,7 +208,7 @@ import Testing
         var isOpen = true
         while isOpen {
             isOpen = (try? trickling.send([0])) != nil
-            isOpen = try server.ask { $0.connectionCount } > 0 && isOpen
+            isOpen = try server.call { $0.connectionCount } > 0 && isOpen
         }
         #expect(closings.next() == .frameStalled)
     }
@@ -228,7 +228,7 @@ import Testing
             try client.send([bytes[sent]])
             sent += 1
             let target = begin + .microseconds(Int64(sent) * 800)
-            while MonotonicTime.current() < target { _ = try server.ask { $0.statistics.ticks } }
+            while MonotonicTime.current() < target { _ = try server.call { $0.statistics.ticks } }
         }
         #expect(try client.receiveFrame() == pattern(3_000))
     }

@@ -13,7 +13,7 @@ import Testing
             }
             handler.onInputEnded = { connection in
                 connection.eventLoop.schedule(after: .milliseconds(5)) {
-                    connection.answer([9])
+                    connection.respond([9])
                     connection.close(afterFlush: true)
                 }
             }

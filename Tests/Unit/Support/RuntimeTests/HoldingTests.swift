@@ -16,7 +16,7 @@ import Testing
                     return .hold
                 }
                 wasHeld = false
-                connection.answer([UInt8](frame))
+                connection.respond([UInt8](frame))
                 return .consumed
             }
             return handler
@@ -40,7 +40,7 @@ import Testing
                     connection.resume()
                     return .hold
                 }
-                connection.answer([UInt8(deliveries)])
+                connection.respond([UInt8(deliveries)])
                 return .consumed
             }
             return handler
@@ -63,7 +63,7 @@ import Testing
                     connection.eventLoop.schedule(after: .milliseconds(50)) { connection.resume() }
                     return .hold
                 }
-                connection.answer([frame[0]])
+                connection.respond([frame[0]])
                 return .consumed
             }
             return handler
@@ -83,7 +83,7 @@ import Testing
             var allowedFrom = connection.eventLoop.now
             handler.onFrame = { frame in
                 let eventLoop = connection.eventLoop
-                connection.answer([eventLoop.now >= allowedFrom ? 1 : 0])
+                connection.respond([eventLoop.now >= allowedFrom ? 1 : 0])
                 allowedFrom = eventLoop.now + .milliseconds(5)
                 connection.pauseReading(until: allowedFrom)
                 // An earlier end does not shorten the pause.

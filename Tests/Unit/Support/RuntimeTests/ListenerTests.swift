@@ -81,8 +81,8 @@ import Testing
             client.reset()
         }
         #expect(try server.await { $0.connectionsClosed == 10_000 })
-        #expect(try server.ask { $0.connectionCount } == 0)
-        #expect(try server.ask { $0.options.memory.used } == 0)
+        #expect(try server.call { $0.connectionCount } == 0)
+        #expect(try server.call { $0.options.memory.used } == 0)
     }
 
     @Test func connectionsAreHandedToAnotherShard() throws {
@@ -130,10 +130,10 @@ import Testing
 }
 
 @Suite struct ConnectingTests {
-    @Test func asksAndIsAnswered() throws {
+    @Test func aRequestGetsAResponse() throws {
         let server = try TestServer { EchoHandler($0) }
         defer { server.stop() }
-        var answers: [[UInt8]] = []
+        var responses: [[UInt8]] = []
         try EventLoop.run { eventLoop in
             eventLoop.connect(to: .loopback(port: server.port)) { result in
                 guard case .success(let connection) = result else {
@@ -142,20 +142,20 @@ import Testing
                 }
                 let handler = ScriptedHandler(connection)
                 handler.onFrame = { frame in
-                    answers.append([UInt8](frame))
-                    if answers.count == 2 { connection.close() }
+                    responses.append([UInt8](frame))
+                    if responses.count == 2 { connection.close() }
                     return .consumed
                 }
                 handler.onClosed = { reason in
                     #expect(reason == .closedHere)
                     eventLoop.stop()
                 }
-                connection.answer([1, 2])
-                connection.answer([3])
+                connection.respond([1, 2])
+                connection.respond([3])
                 return handler
             }
         }
-        #expect(answers == [[1, 2], [3]])
+        #expect(responses == [[1, 2], [3]])
     }
 
     @Test func refusalIsTold() throws {

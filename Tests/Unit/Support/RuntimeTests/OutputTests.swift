@@ -14,8 +14,8 @@ final class TemporaryFile: Sendable {
         unlink(path)
         var offset = 0
         while offset < bytes.count {
-            let count = bytes.withUnsafeBytes { room in
-                write(descriptor, room.baseAddress.unsafelyUnwrapped + offset, room.count - offset)
+            let count = bytes.withUnsafeBytes { space in
+                write(descriptor, space.baseAddress.unsafelyUnwrapped + offset, space.count - offset)
             }
             precondition(count > 0)
             offset += count
@@ -147,7 +147,7 @@ final class TemporaryFile: Sendable {
         let client = try TestClient(port: server.port)
         try client.send((0..<100).flatMap { frame([UInt8($0)]) })
         for number in 0..<100 { #expect(try client.receiveFrame() == [UInt8(number)]) }
-        let (ticks, writes) = try server.ask { ($0.statistics.ticks, $0.statistics.writes) }
+        let (ticks, writes) = try server.call { ($0.statistics.ticks, $0.statistics.writes) }
         #expect(writes < 100 && writes <= ticks)
     }
 }

@@ -72,7 +72,7 @@ import Testing
                             #expect(Array(frame) == pattern(count) + pattern(count) + pattern(count))
                             return .consumed
                         }
-                        for size in sizes { connection.answer(pattern(size)) }
+                        for size in sizes { connection.respond(pattern(size)) }
                         return handler
                     }
                 }

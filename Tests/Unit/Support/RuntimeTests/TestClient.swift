@@ -114,8 +114,8 @@ func frame(_ payload: [UInt8]) -> [UInt8] {
 
 /// Bytes that differ from place to place.
 func pattern(_ count: Int, seed: Int = 0) -> [UInt8] {
-    [UInt8](unsafeUninitializedCapacity: count) { room, initialized in
-        for index in 0..<count { room[index] = UInt8(truncatingIfNeeded: index &* 31 &+ index >> 8 &+ seed) }
+    [UInt8](unsafeUninitializedCapacity: count) { space, initialized in
+        for index in 0..<count { space[index] = UInt8(truncatingIfNeeded: index &* 31 &+ index >> 8 &+ seed) }
         initialized = count
     }
 }

@@ -64,17 +64,17 @@ struct TestServer {
     }
 
     /// The response of something that runs on the event loop.
-    func ask<Answer: Sendable>(_ question: @escaping @Sendable (EventLoop) -> Answer) throws -> Answer {
-        let answer = try Rendezvous<Answer>()
-        remote.post { eventLoop in answer.put(question(eventLoop)) }
-        return answer.wait()
+    func call<Response: Sendable>(_ question: @escaping @Sendable (EventLoop) -> Response) throws -> Response {
+        let response = try Rendezvous<Response>()
+        remote.post { eventLoop in response.put(question(eventLoop)) }
+        return response.wait()
     }
 
     /// Comes back when the event loop's statistics satisfy the condition; false after 20 seconds.
     func await(_ condition: @escaping @Sendable (EventLoopStatistics) -> Bool) throws -> Bool {
         let end = MonotonicTime.current() + .seconds(20)
         while MonotonicTime.current() < end {
-            if try ask({ eventLoop in condition(eventLoop.statistics) }) { return true }
+            if try call({ eventLoop in condition(eventLoop.statistics) }) { return true }
         }
         return false
     }
@@ -84,7 +84,7 @@ struct TestServer {
     func untilNothingIsServed() throws -> (served: Int, mostMemory: Int) {
         var (served, unchanged, most) = (0, 0, 0)
         while unchanged < 2_000 {
-            let (now, memory) = try ask { ($0.statistics.framesReceived, $0.options.memory.used) }
+            let (now, memory) = try call { ($0.statistics.framesReceived, $0.options.memory.used) }
             unchanged = now == served ? unchanged + 1 : 0
             served = now
             most = max(most, memory)
@@ -162,7 +162,7 @@ final class ScriptedHandler: ConnectionHandler {
 
 extension Connection {
     /// Sends a frame.
-    func answer(_ payload: [UInt8]) {
+    func respond(_ payload: [UInt8]) {
         withOutput { writer in
             writer.write(Int32(payload.count))
             writer.write(payload)

@@ -14,7 +14,7 @@ import Testing
             let handler = ScriptedHandler(connection)
             handler.onFrame = { frame in
                 TimeSliceTests.useUpASlice()
-                connection.answer([frame[0], UInt8(truncatingIfNeeded: connection.eventLoop.statistics.ticks)])
+                connection.respond([frame[0], UInt8(truncatingIfNeeded: connection.eventLoop.statistics.ticks)])
                 return .consumed
             }
             return handler
@@ -22,9 +22,9 @@ import Testing
         defer { server.stop() }
         let client = try TestClient(port: server.port)
         try client.send(frame([0]) + frame([1]) + frame([2]))
-        let answers = try (0..<3).map { _ in try client.receiveFrame() }
-        #expect(answers.map { $0[0] } == [0, 1, 2])
-        #expect(Set(answers.map { $0[1] }).count == 3)
+        let responses = try (0..<3).map { _ in try client.receiveFrame() }
+        #expect(responses.map { $0[0] } == [0, 1, 2])
+        #expect(Set(responses.map { $0[1] }).count == 3)
     }
 
     @Test func slowMessagesAreDeliveredInSeveralTicksAndAllBeforeAStop() throws {

@@ -24,7 +24,7 @@ import Testing
         }
     }
 
-    @Test func anIncompleteBatchEndsTheAnswer() throws {
+    @Test func anIncompleteBatchEndsTheResponse() throws {
         let field = try batch(at: 3, epoch: 1) + batch(at: 8, epoch: 5)
         #expect(try offsets(of: field) == [3, 8])
         for count in 0..<field.count {
@@ -32,7 +32,7 @@ import Testing
         }
     }
 
-    @Test func aBatchOfANewerEpochEndsTheAnswer() throws {
+    @Test func aBatchOfANewerEpochEndsTheResponse() throws {
         let field = try batch(at: 3, epoch: 1) + batch(at: 4, epoch: 6) + batch(at: 5, epoch: 1)
         #expect(try offsets(of: field) == [3])
     }

@@ -73,7 +73,9 @@ struct MirrorRunCommand: ParsableCommand {
 
     private func show(_ summary: MirrorExport.Summary, of mirror: NewMirror, _ session: ClusterSession) {
         var table = TextTable(["partition", "source offset", "target offset"], indentation: 2)
-        for copy in summary.copies { table.append(["\(copy.name)", "\(copy.sourceOffset)", "\(copy.targetOffset)"]) }
+        for exported in summary.exports {
+            table.append(["\(exported.name)", "\(exported.sourceOffset)", "\(exported.targetOffset)"])
+        }
         let head = [
             session.terminal.outputStyle.bold(mirror.name), "from \(mirror.settings.source)",
             "\(byteCountText(summary.bytes)) mirrored", counted(summary.groupCount, "group"),

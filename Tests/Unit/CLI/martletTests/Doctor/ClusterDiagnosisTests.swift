@@ -132,7 +132,7 @@ struct ClusterDiagnosisTests {
         #expect(finding.fix.contains("unclean.leader.election.enable=true"))
     }
 
-    @Test func aSlowAnswerSaysLittleOfAClock() {
+    @Test func aSlowResponseSaysLittleOfAClock() {
         #expect(
             ClusterDiagnosisTests.codes {
                 $0.skew = ClusterFacts.Skew(controller: 1, ahead: 3_000, uncertainty: 2_500)

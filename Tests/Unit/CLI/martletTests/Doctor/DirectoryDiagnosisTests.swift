@@ -103,7 +103,7 @@ struct DirectoryDiagnosisTests {
         #expect(try DirectoryDiagnosisTests.codes([facts]) == [])
     }
 
-    @Test func whatMayBeKeptHasToHaveRoom() throws {
+    @Test func whatMayBeKeptHasToHaveSpace() throws {
         var facts = DirectoryDiagnosisTests.healthy()
         facts.partitionCount = 90
         let settings = ["log.retention.bytes": "2147483648", "log.segment.bytes": "1073741824"]

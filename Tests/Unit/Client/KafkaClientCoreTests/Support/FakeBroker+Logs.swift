@@ -14,15 +14,15 @@ extension FakeBroker {
                 name: topic.name, topicId: topic.topicId, partitionCount: topic.partitionCount, into: &writer)
             while let partition = try request.nextPartition() {
                 let key = TopicPartition(topic: name, partition: partition.index)
-                var answer = ProduceResponsePartition(index: partition.index, errorCode: code)
+                var result = ProduceResponsePartition(index: partition.index, errorCode: code)
                 if code == .none, let records = partition.records.map({ [UInt8]($0) }),
                     let refusal = refusal(key, FakeBroker.values(of: records))
                 {
-                    answer.errorCode = refusal
+                    result.errorCode = refusal
                 } else if code == .none, let records = partition.records {
-                    (answer.errorCode, answer.baseOffset) = append([UInt8](records), to: key)
+                    (result.errorCode, result.baseOffset) = append([UInt8](records), to: key)
                 }
-                try response.partition(answer, into: &writer)
+                try response.partition(result, into: &writer)
             }
             response.endTopic(into: &writer)
         }
@@ -92,20 +92,20 @@ extension FakeBroker {
                 name: topic.name, topicId: topic.topicId, partitionCount: topic.partitions.count, into: &writer)
             for asked in topic.partitions {
                 let log = logs[TopicPartition(topic: name, partition: asked.index)]
-                var answer = FetchResponsePartition(index: asked.index, errorCode: code)
-                answer.highWatermark = log?.endOffset ?? -1
-                answer.lastStableOffset = log?.endOffset ?? -1
-                if request.parameters.isolationLevel == 1 { answer.abortedTransactions = log?.aborted ?? [] }
+                var result = FetchResponsePartition(index: asked.index, errorCode: code)
+                result.highWatermark = log?.endOffset ?? -1
+                result.lastStableOffset = log?.endOffset ?? -1
+                if request.parameters.isolationLevel == 1 { result.abortedTransactions = log?.aborted ?? [] }
                 var records: [UInt8] = []
                 if let log, code == .none {
                     if asked.fetchOffset < log.startOffset || asked.fetchOffset > log.endOffset {
-                        answer.errorCode = .offsetOutOfRange
+                        result.errorCode = .offsetOutOfRange
                     } else {
                         records = batches(of: log, from: asked.fetchOffset, limit: Int(asked.partitionMaxBytes))
                     }
                 }
-                if !records.isEmpty || answer.errorCode != .none { isEmpty = false }
-                records.withUnsafeBytes { response.partition(answer, records: $0, into: &writer) }
+                if !records.isEmpty || result.errorCode != .none { isEmpty = false }
+                records.withUnsafeBytes { response.partition(result, records: $0, into: &writer) }
             }
             response.endTopic(into: &writer)
         }

@@ -68,14 +68,14 @@ final class FakeBroker: ScriptedBroker {
             var cursor = ByteCursor(bytes)
             do {
                 let header = try RequestHeader(from: &cursor)
-                try answer(header, cursor.rest, link)
+                try respond(header, cursor.rest, link)
             } catch {
                 preconditionFailure("the client sent what is no request: \(error)")
             }
         }
     }
 
-    private func answer(_ header: RequestHeader, _ body: UnsafeRawBufferPointer, _ link: ScriptedLink) throws {
+    private func respond(_ header: RequestHeader, _ body: UnsafeRawBufferPointer, _ link: ScriptedLink) throws {
         guard let key = header.apiKey else { preconditionFailure("the client sent an unknown request") }
         let version = header.requestApiVersion
         if key != .apiVersions { received.append((key, version)) }
@@ -91,8 +91,8 @@ final class FakeBroker: ScriptedBroker {
         if case .dropAfter? = fault { return link.drop("reset") }
         switch reply {
         case .none: break
-        case .now: link.answer(writer.bytes)
-        case .later(let wait): link.answer(writer.bytes, after: wait)
+        case .now: link.respond(writer.bytes)
+        case .later(let wait): link.respond(writer.bytes, after: wait)
         }
     }
 
@@ -198,12 +198,12 @@ final class FakeBroker: ScriptedBroker {
             var topic = ListOffsetsResponse.ListOffsetsTopicResponse()
             topic.name = asked.name
             topic.partitions = asked.partitions.map { asked in
-                var answer = ListOffsetsResponse.ListOffsetsPartitionResponse()
-                answer.partitionIndex = asked.partitionIndex
-                answer.errorCode = code.rawValue
+                var result = ListOffsetsResponse.ListOffsetsPartitionResponse()
+                result.partitionIndex = asked.partitionIndex
+                result.errorCode = code.rawValue
                 let log = logs[TopicPartition(topic: topic.name, partition: asked.partitionIndex)]
-                answer.offset = offset(asked.timestamp, in: log)
-                return answer
+                result.offset = offset(asked.timestamp, in: log)
+                return result
             }
             return topic
         }

@@ -65,8 +65,8 @@ final class ClassicClient {
     func sendJoin(_ request: JoinGroupRequest) throws -> UInt64 { try bench.send(.joinGroup(request, client)) }
 
     /// - Returns: nil if there is no response yet.
-    func joinAnswer(to token: UInt64) throws -> JoinGroupResponse? {
-        guard case .joinGroup(let response)? = try bench.answer(to: token) else { return nil }
+    func joinResponse(to token: UInt64) throws -> JoinGroupResponse? {
+        guard case .joinGroup(let response)? = try bench.reply(to: token) else { return nil }
         if response.errorCode == 0 || response.errorCode == ErrorCode.memberIdRequired.rawValue {
             id = response.memberId
         }
@@ -77,9 +77,9 @@ final class ClassicClient {
     /// Joins a group that responds at once, in two steps if it has no id.
     @discardableResult
     func join() throws -> JoinGroupResponse? {
-        let response = try joinAnswer(to: sendJoin(joinRequest))
+        let response = try joinResponse(to: sendJoin(joinRequest))
         guard response?.errorCode == ErrorCode.memberIdRequired.rawValue else { return response }
-        return try joinAnswer(to: sendJoin(joinRequest))
+        return try joinResponse(to: sendJoin(joinRequest))
     }
 
     // MARK: Sync
@@ -106,7 +106,7 @@ final class ClassicClient {
     }
 
     func send(_ request: SyncGroupRequest) throws -> SyncGroupResponse {
-        guard case .syncGroup(let response)? = try bench.ask(.syncGroup(request, client)) else {
+        guard case .syncGroup(let response)? = try bench.call(.syncGroup(request, client)) else {
             throw BenchError.noResponse
         }
         if response.errorCode == 0 { adopt(response.assignment) }
@@ -143,7 +143,7 @@ final class ClassicClient {
         request.memberId = id
         request.groupInstanceId = instance
         request.generationId = generation ?? self.generation
-        guard case .heartbeat(let response)? = try bench.ask(.heartbeat(request, client)) else {
+        guard case .heartbeat(let response)? = try bench.call(.heartbeat(request, client)) else {
             throw BenchError.noResponse
         }
         return ErrorCode(rawValue: response.errorCode)
@@ -157,7 +157,7 @@ final class ClassicClient {
         var request = LeaveGroupRequest()
         request.groupId = group
         request.members = [identity]
-        guard case .leaveGroup(let response)? = try bench.ask(.leaveGroup(request, client)) else {
+        guard case .leaveGroup(let response)? = try bench.call(.leaveGroup(request, client)) else {
             throw BenchError.noResponse
         }
         return ErrorCode(rawValue: response.members.first?.errorCode ?? response.errorCode)

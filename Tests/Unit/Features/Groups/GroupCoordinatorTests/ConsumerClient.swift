@@ -51,7 +51,7 @@ final class ConsumerClient {
     @discardableResult
     func send(_ request: ConsumerGroupHeartbeatRequest, version: Int16 = 1) throws -> ConsumerGroupHeartbeatResponse {
         let client = GroupClient(version: version, clientID: "client", host: "/127.0.0.1")
-        guard case .consumerGroupHeartbeat(let response)? = try bench.ask(.consumerGroupHeartbeat(request, client))
+        guard case .consumerGroupHeartbeat(let response)? = try bench.call(.consumerGroupHeartbeat(request, client))
         else { throw BenchError.noResponse }
         if response.errorCode == 0 { adopt(response) }
         return response

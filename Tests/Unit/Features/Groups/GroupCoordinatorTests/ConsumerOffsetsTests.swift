@@ -21,7 +21,7 @@ import Testing
         (request.groupId, request.memberId, request.generationIdOrMemberEpoch) = ("g", member, epoch)
         request.topics = [topic]
         let client = GroupClient(version: version, clientID: "client", host: "/127.0.0.1")
-        guard case .commitOffsets(let response)? = try (bench ?? self.bench).ask(.commitOffsets(request, client))
+        guard case .commitOffsets(let response)? = try (bench ?? self.bench).call(.commitOffsets(request, client))
         else { throw BenchError.noResponse }
         return ErrorCode(rawValue: response.topics[0].partitions[0].errorCode)
     }
@@ -29,7 +29,7 @@ import Testing
     private func fetch(_ member: String?, _ epoch: Int32) throws -> ErrorCode {
         var request = OffsetFetchRequest.OffsetFetchRequestGroup()
         (request.groupId, request.memberId, request.memberEpoch) = ("g", member, epoch)
-        guard case .fetchOffsets(let response)? = try bench.ask(.fetchOffsets(request, requiresStable: false)) else {
+        guard case .fetchOffsets(let response)? = try bench.call(.fetchOffsets(request, requiresStable: false)) else {
             throw BenchError.noResponse
         }
         return ErrorCode(rawValue: response.errorCode)
@@ -107,7 +107,7 @@ import Testing
         topic.name = "t"
         topic.partitions = [.init()]
         request.topics = [topic]
-        guard case .deleteOffsets(let response)? = try bench.ask(.deleteOffsets(request)) else {
+        guard case .deleteOffsets(let response)? = try bench.call(.deleteOffsets(request)) else {
             throw BenchError.noResponse
         }
         #expect(response.topics.first?.partitions.first?.errorCode == ErrorCode.groupSubscribedToTopic.rawValue)
@@ -117,10 +117,10 @@ import Testing
         try bench.create("t", partitions: 1)
         let one = ConsumerClient(bench, "one")
         try one.join(["t"], pattern: "x.*")
-        guard case .deleteGroup(let refused)? = try bench.ask(.deleteGroup("g")) else { throw BenchError.noResponse }
+        guard case .deleteGroup(let refused)? = try bench.call(.deleteGroup("g")) else { throw BenchError.noResponse }
         #expect(refused == .nonEmptyGroup)
         try one.leave()
-        guard case .deleteGroup(let done)? = try bench.ask(.deleteGroup("g")) else { throw BenchError.noResponse }
+        guard case .deleteGroup(let done)? = try bench.call(.deleteGroup("g")) else { throw BenchError.noResponse }
         #expect(done == .none)
         #expect(bench.machine.store.groups["g"] == nil)
         #expect(bench.reloaded().machine.store.groups.current.isEmpty)
@@ -147,12 +147,12 @@ import Testing
         let row = try bench.describe("g")
         #expect(row.errorCode == ErrorCode.groupIdNotFound.rawValue)
         #expect(row.errorMessage == "Group g not found.")
-        guard case .listGroups(let none)? = try bench.ask(.listGroups(ListGroupsRequest())) else {
+        guard case .listGroups(let none)? = try bench.call(.listGroups(ListGroupsRequest())) else {
             throw BenchError.noResponse
         }
         #expect(none.isEmpty)
         try ConsumerClient(bench, "one").join([])
-        guard case .listGroups(let rows)? = try bench.ask(.listGroups(ListGroupsRequest())) else {
+        guard case .listGroups(let rows)? = try bench.call(.listGroups(ListGroupsRequest())) else {
             throw BenchError.noResponse
         }
         #expect(rows.map(\.groupType) == ["consumer"])

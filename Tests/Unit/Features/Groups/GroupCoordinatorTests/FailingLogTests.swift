@@ -147,7 +147,7 @@ import Transcripts
         let chaos = try Chaos(seed: seed)
         for _ in 0..<150 { try chaos.step() }
         try chaos.calm()
-        let unanswered = chaos.tokens.filter { chaos.bench.outcome(of: $0) == nil }
-        #expect(unanswered.isEmpty)
+        let outstanding = chaos.tokens.filter { chaos.bench.outcome(of: $0) == nil }
+        #expect(outstanding.isEmpty)
     }
 }

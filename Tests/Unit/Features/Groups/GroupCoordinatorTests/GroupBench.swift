@@ -15,7 +15,7 @@ final class GroupBench {
     private(set) var coordinator: Coordinator<GroupMachine>
     private(set) var image: ClusterImage
     private(set) var log: [GroupRecord] = []
-    private(set) var answers: [UInt64: Result<GroupReply, CoordinatorFailure>] = [:]
+    private(set) var responses: [UInt64: Result<GroupReply, CoordinatorFailure>] = [:]
     var now: Int64 = 1_000_000
     /// Whether writes stay under way until `release`.
     var isHolding = false
@@ -45,7 +45,7 @@ final class GroupBench {
 
     /// - Returns: nil if there is no response yet.
     @discardableResult
-    func ask(_ command: GroupOperation) throws -> GroupReply? { try answer(to: send(command)) }
+    func call(_ command: GroupOperation) throws -> GroupReply? { try reply(to: send(command)) }
 
     func send(_ command: GroupOperation) throws -> UInt64 { try sendTogether([command])[0] }
 
@@ -64,11 +64,11 @@ final class GroupBench {
         }
     }
 
-    func answer(to token: UInt64) throws -> GroupReply? { try answers[token]?.get() }
+    func reply(to token: UInt64) throws -> GroupReply? { try responses[token]?.get() }
 
     /// Sends a command whose write fails.
     func askInVain(_ command: GroupOperation) throws -> Result<GroupReply, CoordinatorFailure>? {
-        try askInVain([command]).first.flatMap { answers[$0] }
+        try askInVain([command]).first.flatMap { responses[$0] }
     }
 
     /// Sends several commands whose common write fails.
@@ -92,7 +92,7 @@ final class GroupBench {
         try settle()
     }
 
-    func outcome(of token: UInt64) -> Result<GroupReply, CoordinatorFailure>? { answers[token] }
+    func outcome(of token: UInt64) -> Result<GroupReply, CoordinatorFailure>? { responses[token] }
 
     /// Advances the clock, and handles each deadline on the way.
     func pass(_ milliseconds: Int64) throws {
@@ -116,9 +116,9 @@ final class GroupBench {
             isHolding ? held.append(write) : try commit(write)
         }
         if log.count > 200 { try compact() }
-        for answer in coordinator.takeResponses() {
-            #expect(answers[answer.token.number] == nil, "a response is given once")
-            answers[answer.token.number] = answer.outcome
+        for response in coordinator.takeResponses() {
+            #expect(responses[response.token.number] == nil, "a response is given once")
+            responses[response.token.number] = response.outcome
         }
         checkCounts()
         if held.isEmpty {
@@ -219,7 +219,7 @@ final class GroupBench {
         try delta.replay(
             MetadataBatch(firstOffset: image.position.offset + 1, controllerEpoch: 1, time: 0, records: records))
         image = delta.image
-        try ask(.metadataChanged(image, removedTopics: Set(delta.removedTopics.values.map { Name($0) })))
+        try call(.metadataChanged(image, removedTopics: Set(delta.removedTopics.values.map { Name($0) })))
     }
 
     @discardableResult
@@ -263,7 +263,7 @@ final class GroupBench {
     }
 
     func describe(_ name: String) throws -> ConsumerGroupDescribeResponse.DescribedGroup {
-        guard case .describeConsumerGroup(let row)? = try ask(.describeConsumerGroup(name)) else {
+        guard case .describeConsumerGroup(let row)? = try call(.describeConsumerGroup(name)) else {
             throw BenchError.noResponse
         }
         return row
@@ -272,7 +272,7 @@ final class GroupBench {
     func events(_ name: String) throws -> [GroupEvent] { try explain(name)?.events ?? [] }
 
     func explain(_ name: String) throws -> GroupExplanation? {
-        guard case .explainGroup(let explanation)? = try ask(.explainGroup(name)) else { throw BenchError.noResponse }
+        guard case .explainGroup(let explanation)? = try call(.explainGroup(name)) else { throw BenchError.noResponse }
         return explanation
     }
 }

@@ -50,7 +50,7 @@ import Testing
         (request.groupId, request.sessionTimeoutMs) = ("g", 1)
         let refusal = try #require(GroupOperation.joinGroup(request, client(9)).refusal(by: rules))
         #expect(refusal.isRemembered)
-        try bench.ask(.refused(refusal))
+        try bench.call(.refused(refusal))
         let event = try #require(try bench.events("g").last)
         #expect(event.kind == .refused)
         #expect(event.reason.contains("group.min.session.timeout.ms"))

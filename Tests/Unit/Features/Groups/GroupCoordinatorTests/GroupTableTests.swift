@@ -32,7 +32,7 @@ import Testing
         }
         #expect(bench.machine.store.groups["g"] == nil)
         #expect(bench.machine.counts == GroupCounts())
-        try bench.ask(.commitOffsets(commit, client))
+        try bench.call(.commitOffsets(commit, client))
         #expect(bench.machine.counts.classic == ["Empty": 1])
         // A group that existed before a failed commit stays.
         _ = try bench.askInVain(.commitOffsets(commit, client))

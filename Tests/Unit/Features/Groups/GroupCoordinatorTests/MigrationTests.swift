@@ -22,11 +22,11 @@ import Testing
         let client = ClassicClient(bench, ["t"], instance: instance)
         var token = try client.sendJoin(client.joinRequest)
         if instance == nil {
-            _ = try client.joinAnswer(to: token)
+            _ = try client.joinResponse(to: token)
             token = try client.sendJoin(client.joinRequest)
         }
         try bench.pass(0)
-        #expect(try client.joinAnswer(to: token)?.errorCode == 0)
+        #expect(try client.joinResponse(to: token)?.errorCode == 0)
         let assignment = ClassicClient.assignment("t", [0, 1], userData: userData)
         #expect(try client.sync([client.id: assignment]).errorCode == 0)
         #expect(client.owned == ["t": [0, 1]])
@@ -73,11 +73,11 @@ import Testing
         try bench.create("t", partitions: 2)
         let old = try classicMember(bench)
         let late = ClassicClient(bench, ["t"])
-        _ = try late.joinAnswer(to: late.sendJoin(late.joinRequest))
+        _ = try late.joinResponse(to: late.sendJoin(late.joinRequest))
         let parked = try late.sendJoin(late.joinRequest)
-        #expect(try late.joinAnswer(to: parked) == nil)
+        #expect(try late.joinResponse(to: parked) == nil)
         try ConsumerClient(bench, "new").join(["t"])
-        #expect(try late.joinAnswer(to: parked)?.errorCode == ErrorCode.rebalanceInProgress.rawValue)
+        #expect(try late.joinResponse(to: parked)?.errorCode == ErrorCode.rebalanceInProgress.rawValue)
         #expect(bench.group("g")?.members.count == 3)
         #expect(try late.join()?.errorCode == 0)
         #expect(try old.beat() == .rebalanceInProgress)
@@ -94,10 +94,10 @@ import Testing
         #expect(new.count == 2)
         try new.leave()
         let again = ClassicClient(bench, ["t"])
-        _ = try again.joinAnswer(to: again.sendJoin(again.joinRequest))
+        _ = try again.joinResponse(to: again.sendJoin(again.joinRequest))
         let token = try again.sendJoin(again.joinRequest)
         try bench.pass(0)
-        #expect(try again.joinAnswer(to: token)?.errorCode == 0)
+        #expect(try again.joinResponse(to: token)?.errorCode == 0)
         #expect(bench.group("g") == nil)
     }
 
@@ -124,7 +124,7 @@ import Testing
         let worker = ClassicClient(connect, ["t"])
         var request = worker.joinRequest
         request.protocolType = "connect"
-        _ = try worker.joinAnswer(to: worker.sendJoin(request))
+        _ = try worker.joinResponse(to: worker.sendJoin(request))
         request.memberId = worker.id
         _ = try worker.sendJoin(request)
         try refusal(connect, "the group does not use the consumer embedded protocol")
@@ -190,7 +190,7 @@ import Testing
         var request = old.joinRequest
         request.protocolType = "connect"
         #expect(
-            try old.joinAnswer(to: old.sendJoin(request))?.errorCode
+            try old.joinResponse(to: old.sendJoin(request))?.errorCode
                 == ErrorCode.inconsistentGroupProtocol.rawValue)
         try old.join()
         let other = ClassicClient(bench, ["t"], protocols: ["roundrobin"])
@@ -288,7 +288,7 @@ import Testing
         #expect(try old.beat() == .rebalanceInProgress)
         let token = try old.sendJoin(old.joinRequest)
         try bench.pass(0)
-        #expect(try old.joinAnswer(to: token)?.leader == old.id)
+        #expect(try old.joinResponse(to: token)?.leader == old.id)
         #expect(try old.sync([old.id: ClassicClient.assignment("t", [0, 1])]).errorCode == 0)
         #expect(old.owned == ["t": [0, 1]])
         #expect(try old.beat() == .none)

@@ -24,20 +24,20 @@ import Testing
 
     @Test func aGroupWhoseDeletionFailsIsThereForItsOffsets() throws {
         try bench.create("t", partitions: 1)
-        try bench.ask(commit())
-        let answers = try bench.askInVain([.deleteGroup("g"), commit()])
-        #expect(answers.count == 2)
+        try bench.call(commit())
+        let responses = try bench.askInVain([.deleteGroup("g"), commit()])
+        #expect(responses.count == 2)
         #expect(bench.machine.store.offsets["g", "t", 0]?.offset == 3)
         #expect(bench.machine.store.groups["g"] != nil)
     }
 
-    @Test func whoJoinsAGroupWhoseDeletionFailsIsAnswered() throws {
+    @Test func aJoinToAGroupWhoseDeletionFailsGetsAResponse() throws {
         try bench.create("t", partitions: 1)
-        try bench.ask(commit())
+        try bench.call(commit())
         let client = ClassicClient(bench, ["t"], instance: "i")
-        let answers = try bench.askInVain([.deleteGroup("g"), .joinGroup(client.joinRequest, client.client)])
+        let responses = try bench.askInVain([.deleteGroup("g"), .joinGroup(client.joinRequest, client.client)])
         try bench.pass(60_000)
-        guard case .success(.joinGroup(let response))? = answers.last.flatMap({ bench.outcome(of: $0) }) else {
+        guard case .success(.joinGroup(let response))? = responses.last.flatMap({ bench.outcome(of: $0) }) else {
             Issue.record("a member that joined got no response")
             return
         }
@@ -49,11 +49,11 @@ import Testing
         try bench.create("t", partitions: 1)
         let consumer = ConsumerClient(bench, "one")
         try consumer.join(["t"])
-        try bench.ask(commit(consumer.epoch, of: "one"))
+        try bench.call(commit(consumer.epoch, of: "one"))
         try consumer.leave()
         let client = ClassicClient(bench, ["t"])
         #expect(
-            try client.joinAnswer(to: client.sendJoin(client.joinRequest))?.errorCode
+            try client.joinResponse(to: client.sendJoin(client.joinRequest))?.errorCode
                 == ErrorCode.memberIdRequired.rawValue)
         try bench.failOver()
         #expect(bench.machine.store.offsets["g", "t", 0]?.offset == 3)
@@ -66,7 +66,7 @@ import Testing
         let client = ClassicClient(bench, ["t"], instance: "i")
         let joining = try client.sendJoin(client.joinRequest)
         try bench.pass(3_000)
-        _ = try client.joinAnswer(to: joining)
+        _ = try client.joinResponse(to: joining)
         try client.sync([client.id: ClassicClient.assignment("t", [0])])
         return client
     }
@@ -105,7 +105,7 @@ import Testing
     /// Expired offsets may need several batches. Stored deletions stay, and the next check deletes the rest.
     @Test func anExpiryThatIsStoredInPartIsGoneOnWith() throws {
         try bench.create("t", partitions: 1)
-        for group in 0..<10 { try bench.ask(commit(in: "g\(group)")) }
+        for group in 0..<10 { try bench.call(commit(in: "g\(group)")) }
         bench.isHolding = true
         bench.batchSize = 300
         try bench.pass(GroupRules().offsetRetention + GroupRules().offsetExpiryInterval)

@@ -49,7 +49,7 @@ private struct Copy {
         var copy = Copy(0..<10, open: open, age: age)
         copy.bounds(0..<10)
         try copy.read(last: batch(at: 9, ["a"]))
-        #expect(copy.answer(batch(at: 9, ["a"]), of: 0..<10) == .append)
+        #expect(copy.respond(batch(at: 9, ["a"]), of: 0..<10) == .append)
         return copy
     }
 
@@ -65,7 +65,7 @@ private struct Copy {
         machine.receive(lastBatch: try #require(found))
     }
 
-    mutating func answer(_ bytes: [UInt8], of source: Range<Int64>, stable: Int64? = nil) -> PartitionMirror.Verdict {
+    mutating func respond(_ bytes: [UInt8], of source: Range<Int64>, stable: Int64? = nil) -> PartitionMirror.Verdict {
         var header = FetchResponsePartition(index: 0)
         (header.logStartOffset, header.highWatermark) = (source.lowerBound, source.upperBound)
         header.lastStableOffset = stable ?? source.upperBound
@@ -85,9 +85,9 @@ struct PartitionCopyTests {
         #expect(copy.need == .lastBatch)
         try copy.read(last: batch(at: 8, ["a", "b"]))
         #expect(copy.need == .records(from: 9))
-        #expect(copy.answer([], of: 0..<12) == .goOn)
+        #expect(copy.respond([], of: 0..<12) == .goOn)
         #expect(copy.need == .records(from: 9), "a full response without the partition proves nothing")
-        #expect(copy.answer(batch(at: 8, ["a", "b"]) + batch(at: 10, ["c"]), of: 0..<12) == .append)
+        #expect(copy.respond(batch(at: 8, ["a", "b"]) + batch(at: 10, ["c"]), of: 0..<12) == .append)
         #expect(copy.need == .records(from: 10))
         copy.machine.distrust()
         #expect(copy.need == .bounds)
@@ -98,7 +98,7 @@ struct PartitionCopyTests {
         var copy = Copy(0..<10)
         copy.bounds(0..<20)
         try copy.read(last: batch(at: 8, ["a", "b"]))
-        #expect(copy.answer(theirs, of: 0..<20).isHalt)
+        #expect(copy.respond(theirs, of: 0..<20).isHalt)
     }
 
     @Test(arguments: [batch(at: 9, ["b"]), batch(at: 15, ["later"])])
@@ -106,7 +106,7 @@ struct PartitionCopyTests {
         var copy = Copy(0..<10)
         copy.bounds(0..<20)
         try copy.read(last: batch(at: 8, ["a", "b"]))
-        #expect(copy.answer(theirs, of: 0..<20) == .append)
+        #expect(copy.respond(theirs, of: 0..<20) == .append)
     }
 
     @Test func aShorterSourceHaltsOnlyIfItStaysShorter() {
@@ -121,76 +121,76 @@ struct PartitionCopyTests {
         var copy = Copy(0..<0)
         copy.bounds(101..<200)
         #expect(copy.need == .records(from: 101))
-        #expect(copy.answer([], of: 101..<200) == .goOn)
-        #expect(copy.answer(batch(at: 100, ["a", "b"]), of: 101..<200) == .begin(at: 100))
+        #expect(copy.respond([], of: 101..<200) == .goOn)
+        #expect(copy.respond(batch(at: 100, ["a", "b"]), of: 101..<200) == .begin(at: 100))
         copy.log = .init(start: 100, end: 100)
         #expect(copy.need == .records(from: 101))
-        #expect(copy.answer(batch(at: 100, ["a", "b"]), of: 101..<200) == .append)
+        #expect(copy.respond(batch(at: 100, ["a", "b"]), of: 101..<200) == .append)
     }
 
     @Test func deletedRecordsAreAGapUnlessTheirBatchIsLeft() {
         var (behind, emptied, within) = (Copy(0..<10), Copy(0..<10), Copy(0..<10))
         behind.bounds(50..<60)
-        #expect(behind.answer(batch(at: 55, ["a"]), of: 50..<60) == .skip(10..<50))
+        #expect(behind.respond(batch(at: 55, ["a"]), of: 50..<60) == .skip(10..<50))
         emptied.bounds(50..<50)
-        #expect(emptied.answer([], of: 50..<50) == .skip(10..<50))
+        #expect(emptied.respond([], of: 50..<50) == .skip(10..<50))
         within.bounds(11..<12)
-        #expect(within.answer(batch(at: 10, ["a", "b"]), of: 11..<12) == .append)
+        #expect(within.respond(batch(at: 10, ["a", "b"]), of: 11..<12) == .append)
     }
 
     /// A negative age is a producer's clock that is ahead.
     @Test(arguments: [batch(at: 15, ["later"]), batch(at: 10, ["next"]) + batch(at: 15, ["later"])], [Int64(500), -1])
-    func anOldTransactionMustStillHaveABatchBeforeAGapIsCopied(answer: [UInt8], age: Int64) throws {
+    func anOldTransactionMustStillHaveABatchBeforeAGapIsCopied(response: [UInt8], age: Int64) throws {
         var copy = try Copy.following(open: [2, 4], age: age)
-        #expect(copy.answer(answer, of: 0..<20) == .goOn)
+        #expect(copy.respond(response, of: 0..<20) == .goOn)
         #expect(copy.need == .records(from: 2))
-        #expect(copy.answer(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
+        #expect(copy.respond(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
         #expect(copy.need == .records(from: 4))
-        #expect(copy.answer(answer, of: 0..<20).isHalt)
+        #expect(copy.respond(response, of: 0..<20).isHalt)
     }
 
     @Test func alsoAfterAnInterruption() throws {
         var copy = Copy(0..<10, open: [9])
         copy.bounds(0..<20)
         try copy.read(last: batch(at: 9, ["a"]))
-        #expect(copy.answer(batch(at: 15, ["later"]), of: 0..<20) == .goOn)
+        #expect(copy.respond(batch(at: 15, ["later"]), of: 0..<20) == .goOn)
         #expect(copy.need == .records(from: 9))
-        #expect(copy.answer(batch(at: 15, ["later"]), of: 0..<20).isHalt)
+        #expect(copy.respond(batch(at: 15, ["later"]), of: 0..<20).isHalt)
     }
 
     @Test func aProbeCountsOnlyForTheGapsThatWereSeenBeforeIt() throws {
         var copy = try Copy.following(open: [2])
         let later = batch(at: 13, ["later"])
-        for answer in [marker(at: 12, of: 2) + later, later] {
-            #expect(copy.answer(answer, of: 0..<20) == .goOn)
+        for response in [marker(at: 12, of: 2) + later, later] {
+            #expect(copy.respond(response, of: 0..<20) == .goOn)
             #expect(copy.need == .records(from: 2))
-            #expect(copy.answer(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
+            #expect(copy.respond(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
             #expect(copy.need == .records(from: 10))
         }
-        #expect(copy.answer(later, of: 0..<20) == .append)
+        #expect(copy.respond(later, of: 0..<20) == .append)
     }
 
     @Test func nothingIsProbedWhereNoMarkerCanBeMissing() throws {
         var (young, ended) = try (Copy.following(open: [2], age: 499), Copy.following(open: [2]))
-        #expect(young.answer(batch(at: 15, ["later"]), of: 0..<20) == .append)
-        #expect(ended.answer(marker(at: 10, of: 2) + batch(at: 15, ["later"]), of: 0..<20) == .append)
+        #expect(young.respond(batch(at: 15, ["later"]), of: 0..<20) == .append)
+        #expect(ended.respond(marker(at: 10, of: 2) + batch(at: 15, ["later"]), of: 0..<20) == .append)
     }
 
     @Test func aGapHaltsIfRetentionHasTakenTheTransactionsBeginning() throws {
         var copy = try Copy.following(open: [2])
-        #expect(copy.answer(batch(at: 15, ["later"]), of: 5..<20).isHalt)
+        #expect(copy.respond(batch(at: 15, ["later"]), of: 5..<20).isHalt)
     }
 
     @Test func aMarkerWithoutItsOutcomeHalts() throws {
         var copy = try Copy.following(open: [2], age: 0)
-        #expect(copy.answer(marker(at: 10, of: 7, isEmptied: true), of: 0..<20) == .append)
-        #expect(copy.answer(marker(at: 10, of: 2, isEmptied: true), of: 0..<20).isHalt)
+        #expect(copy.respond(marker(at: 10, of: 7, isEmptied: true), of: 0..<20) == .append)
+        #expect(copy.respond(marker(at: 10, of: 2, isEmptied: true), of: 0..<20).isHalt)
     }
 
-    @Test func aGapWithoutRoomForTheAbortsHalts() {
+    @Test func aGapWithoutSpaceForTheAbortsHalts() {
         var copy = Copy(0..<10, open: [2, 4])
         copy.bounds(11..<11)
-        #expect(copy.answer([], of: 11..<11).isHalt)
+        #expect(copy.respond([], of: 11..<11).isHalt)
     }
 
     @Test func impossibleOffsetsAreNotFollowed() {
@@ -202,8 +202,8 @@ struct PartitionCopyTests {
     @Test func aTransactionWhoseMarkerIsGoneHalts() {
         var copy = Copy(4..<10, open: [4])
         copy.bounds(10..<10)
-        #expect(copy.answer([], of: 0..<10, stable: 4) == .goOn)
-        #expect(copy.answer([], of: 6..<10, stable: 6) == .goOn, "retention has moved the last stable offset")
-        #expect(copy.answer([], of: 0..<10, stable: 10).isHalt)
+        #expect(copy.respond([], of: 0..<10, stable: 4) == .goOn)
+        #expect(copy.respond([], of: 6..<10, stable: 6) == .goOn, "retention has moved the last stable offset")
+        #expect(copy.respond([], of: 0..<10, stable: 10).isHalt)
     }
 }

@@ -31,7 +31,7 @@ struct LimitTests {
         #expect(try failure(of: Compiler(memoryBytes: 1 << 20)).description.contains("memory"))
     }
 
-    @Test func answerIsLimited() {
+    @Test func responseIsLimited() {
         #expect(throws: SchemaError("parsing the schema takes more than 20 bytes for the result")) {
             try Compiler(responseBytes: 20).compile("message M {}", dependencies: []) { $0.count }
         }

@@ -159,7 +159,7 @@ struct MutationTests {
         #expect(accepted >= 10)
     }
 
-    @Test mutating func damagedAnswersOfTheParserDoNotTrap() throws {
+    @Test mutating func damagedResponsesOfTheParserDoNotTrap() throws {
         let original = try ProtobufSchema(table("groups.proto"), dependencies: []).serializedDescriptor
         let models = (0..<1000).compactMap { _ in
             mutated(original).withUnsafeBytes { try? ModelBuilder.model(of: [$0]) }

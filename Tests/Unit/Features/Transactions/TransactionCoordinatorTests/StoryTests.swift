@@ -6,7 +6,7 @@ import Transcripts
 
 @Suite struct TransactionStoryTests {
     /// The error codes with which Kafka's coordinator responds to each request in each state, whoever sends it.
-    private static let kafkaAnswers: [String: [String: Set<Int16>]] = [
+    private static let kafkaResponses: [String: [String: Set<Int16>]] = [
         "unknown": [
             "init": [0, 42, 50], "add": [42, 49], "verify": [49], "describe": [42, 105],
             "commit1": [42, 49], "abort1": [49], "commit2": [49], "abort2": [49],
@@ -55,11 +55,11 @@ import Transcripts
         #expect(differences.isEmpty, "\(differences.joined(separator: "\n"))")
     }
 
-    @Test func everyAnswerOfKafkaIsShownInEveryState() throws {
-        let answers = try Self.files().flatMap { try play($0).answers }
+    @Test func everyResponseOfKafkaIsShownInEveryState() throws {
+        let responses = try Self.files().flatMap { try play($0).responses }
         for state in ["unknown"] + TransactionState.allCases.map(\.name) {
-            for (verb, codes) in try #require(Self.kafkaAnswers[state]) {
-                let asked = answers.filter { $0.verb == verb && $0.states["t"] ?? "unknown" == state }
+            for (verb, codes) in try #require(Self.kafkaResponses[state]) {
+                let asked = responses.filter { $0.verb == verb && $0.states["t"] ?? "unknown" == state }
                 let shown = asked.flatMap { $0.errors.isEmpty ? ["NONE"] : $0.errors }
                 let missing = Set(codes.map { ErrorCode(rawValue: $0).description }).subtracting(shown)
                 #expect(missing == [], "\(verb) in \(state)")

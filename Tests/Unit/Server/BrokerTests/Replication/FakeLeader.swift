@@ -47,11 +47,11 @@ final class FakeLeader: ScriptedBroker {
 
     func append(_ values: ClosedRange<Int64>, to partition: Int32) {
         logs[partition, default: FakeLog()].append(values, epoch: epoch)
-        answerParked(isDue: false)
+        respondToParked(isDue: false)
     }
 
     func forgetSessions() {
-        answerParked(isDue: true)
+        respondToParked(isDue: true)
         sessions = [:]
     }
 
@@ -64,7 +64,7 @@ final class FakeLeader: ScriptedBroker {
 
     func receive(_ frame: [UInt8], _ link: ScriptedLink) {
         // As a broker does that has another request behind a fetch of a follower.
-        answerParked(isDue: true)
+        respondToParked(isDue: true)
         frame.withUnsafeBytes { bytes in
             var cursor = ByteCursor(bytes)
             do {
@@ -90,23 +90,24 @@ final class FakeLeader: ScriptedBroker {
                 )
                 return range
             }
-            try answer(header, link) { try response.encode(into: &$0, version: version) }
+            try respond(header, link) { try response.encode(into: &$0, version: version) }
         case .listOffsets:
             let response = offsets(try ListOffsetsRequest(from: &cursor, version: version))
-            try answer(header, link) { try response.encode(into: &$0, version: version) }
+            try respond(header, link) { try response.encode(into: &$0, version: version) }
         case .fetch: try fetch(header, FetchRequestView(body, version: version), link)
         default: preconditionFailure("the follower sent \(header.requestApiKey)")
         }
     }
 
-    private func answer(_ header: RequestHeader, _ link: ScriptedLink, _ body: (inout ByteWriter) throws -> Void) throws
+    private func respond(_ header: RequestHeader, _ link: ScriptedLink, _ body: (inout ByteWriter) throws -> Void)
+        throws
     {
         guard let key = header.apiKey else { return }
         var writer = ByteWriter()
         ResponseHeader(correlationId: header.correlationId).encode(
             into: &writer, headerVersion: key.responseHeaderVersion(header.requestApiVersion))
         try body(&writer)
-        link.answer(writer.bytes)
+        link.respond(writer.bytes)
     }
 
     private func offsets(_ request: ListOffsetsRequest) -> ListOffsetsResponse {
@@ -131,7 +132,7 @@ final class FakeLeader: ScriptedBroker {
     private func fetch(_ header: RequestHeader, _ request: FetchRequestView, _ link: ScriptedLink) throws {
         let (parameters, version) = (request.parameters, header.requestApiVersion)
         if parameters.sessionEpoch == -1 {
-            return try answer(header, link) { writer in
+            return try respond(header, link) { writer in
                 try FetchResponseWriter(version: version, topicCount: 0, into: &writer).end(into: &writer)
             }
         }
@@ -149,7 +150,7 @@ final class FakeLeader: ScriptedBroker {
         }
         guard var session = sessions[id], parameters.sessionEpoch == 0 || session.nextEpoch == parameters.sessionEpoch
         else {
-            return try answer(header, link) { writer in
+            return try respond(header, link) { writer in
                 try FetchResponseWriter(
                     version: version, errorCode: .fetchSessionIdNotFound, topicCount: 0, into: &writer
                 )
@@ -165,14 +166,14 @@ final class FakeLeader: ScriptedBroker {
         sessions[id] = session
         nextPark += 1
         parked = (id, header.correlationId, version, link, nextPark)
-        answerParked(isDue: parameters.sessionEpoch == 0)
+        respondToParked(isDue: parameters.sessionEpoch == 0)
         let number = nextPark
         _ = loop.schedule(after: .milliseconds(Int64(parameters.maxWaitMs))) { [weak self] in
-            if self?.parked?.number == number { self?.answerParked(isDue: true) }
+            if self?.parked?.number == number { self?.respondToParked(isDue: true) }
         }
     }
 
-    private func answerParked(isDue: Bool) {
+    private func respondToParked(isDue: Bool) {
         guard let parked, let session = sessions[parked.session] else { return }
         let rows = session.partitions.values.sorted { $0.index < $1.index }.map(read)
         let news = rows.filter {
@@ -196,7 +197,7 @@ final class FakeLeader: ScriptedBroker {
             response.endTopic(into: &writer)
         }
         do { try response.end(into: &writer) } catch { preconditionFailure("\(error)") }
-        parked.link.answer(writer.bytes)
+        parked.link.respond(writer.bytes)
     }
 
     private func read(_ wanted: FetchPartition) -> (header: FetchResponsePartition, records: [UInt8]) {

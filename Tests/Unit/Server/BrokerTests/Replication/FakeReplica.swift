@@ -57,7 +57,7 @@ final class FakeReplica: FollowedPartition {
     /// While true, what is appended does not get durable.
     var isDiskStuck = false { didSet { if !isDiskStuck { finish() } } }
     /// Refuses so many responses as damaged.
-    var damagedAnswers = 0
+    var damagedResponses = 0
     private(set) var cuts: [Int64] = []
     private(set) var durableOffset: Int64
     private var waiting: [(Bool) -> Void] = []
@@ -83,8 +83,8 @@ final class FakeReplica: FollowedPartition {
     }
 
     func follow(records: UnsafeMutableRawBufferPointer, then: @escaping (Bool) -> Void) throws(FollowRefusal) {
-        if damagedAnswers > 0 {
-            damagedAnswers -= 1
+        if damagedResponses > 0 {
+            damagedResponses -= 1
             throw .corrupt
         }
         var cursor = ByteCursor(UnsafeRawBufferPointer(records))

@@ -36,9 +36,9 @@ import Testing
             diverging: FetchResponsePartition.EpochEndOffset? = nil,
             own: (epoch: LeaderEpoch, endOffset: Int64)? = nil
         ) -> FetchPlan.Instruction {
-            var answer = FetchResponsePartition(index: key.partition, errorCode: error)
-            answer.divergingEpoch = diverging
-            return plan.judge(answer, key, hasRecords: hasRecords, position(key), at: now) { _ in own }
+            var response = FetchResponsePartition(index: key.partition, errorCode: error)
+            response.divergingEpoch = diverging
+            return plan.judge(response, key, hasRecords: hasRecords, position(key), at: now) { _ in own }
         }
     }
 
@@ -203,7 +203,7 @@ import Testing
         #expect(follower.plan.compared(key(0), start: start, end: end, position, at: follower.now) == expected)
     }
 
-    @Test func answersToEarlierRequestsAreIgnored() throws {
+    @Test func responsesToEarlierRequestsAreIgnored() throws {
         var follower = follower(2)
         _ = try follower.query()
         // The partition gets a newer leader epoch while the request is in flight.

@@ -61,7 +61,7 @@ import Testing
                 loop.run(limit: .milliseconds(Int64.random(in: 0...200, using: &generator)))
                 leader.isUp = true
             case 3: replica.isDiskStuck.toggle()
-            case 4: replica.damagedAnswers = 2
+            case 4: replica.damagedResponses = 2
             case 5...6: loop.run(limit: .milliseconds(Int64.random(in: 0...50, using: &generator)))
             default:
                 let last = nextValue + Int64.random(in: 0...3, using: &generator)

@@ -137,7 +137,7 @@ import Testing
         let leader = FakeLeader(loop, logs: [0: log(1...5)])
         manager.update(try image(leader))
         let replica = FakeReplica(0, loop)
-        replica.damagedAnswers = 3
+        replica.damagedResponses = 3
         manager.becameFollower(replica, of: 2)
         #expect(loop.run { replica.log == leader.logs[0] })
     }

@@ -15,7 +15,7 @@ import Testing
 
 /// Three brokers that share an etcd, and a producer that waits for all in-sync replicas.
 @Suite struct ReplicatedProduceTests {
-    private final class Answers: Sendable {
+    private final class Responses: Sendable {
         private let held = Mutex<[ErrorCode]>([])
         var all: [ErrorCode] { held.withLock { $0 } }
         func add(_ error: ErrorCode) { held.withLock { $0.append(error) } }
@@ -32,7 +32,7 @@ import Testing
                 complete: { then(try? $0.get()) }))
     }
 
-    private static func produce(_ connection: BrokerConnection, _ loop: any ClientLoop, _ answers: Answers) {
+    private static func produce(_ connection: BrokerConnection, _ loop: any ClientLoop, _ responses: Responses) {
         let batch = WireClient.batch([1, 2, 3])
         send(connection, loop, .produce, 9...12) { (writer, version) throws(EncodeError) in
             var request = try ProduceRequestWriter(
@@ -44,9 +44,9 @@ import Testing
         } then: { received in
             let response = received.flatMap { try? ProduceResponseView($0.body, version: $0.version) }
             for topic in response.map({ Array($0.topics) }) ?? [] {
-                for partition in topic.partitions { answers.add(partition.errorCode) }
+                for partition in topic.partitions { responses.add(partition.errorCode) }
             }
-            produce(connection, loop, answers)
+            produce(connection, loop, responses)
         }
     }
 
@@ -78,10 +78,10 @@ import Testing
         }
         wait { etcd.image(of: "test").brokers.values.count { !$0.isFenced } == 3 }
         func partition() -> PartitionState? { etcd.image(of: "test").topics["t"]?.partitions.first }
-        let answers = Answers()
-        let first = try startProducer(in: simulation, broker: 1, createsTopic: true, answers)
-        wait { answers.all.count { $0 == .none } >= 20 }
-        #expect(answers.all.allSatisfy { $0 == .none }, "\(answers.all.prefix(30))")
+        let responses = Responses()
+        let first = try startProducer(in: simulation, broker: 1, createsTopic: true, responses)
+        wait { responses.all.count { $0 == .none } >= 20 }
+        #expect(responses.all.allSatisfy { $0 == .none }, "\(responses.all.prefix(30))")
         #expect(partition()?.inSyncReplicas.count == 3)
 
         // What the followers have is enough to go on with.
@@ -89,7 +89,7 @@ import Testing
         simulation.kill(first)
         wait { [2, 3].contains(partition()?.leader) }
         let leader = try #require(partition()?.leader.rawValue)
-        let later = Answers()
+        let later = Responses()
         let second = try startProducer(in: simulation, broker: Int(leader), createsTopic: false, later)
         wait { later.all.count { $0 == .none } >= 20 }
         #expect(partition()?.inSyncReplicas.sorted() == [2, 3])
@@ -98,7 +98,7 @@ import Testing
     }
 
     private func startProducer(
-        in simulation: Simulation, broker: Int, createsTopic: Bool, _ answers: Answers
+        in simulation: Simulation, broker: Int, createsTopic: Bool, _ responses: Responses
     ) throws -> SimulatedProcess {
         let client = simulation.makeProcess("client", address: try #require(SocketAddress("10.0.1.\(broker)", port: 0)))
         _ = try simulation.run(in: client) {
@@ -108,7 +108,7 @@ import Testing
                 let connection = BrokerConnection(
                     endpoint: BrokerAddress(host: "10.0.0.\(broker)", port: 9092), loop: loop,
                     configuration: .init(clientId: "producer"), seed: 1)
-                guard createsTopic else { return ReplicatedProduceTests.produce(connection, loop, answers) }
+                guard createsTopic else { return ReplicatedProduceTests.produce(connection, loop, responses) }
                 var topic = CreateTopicsRequest.CreatableTopic()
                 topic.name = "t"
                 (topic.numPartitions, topic.replicationFactor) = (-1, -1)
@@ -121,7 +121,7 @@ import Testing
                     (writer, version) throws(EncodeError) in
                     try request.encode(into: &writer, version: version)
                 } then: { _ in
-                    ReplicatedProduceTests.produce(connection, loop, answers)
+                    ReplicatedProduceTests.produce(connection, loop, responses)
                 }
             }
         }

@@ -287,10 +287,10 @@ struct DamageReader {
         for batch in truth.batches
         where !isLost(batch.offsets, outcome) && batch.offsets.lowerBound >= log.logStartOffset {
             for offset in [batch.offsets.lowerBound, batch.offsets.upperBound] {
-                let answer = harness.read(from: offset, maximumBytes: 1)
+                let response = harness.read(from: offset, maximumBytes: 1)
                 // A wrong base offset may make its neighbour look wrong to whoever begins there.
-                if case .corrupt = answer, !outcome.corrupt.isEmpty { continue }
-                guard case .bytes(let read) = answer else {
+                if case .corrupt = response, !outcome.corrupt.isEmpty { continue }
+                guard case .bytes(let read) = response else {
                     outcome.faults.append("\(offset) is not found")
                     continue
                 }

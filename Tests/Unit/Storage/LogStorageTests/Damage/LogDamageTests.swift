@@ -51,7 +51,7 @@ struct LogDamageTests {
     }
 
     /// A base offset for which the segment's indexes have no space, though the next segment begins behind it.
-    @Test func aBatchThatNoIndexHasRoomForIsCutAtOnce() throws {
+    @Test func aBatchThatNoIndexHasSpaceForIsCutAtOnce() throws {
         let disk = SimulatedFileSystem(seed: 3)
         let harness = try LogHarness(disk, "/far-0")
         for _ in 0..<2 { try harness.append(Batch(count: 5)) }

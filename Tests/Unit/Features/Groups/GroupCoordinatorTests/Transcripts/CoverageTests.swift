@@ -10,14 +10,14 @@ import Transcripts
     ]
     private static let states = ["no group", "Empty", "PreparingRebalance", "CompletingRebalance", "Stable"]
 
-    private let answers: [Transcript.Answer]
+    private let responses: [Transcript.Response]
 
-    init() throws { answers = try GroupStories.files().flatMap { try GroupStories.transcript(of: $0).answers } }
+    init() throws { responses = try GroupStories.files().flatMap { try GroupStories.transcript(of: $0).responses } }
 
     @Test func everyQuestionIsAskedInEveryState() {
         for verb in CoverageTests.verbs {
             for state in CoverageTests.states {
-                let isShown = answers.contains { $0.verb == verb && ($0.states["g"] ?? "no group") == state }
+                let isShown = responses.contains { $0.verb == verb && ($0.states["g"] ?? "no group") == state }
                 #expect(isShown, "no story has \(verb) in \(state)")
             }
         }
@@ -25,35 +25,35 @@ import Transcripts
 
     @Test(arguments: ["Empty", "Assigning", "Reconciling", "Stable"])
     func groupsOfConsumersAreShownInEveryState(_ state: String) {
-        #expect(answers.contains { $0.verb == "describe-consumer" && $0.states["g"] == state })
+        #expect(responses.contains { $0.verb == "describe-consumer" && $0.states["g"] == state })
     }
 
-    @Test func theAnswersOfKafkaAreShownWhereTheTableSays() {
-        for row in KafkaAnswer.all {
+    @Test func theResponsesOfKafkaAreShownWhereTheTableSays() {
+        for row in ResponseRow.all {
             guard case .chapter(let chapter) = row.place else { continue }
-            let isShown = answers.contains { answer in
-                guard answer.chapter == chapter, answer.verb == row.verb else { return false }
-                return row.error == .none ? answer.errors.isEmpty : answer.errors.contains(row.error.description)
+            let isShown = responses.contains { response in
+                guard response.chapter == chapter, response.verb == row.verb else { return false }
+                return row.error == .none ? response.errors.isEmpty : response.errors.contains(row.error.description)
             }
             #expect(isShown, "\(chapter) does not show \(row.verb) \(row.error), \(row.situation)")
         }
     }
 
-    @Test func theTableHasEveryAnswerOfTheStories() {
+    @Test func theTableHasEveryResponseOfTheStories() {
         var known: Set<String> = []
-        for row in KafkaAnswer.all {
+        for row in ResponseRow.all {
             if case .chapter = row.place { known.insert("\(row.verb) \(row.error)") }
         }
         // Responses to `explain` mention errors of other requests.
-        let shown = answers.filter { $0.verb != "explain" }.flatMap { answer in
-            (answer.errors.isEmpty ? ["NONE"] : answer.errors).map { "\(answer.verb) \($0)" }
+        let shown = responses.filter { $0.verb != "explain" }.flatMap { response in
+            (response.errors.isEmpty ? ["NONE"] : response.errors).map { "\(response.verb) \($0)" }
         }
         #expect(Set(shown).subtracting(known).sorted() == [])
     }
 
-    @Test func ninetyFivePercentOfTheAnswersHaveAStory() {
+    @Test func ninetyFivePercentOfTheResponsesHaveAStory() {
         var count = (chapters: 0, never: 0)
-        for row in KafkaAnswer.all {
+        for row in ResponseRow.all {
             switch row.place {
             case .chapter: count.chapters += 1
             case .never: count.never += 1

@@ -266,8 +266,8 @@ def main(classpath, factor="1"):
     (HERE / "payloads.jsonl").write_bytes(lines(payloads()))
     compared = ({"reader": reader, "writer": writer} for reader, writer in pairs(int(factor)))
     for name, rows in [("texts.jsonl", texts(int(factor))), ("pairs.jsonl", compared)]:
-        answers = subprocess.check_output(["java", "-cp", classpath, HERE / "Reference.java"], input=lines(rows))
-        (HERE / name).write_bytes(answers)
+        responses = subprocess.check_output(["java", "-cp", classpath, HERE / "Reference.java"], input=lines(rows))
+        (HERE / name).write_bytes(responses)
 
 
 if __name__ == "__main__":

@@ -5,16 +5,16 @@ import Simulator
 import Testing
 
 /// A broker is asked to recover the log while a response of the lost etcd, with one more entry, is on its way to it.
-@Suite struct LateAnswerTests {
+@Suite struct LateResponseTests {
     /// Carries out requests at once, and leaves it to the test when their responses arrive, and when timers fire.
     private final class HoldingClient: EtcdClient, EtcdTimers {
         private let etcd: any EtcdClient
-        var answers: [() -> Void] = []
+        var responses: [() -> Void] = []
         var timers: [() -> Void] = []
 
         init(_ etcd: any EtcdClient) { self.etcd = etcd }
 
-        func answerAll() { while !answers.isEmpty { answers.removeFirst()() } }
+        func respondToAll() { while !responses.isEmpty { responses.removeFirst()() } }
 
         func fireTimers() {
             let due = timers
@@ -23,7 +23,7 @@ import Testing
         }
 
         func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
-            etcd.run(transaction) { [self] result in answers.append { then(result) } }
+            etcd.run(transaction) { [self] result in responses.append { then(result) } }
         }
 
         func watch(_ prefix: String, from revision: Int64, receive: @escaping (EtcdWatchReport) -> Void)
@@ -54,21 +54,21 @@ import Testing
         let (client, follower) = (HoldingClient(direct), MetadataFollower())
         let log = EtcdMetadataLog(client, timers: client, random: SeededGenerator(seed: 2), settings: settings)
         log.follow(follower.receive) {}
-        client.answerAll()
+        client.respondToAll()
         append()
         client.fireTimers()
-        try #require(client.answers.count == 1)
-        let late = client.answers.removeFirst()
+        try #require(client.responses.count == 1)
+        let late = client.responses.removeFirst()
         direct.run(EtcdTransaction([.delete(.under("/martlet/"))])) { _ in }
 
         var outcomes: [RecoveryProblem?] = []
         log.recover(from: follower.image, clusterID: "c", isTrial: false) { outcomes.append($0) }
-        for _ in 0..<earlier { client.answers.removeFirst()() }
+        for _ in 0..<earlier { client.responses.removeFirst()() }
         late()
-        client.answerAll()
+        client.respondToAll()
         if earlier == 0 { log.recover(from: follower.image, clusterID: "c", isTrial: false) { outcomes.append($0) } }
         for _ in 0..<3 {
-            client.answerAll()
+            client.respondToAll()
             client.fireTimers()
         }
         #expect(outcomes == (earlier == 0 ? [.outdated, nil] : [nil]))

@@ -6,7 +6,7 @@ import TextFormats
 @testable import EtcdGateway
 
 /// Responses as etcd 3.4.23 and 3.6.16 give them.
-@Suite struct AnswerTests {
+@Suite struct GatewayResponseTests {
     private func error(_ status: Int, _ text: String) -> GatewayError? {
         do throws(GatewayError) {
             _ = try GatewayResponse.json(HTTPClientResponse(status: status, body: Array(text.utf8)))

@@ -7,8 +7,8 @@ import Runtime
 
 /// Mirrors the committed records of partitions into another cluster. While one transaction is written, the next one's records are read.
 ///
-/// It is used until its first trouble. The next copier learns from the journal what was committed.
-final class ExportCopier: ConsumerDelegate {
+/// It is used until its first trouble. The next exporter learns from the journal what was committed.
+final class RecordExporter: ConsumerDelegate {
     /// Each transaction adds a range to the tables, so they begin at most this often, unless they are full.
     private static let interval = Interval.milliseconds(200)
     /// So many bytes of records make a transaction full.
@@ -17,7 +17,7 @@ final class ExportCopier: ConsumerDelegate {
     private static let maximumBytes: Int64 = 32 << 20
 
     /// A partition that is being mirrored.
-    struct Copy {
+    struct ExportedPartition {
         let name: TopicPartition
         /// What is committed.
         var table: OffsetTable
@@ -29,13 +29,13 @@ final class ExportCopier: ConsumerDelegate {
         var read: (position: Int64, end: Int64)
         /// Whether the source has said that it does not have `read.position`.
         var isOutOfRange = false
-        /// Whether this copier has committed the table. It does that even without records, so that the journal names every mirrored topic.
+        /// Whether this exporter has committed the table. It does that even without records, so that the journal names every mirrored topic.
         var isStored = false
         var waiting: [(offset: Int64, record: ProducerRecord)] = []
     }
 
     /// By the partitions of the source.
-    private(set) var copies: [TopicPartition: Copy] = [:]
+    private(set) var exports: [TopicPartition: ExportedPartition] = [:]
     private(set) var isClosed = false
     let producer: Producer
     private unowned let export: MirrorExport
@@ -52,7 +52,7 @@ final class ExportCopier: ConsumerDelegate {
 
     init(_ export: MirrorExport) {
         self.export = export
-        fullBytes = min(ExportCopier.transactionBytes, (export.settings.bytesPerSecond ?? .max) / 4 + 1)
+        fullBytes = min(RecordExporter.transactionBytes, (export.settings.bytesPerSecond ?? .max) / 4 + 1)
         var reading = ConsumerConfiguration()
         reading.isolationLevel = .readCommitted
         reading.maximumBytes = Int32(fullBytes)
@@ -68,7 +68,7 @@ final class ExportCopier: ConsumerDelegate {
 
     /// - Parameter targetEnd: the end of the mirrored topic's log, with markers and aborted records.
     func begin(_ partition: TopicPartition, _ table: OffsetTable, sourceEnd: Int64, targetEnd: Int64) {
-        copies[partition] = Copy(
+        exports[partition] = ExportedPartition(
             name: export.targetName(of: partition), table: table, nextTarget: targetEnd, goal: sourceEnd,
             read: (table.position, sourceEnd))
         moved.insert(partition)
@@ -77,7 +77,7 @@ final class ExportCopier: ConsumerDelegate {
 
     /// Lets a partition be read, from this offset on.
     func read(_ partition: TopicPartition, from offset: Int64) {
-        copies[partition]?.isOutOfRange = false
+        exports[partition]?.isOutOfRange = false
         note(offset, of: partition)
         consumer.assign(partition, from: .offset(offset))
     }
@@ -87,7 +87,7 @@ final class ExportCopier: ConsumerDelegate {
         if transaction?.tables[partition] != nil {
             transaction?.tables[partition]?.forget(below: start)
         } else {
-            copies[partition]?.table.forget(below: start)
+            exports[partition]?.table.forget(below: start)
         }
     }
 
@@ -112,34 +112,34 @@ final class ExportCopier: ConsumerDelegate {
     // MARK: Reading
 
     func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition) {
-        guard let name = copies[partition]?.name else { return }
-        let copied = ProducerRecord(
+        guard let name = exports[partition]?.name else { return }
+        let transferred = ProducerRecord(
             topic: name.topic, partition: name.partition, timestamp: record.timestamp, key: record.key.map(Array.init),
             value: record.value.map(Array.init),
             headers: record.headers.map { RecordHeader(key: Array($0.key), value: $0.value.map(Array.init)) })
-        copies[partition]?.waiting.append((record.offset, copied))
+        exports[partition]?.waiting.append((record.offset, transferred))
         waitingBytes += Int64(record.size)
-        guard waitingBytes >= ExportCopier.maximumBytes else { return }
+        guard waitingBytes >= RecordExporter.maximumBytes else { return }
         consumer.pause(partition)
         note(record.offset &+ 1, of: partition)
     }
 
     func consumer(_ consumer: Consumer, reached position: Int64, end: Int64, of partition: TopicPartition) {
-        copies[partition]?.read.end = end
+        exports[partition]?.read.end = end
         note(position, of: partition)
     }
 
     func consumer(_ consumer: Consumer, failed partition: TopicPartition, with error: ClientError) {
         guard error.code == .broker(.offsetOutOfRange) else { return export.handle(.source(error)) }
-        copies[partition]?.isOutOfRange = true
+        exports[partition]?.isOutOfRange = true
         export.hurry()
     }
 
     private func note(_ position: Int64, of partition: TopicPartition) {
-        guard let before = copies[partition]?.read.position, position > before else { return }
-        copies[partition]?.read.position = position
+        guard let before = exports[partition]?.read.position, position > before else { return }
+        exports[partition]?.read.position = position
         moved.insert(partition)
-        if waitingBytes >= fullBytes { for each in copies.keys { consumer.pause(each) } }
+        if waitingBytes >= fullBytes { for each in exports.keys { consumer.pause(each) } }
         schedule()
     }
 
@@ -148,7 +148,7 @@ final class ExportCopier: ConsumerDelegate {
     private func schedule() {
         guard transaction == nil, !moved.isEmpty, !isClosed else { return }
         if let timer { export.eventLoop.cancel(timer) }
-        let due = waitingBytes >= fullBytes ? allowedAt : max(allowedAt, begunAt + ExportCopier.interval)
+        let due = waitingBytes >= fullBytes ? allowedAt : max(allowedAt, begunAt + RecordExporter.interval)
         timer = export.eventLoop.schedule(at: due) { [self] in
             timer = nil
             write()
@@ -156,20 +156,20 @@ final class ExportCopier: ConsumerDelegate {
     }
 
     private func write() {
-        var parts: [TopicPartition: Copy] = [:]
+        var parts: [TopicPartition: ExportedPartition] = [:]
         for partition in moved {
-            guard let copy = copies[partition] else { continue }
+            guard let exported = exports[partition] else { continue }
             // The consumer follows a name to the topic that has it now.
-            if let id = export.source.metadata.topics[partition.topic]?.id, !id.mayBe(copy.table.sourceId) {
-                return export.handle(.madeAnew(partition.topic, copy: copy.name.topic))
+            if let id = export.source.metadata.topics[partition.topic]?.id, !id.mayBe(exported.table.sourceId) {
+                return export.handle(.madeAnew(partition.topic, exported: exported.name.topic))
             }
-            parts[partition] = copy
-            copies[partition]?.waiting = []
+            parts[partition] = exported
+            exports[partition]?.waiting = []
         }
         let bytes = waitingBytes
         (moved, waitingBytes, begunAt) = ([], 0, export.eventLoop.now)
         if let rate = export.settings.bytesPerSecond { allowedAt = begunAt + .microseconds(bytes * 1_000_000 / rate) }
-        for partition in copies.keys { consumer.resume(partition) }
+        for partition in exports.keys { consumer.resume(partition) }
         let next = ExportTransaction(producer, journal: export.journalName, on: export.eventLoop)
         transaction = next
         next.write(parts) { [self] trouble in ended(trouble, bytes: bytes) }
@@ -180,11 +180,11 @@ final class ExportCopier: ConsumerDelegate {
         if trouble == nil {
             for (partition, table) in transaction.tables {
                 // The commit's marker takes an offset in each partition that got records.
-                if table.targetEnd != copies[partition]?.table.targetEnd {
-                    copies[partition]?.nextTarget = table.targetEnd + 1
+                if table.targetEnd != exports[partition]?.table.targetEnd {
+                    exports[partition]?.nextTarget = table.targetEnd + 1
                 }
-                copies[partition]?.table = table
-                copies[partition]?.isStored = true
+                exports[partition]?.table = table
+                exports[partition]?.isStored = true
             }
         }
         if let onIdle = onIdle.take() { return end(then: onIdle) }

@@ -7,7 +7,7 @@ import Testing
 
 /// The responses of brokers about a partition that they do not lead. The values are those of Apache Kafka 4.3.
 /// Broker 1 leads the topic `t`, broker 2 follows, and broker 3 does not have it.
-@Suite struct FollowerAnswersTests {
+@Suite struct FollowerResponseTests {
     private let cluster: SimulatedCluster
     private let client: ClusterClient
 
@@ -24,7 +24,7 @@ import Testing
         (request.replicaId, request.topics) = (replica, [.init()])
         (request.topics[0].name, request.topics[0].partitions) = ("t", [.init()])
         (request.topics[0].partitions[0].timestamp, request.topics[0].partitions[0].currentLeaderEpoch) = (-1, epoch)
-        let row = try #require(try client.ask(broker, request, 5...5).topics.first?.partitions.first)
+        let row = try #require(try client.call(broker, request, 5...5).topics.first?.partitions.first)
         return (ErrorCode(rawValue: row.errorCode), row.offset)
     }
 
@@ -34,14 +34,14 @@ import Testing
         (request.dirs[0].path, request.dirs[0].topics) = (path, [.init()])
         (request.dirs[0].topics[0].name, request.dirs[0].topics[0].partitions) = (topic, [0])
         return ErrorCode(
-            rawValue: try #require(try client.ask(broker, request, 2...2).results.first?.partitions.first).errorCode)
+            rawValue: try #require(try client.call(broker, request, 2...2).results.first?.partitions.first).errorCode)
     }
 
     /// The log directories with the partition; one that it is still moving to has a question mark.
     private func directories(at broker: Int) throws -> [String] {
         var request = DescribeLogDirsRequest()
         request.topics = nil
-        return try client.ask(broker, request, 4...4).results.flatMap { directory in
+        return try client.call(broker, request, 4...4).results.flatMap { directory in
             directory.topics.filter { $0.name == "t" }.flatMap(\.partitions).map {
                 directory.logDir + ($0.isFutureKey ? "?" : "")
             }
@@ -52,7 +52,7 @@ import Testing
         var request = DescribeProducersRequest()
         request.topics = [.init()]
         (request.topics[0].name, request.topics[0].partitionIndexes) = ("t", [0])
-        let errors = try (1...3).map { try client.ask($0, request, 0...0).topics[0].partitions[0].errorCode }
+        let errors = try (1...3).map { try client.call($0, request, 0...0).topics[0].partitions[0].errorCode }
         #expect(errors == [0, 0, ErrorCode.notLeaderOrFollower.rawValue])
     }
 
@@ -99,7 +99,7 @@ import Testing
         var request = MetadataRequest()
         request.topics = [.init()]
         request.topics?[0].name = "t"
-        let (old, new) = try (client.ask(1, request, 0...0), client.ask(1, request, 1...1))
+        let (old, new) = try (client.call(1, request, 0...0), client.call(1, request, 1...1))
         #expect(old.topics[0].partitions.map(\.replicaNodes) == [[1]])
         #expect(old.topics[0].partitions[0].errorCode == ErrorCode.replicaNotAvailable.rawValue)
         #expect(new.topics[0].partitions.map(\.replicaNodes) == [[1, 2]] && new.topics[0].partitions[0].errorCode == 0)
