@@ -7,7 +7,7 @@ import MirrorTools
 import Mirroring
 import PlainText
 
-/// What an import has found out about the two clusters. A fact that a cluster did not tell is nil or empty, and `failedQueries` says why.
+/// What an import has found out about the two clusters. A fact that a cluster did not report is nil or empty, and `failedQueries` says why.
 package struct ImportFacts {
     /// What both clusters are asked.
     package struct Cluster {

@@ -9,7 +9,7 @@ enum ReadMode: Sendable {
     case blocking
 }
 
-/// Why a segment could not answer.
+/// Why a segment could not serve a read.
 enum ReadFailure: Error, Equatable {
     /// The data is not in memory: repeat the query with a blocking read.
     case needsDisk
