@@ -5,7 +5,7 @@ public typealias AdminCompletion<Value> = (Result<Value, ClientError>) -> Void
 
 extension Client {
 
-    /// Asks for one item after another and joins the responses. The first error ends it.
+    /// Requests one item after another and joins the responses. The first error ends it.
     func collect<Item, Row>(
         _ items: ArraySlice<Item>, after earlier: [[Row]] = [],
         each: @escaping (Item, @escaping AdminCompletion<[Row]>) -> Void, completion: @escaping AdminCompletion<[Row]>
@@ -47,7 +47,7 @@ package struct ChangeResult {
 }
 
 extension Client {
-    /// Asks for a change of one thing, again where a broker did nothing and may do it a little later.
+    /// Requests a change of one thing, again where a broker did nothing and may do it a little later.
     ///
     /// - Parameters:
     ///   - subject: what is changed, for messages.

@@ -96,7 +96,7 @@ package final class BrokerConnection {
     /// Connects now, and not only when there is something to send.
     package func open() { if case .none = link { connect() } }
 
-    /// Closes for good; outstanding requests end with `closed`.
+    /// Closes permanently; outstanding requests end with `closed`.
     package func shut() {
         disconnect()
         link = .shut

@@ -33,7 +33,7 @@ package final class MirrorSession {
         case interrupted
     }
 
-    /// How often a tool that waits asks for the status.
+    /// How often a tool that waits requests the status.
     private static let pollInterval = Interval.milliseconds(200)
 
     package let client: Client
@@ -85,7 +85,7 @@ package final class MirrorSession {
             completion: orFail(then))
     }
 
-    /// Asks for a mirror's status again and again, until `isDone` says so.
+    /// Requests a mirror's status again and again, until `isDone` says so.
     func watch(mirror name: String, _ isDone: @escaping (MirrorStatus) -> Bool) {
         send(MirrorCommand(.describe, name)) { [self] mirrors in
             if let status = mirrors.first, isDone(status) { return }

@@ -58,7 +58,7 @@ package struct RegisteredSchema {
     package var title: String { "version \(version) of \(subject.printable) (id \(id))" }
 }
 
-/// Asks any registry with Confluent's REST API. Each call waits for its response.
+/// A client for any registry with Confluent's REST API. Each call waits for its response.
 package struct RegistryClient {
     let url: String
     package let timeout: Interval

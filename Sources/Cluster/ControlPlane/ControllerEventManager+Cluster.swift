@@ -54,7 +54,7 @@ extension ControllerEventManager {
     ///
     /// - Parameters:
     ///   - brokers: is asked when the decision is made, so that it includes brokers that have died in the meantime.
-    ///   - then: runs when the log has the decision, before all shards know it. Is told whether that succeeded.
+    ///   - then: runs when the log has the decision, before all shards know it. Receives whether that succeeded.
     func fence(_ brokers: @escaping () -> [NodeID: BrokerEpoch], then: @escaping (Bool) -> Void) {
         decide { controller, _ in
             let found = brokers().sorted { $0.key < $1.key }.map { (id: $0.key, epoch: $0.value) }
@@ -64,7 +64,7 @@ extension ControllerEventManager {
 
     /// Runs the cluster's background maintenance.
     ///
-    /// - Parameter isDue: is told whether there is something to do, and decides whether this broker does it.
+    /// - Parameter isDue: receives whether there is something to do, and decides whether this broker does it.
     func upkeep(of image: ClusterImage, balancesLeaders: Bool, isDue: (_ isUndone: Bool) -> Bool) {
         let now = Controller(configuration: configuration, image: image)
         guard isDue(!now.upkeep(balancesLeaders: balancesLeaders).records.isEmpty) else { return }

@@ -34,7 +34,7 @@ final class ControllerEventManager {
     ///
     /// - Parameters:
     ///   - isShared: whether other brokers decide over the same metadata.
-    ///   - then: is told whether that succeeded.
+    ///   - then: receives whether that succeeded.
     func bootstrap(isShared: Bool, then: @escaping (Bool) -> Void) {
         decide { controller, random in
             let records = controller.bootstrap(isShared: isShared).records + controller.initialUsers(using: &random)

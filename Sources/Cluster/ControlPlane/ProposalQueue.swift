@@ -55,7 +55,7 @@ final class ProposalQueue {
 
     /// Closes the log after all decisions that were added before.
     ///
-    /// - Parameter then: is told whether the log was closed cleanly.
+    /// - Parameter then: receives whether the log was closed cleanly.
     func close(then: @escaping (Bool) -> Void) {
         waiting.append(.close(then: then))
         proceed()

@@ -21,7 +21,7 @@ public final class EtcdGateway: EtcdClient {
     private var endpoint = 0
     /// What etcd has given for name and password.
     private var token: String?
-    /// Requests that wait for a token. If there are any, one has been asked for.
+    /// Requests that wait for a token. If there are any, one has been requested.
     private var waitingForToken: [(GatewayError?) -> Void] = []
 
     public init(_ client: HTTPClient, settings: Settings) {

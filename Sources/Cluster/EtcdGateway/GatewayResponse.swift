@@ -2,7 +2,7 @@ import EtcdStore
 import HTTPClient
 import TextFormats
 
-/// Why the gateway has not done what was asked.
+/// Why a request to the gateway has failed.
 enum GatewayError: Error, Equatable {
     /// The token is missing, has expired or was revoked. Another one helps.
     case token(String)

@@ -23,7 +23,7 @@ public final class LogRemoval {
     ///
     /// - Parameters:
     ///   - newest: the newest entry of the log. If there is a newer one, nothing is removed.
-    ///   - then: is told whether the log is gone. That takes as long as etcd does not respond.
+    ///   - then: receives whether the log is gone. That takes as long as etcd does not respond.
     public func remove(upTo newest: AppliedEntry, then: @escaping (Bool) -> Void) {
         let transaction = EtcdTransaction(if: [keys.headIs(newest)], [.delete(.under(keys.prefix))])
         client.run(transaction) { [self] result in

@@ -105,7 +105,7 @@ public struct BrokerFencingRecord: Sendable, Equatable {
     }
 }
 
-/// A broker has left the cluster for good.
+/// A broker has left the cluster permanently.
 public struct BrokerUnregistrationRecord: Sendable, Equatable {
     public var brokerId: NodeID
     public var brokerEpoch: BrokerEpoch

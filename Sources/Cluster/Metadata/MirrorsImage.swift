@@ -11,7 +11,7 @@ public struct MirroredTopic: Sendable, Equatable {
     /// How many partitions the topic had when it was promoted; nil until then. Later ones are not mirrored.
     public var promotedPartitions: Int32?
 
-    /// Whether the mirroring has ended for good. Each partition takes records once its `MirroredPartitionState.end` is set.
+    /// Whether the mirroring has ended permanently. Each partition takes records once its `MirroredPartitionState.end` is set.
     public var isPromoted: Bool { promotedPartitions != nil }
 
     public init(mirror: String, sourceName: String, sourceID: UUID) {

@@ -69,7 +69,7 @@ extension DescribeAclsResponse {
     /// Without those of a later version of Kafka, whose codes are unknown here.
     public var rules: [AclBinding] { rulesWithOrigins.map(\.rule) }
 
-    /// The same with the clusters that each has come through; empty unless it is mirrored, and they were asked for.
+    /// The same with the clusters that each has come through; empty unless it is mirrored, and they were requested.
     public var rulesWithOrigins: [(rule: AclBinding, origins: String)] {
         resources.flatMap { resource in
             resource.acls.compactMap { entry -> (rule: AclBinding, origins: String)? in

@@ -29,7 +29,7 @@ struct BrokerStartup {
 
     /// - Parameters:
     ///   - etcd: makes the client for a cluster's etcd; nil for one that uses etcd's HTTP gateway.
-    ///   - interruption: is told what the start does.
+    ///   - interruption: is notified of each step of the start.
     ///   - failed: is called if the broker cannot go on after it has started.
     init(
         _ configuration: BrokerConfiguration, fileSystem: any FileSystem, build: BuildInfo, etcd: EtcdClientMaker?,

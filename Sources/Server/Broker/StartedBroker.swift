@@ -28,7 +28,7 @@ package struct StartedBroker: Sendable {
     ///
     /// - Parameters:
     ///   - etcd: makes the client for the etcd of a cluster; nil for one that uses etcd's HTTP gateway.
-    ///   - interruption: is told what the start does.
+    ///   - interruption: is notified of each step of the start.
     ///   - failed: is called if the broker cannot go on after it has started. The caller has to stop it.
     ///   - then: is called once, on one of the broker's threads, perhaps before this returns. After a failure the caller
     ///     has to call `abandon`.
@@ -80,7 +80,7 @@ package struct StartedBroker: Sendable {
     ///
     /// - Parameters:
     ///   - timeout: how long connections may take to finish.
-    ///   - then: is told whether everything is durable, on one of the broker's threads.
+    ///   - then: receives whether everything is durable, on one of the broker's threads.
     package func end(within timeout: Interval, then: @escaping @Sendable (_ isClean: Bool) -> Void) {
         Logger(label: "broker").info("stopping")
         context.status.enter(.stopping)

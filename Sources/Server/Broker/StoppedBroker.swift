@@ -20,7 +20,7 @@ package struct StoppedBroker {
 
     /// Reads the log directories, and changes nothing in them. Blocks.
     ///
-    /// - Parameter warn: is told of each directory and each file that is left out.
+    /// - Parameter warn: is called for each directory and each file that is left out.
     /// - Throws: if the broker runs, no directory has been used by it, or a log cannot be read.
     package func export(warn: (String) -> Void) throws -> BrokerExport {
         var export: BrokerExport?

@@ -5,7 +5,7 @@ public import MartletCollections
 ///
 /// Decisions are applied at once, and their records are collected. The owner of the coordinator takes them with
 /// `takeRecords`, appends one batch each time, and reports how each append ended, in order. A reply is sent only when
-/// everything decided before it is committed, so that no client is told what a crash could undo. When a write fails,
+/// everything decided before it is committed, so that no client sees what a crash could undo. When a write fails,
 /// the machine returns to the state that the log has, and every later decision fails too.
 public final class Coordinator<Machine: CoordinatorMachine> {
     public typealias Response = (token: ReplyToken, outcome: Result<Machine.Reply, CoordinatorFailure>)

@@ -67,7 +67,7 @@ public struct QuotaUsage<Key: Hashable & Sendable>: Sendable {
         }
     }
 
-    /// Counts a pause that a client was told to make.
+    /// Records the throttle time that a client was given.
     public mutating func throttled(_ key: Key, ms: Int64, now: Int64) {
         let window = throttleWindow
         withEntry(of: key, now: now) { entry in

@@ -8,7 +8,7 @@ public import Runtime
 /// every directory in which a sync is due gets one sync round.
 ///
 /// For syncs a directory has three states: *idle*; *syncing*, while one round is under way and further logs wait for
-/// the next; *failed*, for good, after a write or sync error other than a lack of space. For writes it is *quick*, when
+/// the next; *failed*, permanently, after a write or sync error other than a lack of space. For writes it is *quick*, when
 /// the shard makes them itself, or *slow*, when the blocking pool makes them. It becomes slow when a write has blocked
 /// the shard for too long, and quick again when the pool has finished all writes and the last one was quick.
 public final class DiskScheduler {
@@ -29,7 +29,7 @@ public final class DiskScheduler {
     private var nextRound: UInt64 = 0
     private var retiring: [Retirement] = []
     private var closing: Closing?
-    /// Whether `close` was called. Nobody may change the files of a log any more.
+    /// Whether `close` was called. No log's files may change after that.
     public private(set) var isClosed = false
     /// Clients whose files are being changed outside of the scheduler.
     private var held: Set<ObjectIdentifier> = []
@@ -75,7 +75,7 @@ public final class DiskScheduler {
         if stagedBytes >= DiskScheduler.earlyWriteBytes { writeStaged() } else { shard.requestTick() }
     }
 
-    /// Has the client's log asked again whether a sync is due.
+    /// Checks again whether a sync of the client's log is due.
     public func requestSync(_ client: any DiskClient) {
         directories[client.directory.rawValue].waiting.append(client)
         shard.requestTick()
@@ -218,7 +218,7 @@ public final class DiskScheduler {
     /// Makes the logs durable for a clean stop, with a last sync round in each directory. The round fails if any shard
     /// has met an error in that directory. The scheduler must be idle, and must not be used afterwards.
     ///
-    /// - Parameter then: is told whether everything in the logs is on the disk.
+    /// - Parameter then: receives whether everything in the logs is on the disk.
     public func close(_ clients: [any DiskClient], then: @escaping (Bool) -> Void) {
         precondition(isIdle, "logs are closed only while the scheduler is idle")
         isClosed = true

@@ -22,7 +22,7 @@ public enum DecodeError: Error, Equatable, Sendable {
     case unsupportedVersion
 }
 
-/// Why a value cannot be written in the asked version.
+/// Why a value cannot be written in the requested version.
 public enum EncodeError: Error, Equatable, Sendable {
     /// A string, byte field or array is longer than its length field can say.
     case tooLong

@@ -1,6 +1,6 @@
 import Glibc
 
-/// A name that somebody outside chose: of a group, a member, a user, a topic that is asked for.
+/// A name that somebody outside chose: of a group, a member, a user, a topic that is requested.
 ///
 /// Two are the same when their bytes are, as in Kafka. A `String` would hold those for the same that Unicode does: an é in
 /// one scalar and in two, a Kelvin sign and a K. They are ordered by their bytes.

@@ -12,7 +12,7 @@ struct InputStops: OptionSet {
     static let output = InputStops(rawValue: 4)
     /// The memory budget is used up.
     static let starved = InputStops(rawValue: 8)
-    /// Input has ended for good.
+    /// Input has ended permanently.
     static let ended = InputStops(rawValue: 16)
     /// The connection has used up its time slice in this tick.
     static let yielded = InputStops(rawValue: 32)

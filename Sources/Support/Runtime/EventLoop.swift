@@ -27,7 +27,7 @@ public enum EventLoopEvent: Sendable {
 /// One thread that waits with epoll, and the objects that belong to it.
 ///
 /// A tick is: wait for events; handle all input (sockets, mailboxes, deadlines, what was put off); run the end-of-tick
-/// participants; put output on the sockets; let go of closed connections. An event loop is not Sendable: who is not on its
+/// participants; put output on the sockets; let go of closed connections. An event loop is not Sendable: code that is not on its
 /// thread cannot have it, and posts to its mailboxes instead.
 public final class EventLoop {
     /// For how long one source of work is served in a tick: the frames of a connection, or the messages of a mailbox. The

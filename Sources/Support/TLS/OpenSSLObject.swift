@@ -10,7 +10,7 @@ public struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {
     static func last(_ problem: String) -> TLSError { TLSError("\(problem) (\(OpenSSL.popReason()))") }
 }
 
-/// Owns an object of OpenSSL. Only who has made it changes it; after that OpenSSL lets any number of threads use it.
+/// Owns an object of OpenSSL. Only its creator changes it; after that OpenSSL lets any number of threads use it.
 final class OpenSSLObject: @unchecked Sendable {
     let pointer: OpaquePointer
     private let free: (OpaquePointer?) -> Void

@@ -10,7 +10,7 @@ public final class TLSContext: Sendable {
     /// The bytes of a client's certificates. OpenSSL allocates as much as a peer announces.
     private static let longestClientChain = 16 << 10
 
-    /// The first is shown, unless a client asks for the host of another one (SNI).
+    /// The first is shown, unless a client requests the host of another one (SNI).
     public let identities: [TLSIdentity]
     let checksHostName: Bool
     private let revocationLists: [OpenSSLObject]

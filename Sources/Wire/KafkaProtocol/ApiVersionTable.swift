@@ -13,7 +13,7 @@ public enum ApiVersionTable {
         public let versions: ClosedRange<Int16>
         /// The first version with compact lengths and tagged fields; `Int16.max` if there is none.
         public let flexibleFrom: Int16
-        /// Where it may be asked.
+        /// The listeners that serve it.
         public let listeners: [Listener]
 
         init(

@@ -158,7 +158,7 @@ extension ErrorCode {
         }
     }
 
-    /// Whether a client asks for the metadata anew before it tries again.
+    /// Whether a client requests the metadata anew before it tries again.
     public var invalidatesMetadata: Bool {
         switch rawValue {
         case 3, 5, 6, 9, 13, 56, 72, 74, 80, 83, 84, 100, 103: true

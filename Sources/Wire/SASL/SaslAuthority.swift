@@ -21,7 +21,7 @@ public struct ScramClaim: Sendable {
     public let isDelegationToken: Bool
 }
 
-/// Knows who may log in.
+/// Checks the credentials of users.
 public protocol SaslAuthority {
     /// For an unknown name, a made-up one that is the same each time.
     func salting(for claim: ScramClaim) -> ScramSalting

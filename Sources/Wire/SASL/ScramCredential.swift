@@ -1,7 +1,7 @@
 import Cryptography
 import TextFormats
 
-/// How a password is turned into a key. A server tells it to everybody who asks.
+/// How a password is turned into a key. A server sends it to any client.
 public struct ScramSalting: Hashable, Sendable {
     public let salt: [UInt8]
     public let iterations: Int32

@@ -107,7 +107,7 @@ package final class ClusterExamination {
         }
     }
 
-    /// Asks for the settings of the expected broker. Any other broker refuses to describe them, so this shows whether
+    /// Requests the settings of the expected broker. Any other broker refuses to describe them, so this shows whether
     /// the address leads to the right one.
     private func querySettings(_ index: Int, _ client: Client) {
         let id = facts.nodes[index].id

@@ -2,7 +2,7 @@ import ArgumentParsing
 import CommandSession
 import PlainText
 
-/// For commands that delete something for good. They ask first on a terminal.
+/// For commands that delete something permanently. They ask first on a terminal.
 struct ConfirmationOptions: ParsableArguments {
     @Flag(name: .long(short: "y"), help: "Do not ask before deleting.")
     var yes = false

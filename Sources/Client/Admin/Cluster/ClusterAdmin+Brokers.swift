@@ -40,7 +40,7 @@ extension ClusterAdmin {
         }
     }
 
-    /// Removes the registration of a broker that has been stopped for good.
+    /// Removes the registration of a broker that has been stopped permanently.
     public func unregisterBroker(_ id: Int32, completion: @escaping (Result<Void, ClientError>) -> Void) {
         var request = UnregisterBrokerRequest()
         request.brokerId = id

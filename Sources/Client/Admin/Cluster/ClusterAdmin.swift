@@ -23,11 +23,11 @@ public struct DescribedLogDirectory: Sendable {
     public let arrivingCount: Int
     /// Bytes that the partitions take.
     public let size: Int64
-    /// Bytes of the file system that holds the directory, and those left; nil from brokers that do not tell.
+    /// Bytes of the file system that holds the directory, and those left; nil from brokers that do not report it.
     public let space: (total: Int64, usable: Int64)?
-    /// Where reads have met damage on the disk: offsets whose records are lost. Kafka's brokers do not tell.
+    /// Where reads have met damage on the disk: offsets whose records are lost. Kafka's brokers do not report it.
     public var corruptOffsets: [(partition: TopicPartition, offsets: ClosedRange<Int64>)] = []
-    /// Partitions that compaction leaves alone for damage. Kafka's brokers do not tell.
+    /// Partitions that compaction leaves alone for damage. Kafka's brokers do not report it.
     public var uncleanable: [TopicPartition] = []
     /// Bytes of each partition, without those that are on their way here from another directory.
     public var sizes: [TopicPartition: Int64] = [:]
@@ -67,8 +67,8 @@ public struct ClusterAdmin {
             })
     }
 
-    /// Asks for the time on the controller's clock, at some moment between request and response; nil from brokers that do
-    /// not tell (before Kafka 3.3).
+    /// Requests the time on the controller's clock, at some moment between request and response; nil from brokers that do
+    /// not report it (before Kafka 3.3).
     public func controllerTime(completion: @escaping (Result<ControllerTime?, ClientError>) -> Void) {
         client.send(DescribeQuorumRequest.ofMetadata, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
             completion(
@@ -114,7 +114,7 @@ public struct ClusterAdmin {
         }
     }
 
-    /// Asks a broker for features, sorted by name; there are none from brokers that do not tell.
+    /// Asks a broker for features, sorted by name; there are none from brokers that do not report it.
     public func describeFeatures(completion: @escaping (Result<[ClusterFeature], ClientError>) -> Void) {
         var request = ApiVersionsRequest()
         request.clientSoftwareName = "martlet"

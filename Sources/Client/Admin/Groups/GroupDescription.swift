@@ -42,7 +42,7 @@ public struct GroupDescription: Sendable, Equatable {
     public let protocolType: String
     /// Empty while there is none.
     public let assignor: String
-    /// The epoch of a group whose partitions the broker assigns; nil for a classic one, which does not tell.
+    /// The epoch of a group whose partitions the broker assigns; nil for a classic one, which does not report it.
     public let epoch: Int32?
     /// The broker that coordinates it.
     public let coordinator: Int32

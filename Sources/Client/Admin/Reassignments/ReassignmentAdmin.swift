@@ -65,7 +65,7 @@ public struct ReassignmentAdmin {
 
     /// Lists the partitions whose replicas move at present.
     ///
-    /// - Parameter destination: who is asked. Other brokers than the controller may learn of a move a moment later.
+    /// - Parameter destination: the broker that gets the request. Other brokers than the controller may learn of a move a moment later.
     public func list(
         at destination: Destination = .controller,
         completion: @escaping (Result<[TopicPartition: OngoingReassignment], ClientError>) -> Void

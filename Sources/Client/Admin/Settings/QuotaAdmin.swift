@@ -18,7 +18,7 @@ public struct DescribedQuotas: Sendable, Equatable {
     public let entity: QuotaEntity
     /// By Kafka's keys: `producer_byte_rate`.
     public let values: [String: Double]
-    /// By key: the clusters that a mirrored quota has come through, if they were asked for.
+    /// By key: the clusters that a mirrored quota has come through, if they were requested.
     var origins: [String: String] = [:]
 }
 

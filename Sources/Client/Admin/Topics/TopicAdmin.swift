@@ -86,7 +86,7 @@ public struct TopicAdmin {
                             return .failure(.leftOut(name))
                         }
                         guard found.errorCode == 0 else {
-                            // The broker speaks of a partition it does not host, where nobody named one.
+                            // The broker's message is about a partition, although the request named none.
                             let isUnknown = found.errorCode == ErrorCode.unknownTopicOrPartition.rawValue
                             return .failure(
                                 ClientError(

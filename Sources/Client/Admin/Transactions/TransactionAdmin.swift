@@ -2,7 +2,7 @@ import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 
-/// Which transactional ids are asked for.
+/// Which transactional ids are requested.
 public enum TransactionFilter: Sendable {
     case all
     /// Those with a transaction that is not complete.
@@ -63,7 +63,7 @@ public struct TransactionAdmin {
         }
     }
 
-    /// Brokers list only what they coordinate at that moment: nobody tells of ids that are offline or have just moved.
+    /// Brokers list only what they coordinate at that moment: ids that are offline or have just moved are missing.
     private func checkCoordinators(against earlier: ClusterMetadata, completion: @escaping AdminCompletion<Void>) {
         let before = earlier.topics[Self.stateTopic]?.partitions ?? []
         client.describeCluster(topics: [Self.stateTopic]) { result in

@@ -17,7 +17,7 @@ public struct TransactionDescription: Sendable, Equatable {
     public let startTimeMs: Int64?
     /// The partitions that are still to get a marker.
     public let partitions: Set<TopicPartition>
-    /// The client that last initialized the id; only Martlet tells.
+    /// The client that last initialized the id; only Martlet reports it.
     public let clientId: String?
     /// The address of that client.
     public let clientHost: String?

@@ -20,8 +20,8 @@ final class Attempts<Response> {
     ///   - attemptTimeout: for how long the first attempt waits for a response. Each further one waits twice as long, up to the
     ///     configuration's `requestTimeout`.
     ///   - refusal: reads the error out of a response that arrived.
-    ///   - attempt: asks once.
-    ///   - willRetry: is told of what failed before each wait.
+    ///   - attempt: sends the request once.
+    ///   - willRetry: is called with the failure before each wait.
     ///   - completion: is given the last outcome as it is.
     init(
         client: Client, deadline: MonotonicTime, attemptTimeout: Interval, refusal: @escaping (Response) -> ErrorCode,

@@ -13,7 +13,7 @@ extension Client {
     ///   - adapt: changes the request for the version that is agreed with the broker.
     ///   - refusal: reads the error of the whole out of a response. A retriable one is tried again; when time is up, the
     ///     last response is handed over as it is.
-    ///   - willRetry: is told what failed before each further attempt.
+    ///   - willRetry: is called with the failure before each further attempt.
     package func sendToCoordinator<Request: KafkaRequest>(
         of key: CoordinatorKey, _ request: Request, timeout: Interval? = nil,
         versions: ClosedRange<Int16> = Request.versions,

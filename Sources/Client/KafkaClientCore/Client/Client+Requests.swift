@@ -11,7 +11,7 @@ extension Client {
     ///   - adapt: changes the request for the version that is agreed with the broker.
     ///   - refusal: reads the error out of a response that arrived. A retriable one is tried again; when time is up, the
     ///     last response is handed over as it is.
-    ///   - willRetry: is told what failed before each further attempt.
+    ///   - willRetry: is called with the failure before each further attempt.
     public func send<Request: KafkaRequest>(
         _ request: Request, to destination: Destination = .any, timeout: Interval? = nil,
         adapt: @escaping (_ request: inout Request, _ version: Int16) -> Void = { (_, _) in },

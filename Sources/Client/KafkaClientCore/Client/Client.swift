@@ -170,7 +170,7 @@ extension Client {
 
     /// Describes the cluster and its topics: those named, or all. No topic is auto-created.
     ///
-    /// - Parameter completion: gets a picture that holds what was asked for; `topicErrors` says what is not there.
+    /// - Parameter completion: gets a picture that holds what was requested; `topicErrors` says what is not there.
     public func describeCluster(
         topics names: [String]? = nil, completion: @escaping (Result<ClusterMetadata, ClientError>) -> Void
     ) {

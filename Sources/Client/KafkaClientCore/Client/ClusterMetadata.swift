@@ -112,7 +112,7 @@ public struct ClusterMetadata: Sendable {
 
     /// Applies a new leader that a produce or fetch response named (KIP-951).
     ///
-    /// - Returns: whether it is news.
+    /// - Returns: whether anything has changed.
     mutating func update(_ partition: TopicPartition, leader: Int32, leaderEpoch: Int32) -> Bool {
         guard leader >= 0,
             let index = topics[partition.topic]?.partitions.firstIndex(where: { $0.index == partition.partition }),

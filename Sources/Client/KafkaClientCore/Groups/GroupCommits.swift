@@ -31,7 +31,7 @@ struct GroupCommits {
 
     /// A request has ended.
     ///
-    /// - Returns: who has waited for it, and whether they need another one first.
+    /// - Returns: the callbacks that waited for it, and whether they need another one first.
     mutating func end(
         _ offsets: [TopicPartition: Int64], isStored: Bool
     ) -> (goOn: [() -> Void], isWantedAgain: Bool) {

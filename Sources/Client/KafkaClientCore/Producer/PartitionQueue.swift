@@ -113,7 +113,7 @@ struct PartitionQueue {
 
     func inFlight(_ id: Int) -> ProducerBatch? { inFlight.first { $0.id == id } }
 
-    /// The batch failed for good.
+    /// The batch failed permanently.
     mutating func rejected(_ id: Int) -> ProducerBatch? {
         guard let batch = remove(id) else { return nil }
         resumeIfResponded(retryAt: nil)

@@ -36,7 +36,7 @@ public struct ProducerRecord: Sendable {
 /// Where a record was written.
 public struct RecordMetadata: Sendable, Equatable {
     public let partition: TopicPartition
-    /// -1 when nobody said: without acknowledgement, and where a broker only knows that it has the record already.
+    /// -1 if unknown: without acknowledgement, and where a broker only knows that it has the record already.
     public let offset: Int64
     /// Milliseconds since 1970: the broker's time where the topic says so, else the record's.
     public let timestamp: Int64

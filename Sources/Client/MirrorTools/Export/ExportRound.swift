@@ -38,7 +38,7 @@ final class ExportRound {
         outOfRange = Set(exporter.exports.filter(\.value.isOutOfRange).keys)
     }
 
-    /// - Parameter completion: is told whether the round was complete. It is not called if the exporter is closed before.
+    /// - Parameter completion: receives whether the round was complete. It is not called if the exporter is closed before.
     func run(completion: @escaping (Result<Bool, ExportTrouble>) -> Void) {
         self.completion = completion
         // The target's id and its brokers are needed from the first round on.

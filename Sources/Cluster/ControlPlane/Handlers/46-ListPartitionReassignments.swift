@@ -6,7 +6,7 @@ import KafkaMessages
 import KafkaProtocol
 import Metadata
 
-/// ListPartitionReassignments, version 0. A request without a list of topics asks for all.
+/// ListPartitionReassignments, version 0. A request without a list of topics requests all.
 enum ListPartitionReassignmentsHandler {
     typealias Topic = ListPartitionReassignmentsResponse.OngoingTopicReassignment
 

@@ -8,7 +8,7 @@ import MartletCollections
 import Metadata
 import SASL
 
-/// DescribeUserScramCredentials, version 0. A request without users asks for all.
+/// DescribeUserScramCredentials, version 0. A request without users requests all.
 enum DescribeUserScramCredentialsHandler {
     private typealias Response = DescribeUserScramCredentialsResponse
 

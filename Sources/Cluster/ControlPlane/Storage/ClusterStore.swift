@@ -23,7 +23,7 @@ final class ClusterStore {
     private let notices: ClusterNotices
 
     /// - Parameters:
-    ///   - follower: follows the log as soon as somebody lets it.
+    ///   - follower: follows the log once it is started.
     ///   - remembered: the newest entry that an earlier run has followed.
     init(
         _ context: BrokerContext, _ etcd: any EtcdClient, _ settings: ClusterSettings, _ follower: MetadataFollower,

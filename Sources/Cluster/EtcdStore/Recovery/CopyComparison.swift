@@ -127,7 +127,7 @@ public enum RecoveryRefusal: Error, Sendable, Equatable {
         case directory(UUID)
     }
 
-    /// The holder that was asked for has no copy; nil if nobody has one.
+    /// The holder that was requested has no copy; nil if nobody has one.
     case noCopy(CopyHolder?)
     case twoExports(NodeID)
     case otherCluster(CopyHolder, id: String, expected: String)

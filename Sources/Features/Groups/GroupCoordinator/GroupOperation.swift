@@ -48,7 +48,7 @@ public enum GroupOperation: Sendable {
     case describeConsumerGroup(String)
     case listGroups(ListGroupsRequest)
     case deleteGroup(String)
-    /// Asks for the recent events of a group, and for the members that it waits for.
+    /// Requests the recent events of a group, and for the members that it waits for.
     case explainGroup(String)
     /// A request that was refused without reading its group. The group remembers the refusal, and its reply is sent.
     case refused(GroupRefusal)

@@ -76,7 +76,7 @@ final class MirrorFetcher {
         }
     }
 
-    // MARK: Asking
+    // MARK: Requests
 
     func scheduleStep() {
         guard !isStepDue, !isShut else { return }

@@ -90,7 +90,7 @@ final class SchemaMirror {
     /// Two registries that mirror each other unchanged would undo each other's changes. So a mirror stores its origins
     /// before its first schema, and requests the source's after it has read the source's schemas.
     ///
-    /// - Parameter then: is told whether the source's registry is a mirror of this cluster's.
+    /// - Parameter then: receives whether the source's registry is a mirror of this cluster's.
     private func checkOrigins(failed: @escaping (String?) -> Void, then: @escaping (Bool) -> Void) {
         guard settings.schemaContext ?? "." == "." else { return then(false) }
         client.admin.survey.registryOrigins { [self] result in

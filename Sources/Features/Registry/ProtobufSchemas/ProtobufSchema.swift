@@ -6,7 +6,7 @@ public struct ProtobufSchema: ParsedSchema {
     public let canonicalText: String
     public let normalizedText: String
     /// The `FileDescriptorProto` of `canonicalText`, with the file name `default`. Its base64 is what
-    /// `?format=serialized` asks for.
+    /// `?format=serialized` requests.
     public let serializedDescriptor: [UInt8]
 
     private let model: Model

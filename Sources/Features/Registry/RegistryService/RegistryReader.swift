@@ -47,7 +47,7 @@ package final class RegistryReader {
         metadataChanged()
     }
 
-    /// - Parameter then: is told whether `replay` has all that was committed before this call.
+    /// - Parameter then: receives whether `replay` has all that was committed before this call.
     package func catchUp(within time: Interval, then: @escaping (_ isCurrent: Bool) -> Void) {
         waiting.append(Awaited(on: loop, within: time, else: { false }, then: then))
         loop.perform { [self] in beginRound() }

@@ -2,7 +2,7 @@ import Bytes
 import Coordination
 public import KafkaMessages
 
-/// Which transactional ids ListTransactions asks for (KIP-664, KIP-994, KIP-1152).
+/// Which transactional ids ListTransactions requests (KIP-664, KIP-994, KIP-1152).
 public struct TransactionFilter: Sendable {
     /// Kafka knows two more states, which are never stored.
     private static let stateNames = Set(TransactionState.allCases.map(\.name) + ["Dead", "PrepareEpochFence"])

@@ -93,7 +93,7 @@ final class TransactionHost {
         }
     }
 
-    // MARK: Asking
+    // MARK: Requests
 
     /// Submits the command to the coordinator of its id, on any shard. `then` runs once, on this shard.
     func call(_ command: TransactionCommand, then: @escaping (TransactionReply) -> Void) {

@@ -78,7 +78,7 @@ package final class Access {
         manager.authorizer?.decide(requester, operation, resource).isAllowed ?? true
     }
 
-    /// Whether a list may show something that the client has not asked for by name. Nothing is audited.
+    /// Whether a list may show something that the client has not requested by name. Nothing is audited.
     package func sees(_ operation: AclOperation, _ resource: Resource) -> Bool {
         manager.isObserving || has(operation, resource)
     }

@@ -42,7 +42,7 @@ package struct ProposedChange: Sendable {
 package protocol ChangeResponse: ThrottledResponse {
     /// Replaces each success by an error, because the change could not be stored.
     ///
-    /// - Parameter reason: what clients are told.
+    /// - Parameter reason: the error message for clients.
     mutating func notStored(because reason: String)
 }
 

@@ -10,7 +10,7 @@ import Runtime
 /// One fetch request from its arrival to its response.
 ///
 /// States: *reading*, until all partitions are read, which may take other shards or the disk; *parked*, while there are
-/// fewer bytes than the client asked for and its waiting time has not passed; *completed*. A parked fetch reads again
+/// fewer bytes than the client requested and its waiting time has not passed; *completed*. A parked fetch reads again
 /// when enough bytes have arrived or the waiting time is over. After the waiting time it responds with whatever it
 /// finds.
 final class FetchOperation: ParkedFetch {
@@ -264,7 +264,7 @@ final class FetchOperation: ParkedFetch {
     }
 
     /// Responds to a client that is over its quota: without partitions, all of which remain for the next response. If
-    /// the request was to open a session, none is opened, and the client asks for one again.
+    /// the request was to open a session, none is opened, and the client requests one again.
     private func respondThrottled(_ throttleMs: Int32) {
         let sessionID = request.isFull ? 0 : request.sessionID
         FetchResponseBuilder(reply: request.reply, sessionID: sessionID, throttleMs: throttleMs, reads: []).write(

@@ -6,7 +6,7 @@ import Partitions
 
 /// Metadata, versions 0 to 13.
 ///
-/// In version 0 an empty list asks for all topics; since version 1 null does. Version 4 added whether topics may be
+/// In version 0 an empty list requests all topics; since version 1 null does. Version 4 added whether topics may be
 /// created; 8 the operations that the client may do (those on the cluster up to version 10 only); 9 flexible encoding;
 /// 10 topic IDs in the response, and 12 in the request; 13 an error for the whole response.
 enum MetadataHandler {

@@ -213,7 +213,7 @@ extension FetchPlan {
         return wanted
     }
 
-    /// The request in flight has no response, or one that says nothing. The leader may have taken it up all the same, so the next one
+    /// The request in flight has no response, or an unusable one. The leader may still have processed it, so the next one
     /// opens another session.
     mutating func requestFailed(at now: MonotonicTime) {
         isInFlight = false
@@ -265,7 +265,7 @@ extension FetchPlan {
         return .advance
     }
 
-    /// Up to where both logs may be equal.
+    /// The offset up to which both logs may be equal.
     ///
     /// - Parameters:
     ///   - leaders: the largest epoch of the leader's log that is not above the follower's last one.

@@ -6,7 +6,7 @@ import Runtime
 
 /// The contents of one Fetch request from a follower to its leader.
 package struct FetchQuery: Equatable {
-    /// Every broker of a cluster knows these.
+    /// Every broker of a cluster supports these versions.
     package static let versions: ClosedRange<Int16> = 17...FetchRequestView.versions.upperBound
 
     var parameters = FetchParameters()
@@ -51,7 +51,7 @@ package struct FetchQuery: Equatable {
         try request.end(into: &writer)
     }
 
-    /// Groups neighbours of the same topic.
+    /// Groups consecutive partitions of the same topic.
     private static func runs<Element>(_ elements: [Element], by topic: (Element) -> UUID) -> [ArraySlice<Element>] {
         var runs: [ArraySlice<Element>] = []
         var start = 0

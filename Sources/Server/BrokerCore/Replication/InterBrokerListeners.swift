@@ -3,7 +3,7 @@ import MartletConfiguration
 import Metadata
 import SASL
 
-/// By which listeners brokers reach each other.
+/// The listeners that brokers use to reach each other.
 package struct InterBrokerListeners {
     /// In the order of preference.
     let names: [String]

@@ -24,7 +24,7 @@ final class RepairManager {
     private let loop: any ClientLoop
     private let node: NodeID
     private let listeners: InterBrokerListeners
-    /// The damaged partitions, and how many rounds in a row were in vain.
+    /// The damaged partitions, and how many rounds in a row have failed.
     private var failedRounds: [ObjectIdentifier: Int] = [:]
     /// The partitions whose next round is due. That of the first one is under way.
     private var due: Deque<HostedPartition> = []

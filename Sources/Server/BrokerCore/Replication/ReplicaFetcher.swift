@@ -111,7 +111,7 @@ final class ReplicaFetcher {
 
     // MARK: Requests
 
-    /// All that happens in a tick is taken together, so that one request says it.
+    /// The changes of one tick are collected into one request.
     func scheduleStep() {
         guard !isStepDue else { return }
         isStepDue = true

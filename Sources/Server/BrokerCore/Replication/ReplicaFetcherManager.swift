@@ -10,7 +10,7 @@ final class ReplicaFetcherManager {
     private let environment: ReplicaFetcher.Environment
     private let listeners: InterBrokerListeners
     private var image = ClusterImage.empty
-    /// All that once had another leader, until they are closed.
+    /// Every replica that has been a follower, until it is closed.
     private var replicas: [PartitionKey: FollowedReplica] = [:]
     private(set) var fetchers: [NodeID: ReplicaFetcher] = [:]
     private var hasEnded = false
@@ -99,7 +99,7 @@ final class ReplicaFetcherManager {
         for fetcher in fetchers.values { connect(fetcher) }
     }
 
-    /// Closes all connections for good: the broker stops.
+    /// Closes all connections permanently: the broker stops.
     func end() {
         hasEnded = true
         repairs.end()

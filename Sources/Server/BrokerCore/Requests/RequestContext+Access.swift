@@ -16,7 +16,7 @@ extension RequestContext {
         access.has(general, .cluster) ? may(general, .cluster) : may(operation, resource)
     }
 
-    /// Whether a list may show something that the client has not asked for by name.
+    /// Whether a list may show something that the client has not requested by name.
     package func sees(_ operation: AclOperation, _ resource: Resource) -> Bool { access.sees(operation, resource) }
 
     /// nil if the client may perform the operation.

@@ -66,7 +66,7 @@ package struct RequestLimits {
 
 extension Array where Element == String {
     /// The names, each at most eight times. A group is described as often as it is named, so a request of some
-    /// kilobytes could otherwise ask for a response of gigabytes.
+    /// kilobytes could otherwise request a response of gigabytes.
     package var withFewRepeats: [String] {
         var counts: [Name: Int] = [:]
         return filter { name in

@@ -7,7 +7,7 @@ import Metadata
 import Runtime
 import SASL
 
-/// Stands between a session of a SASL listener and the dispatcher, and lets requests pass only while a login is valid.
+/// Passes the requests of a session on a SASL listener to the dispatcher, only while a login is valid.
 final class SaslAuthenticator: RequestServer {
     /// A client may have to find a version of ApiVersions first. The limit bounds the responses that wait to be read.
     private static let maximumRequestsBeforeHandshake = 4

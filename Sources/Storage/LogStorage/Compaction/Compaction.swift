@@ -160,7 +160,7 @@ extension OffsetMap {
     }
 }
 
-/// The newest batch of each producer, which tells its epoch and its last sequence number.
+/// The newest batch of each producer, which has its epoch and its last sequence number.
 struct LastBatches: Sendable {
     struct Entry: Sendable {
         /// nil for a producer that has only a marker.

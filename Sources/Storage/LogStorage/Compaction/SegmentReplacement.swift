@@ -31,7 +31,7 @@ public struct SegmentReplacement: Sendable {
     }
 
     /// Removes the replaced segments, then renames the log file, then its indexes, each step durable before the next.
-    /// The order matters: only the `.swap` name of the log file tells which segments are replaced, and removing those
+    /// The order matters: only the `.swap` name of the log file shows which segments are replaced, and removing those
     /// also removes indexes with their names.
     func complete() throws(FileError) {
         for base in replaced.dropFirst() {

@@ -6,7 +6,7 @@ public enum OffsetCheckpoint: String, Sendable, CaseIterable {
     /// Everything below this offset has been synced.
     case recoveryPoint = "recovery-point-offset-checkpoint"
     case highWatermark = "replication-offset-checkpoint"
-    /// The first offset that readers may ask for. Only partitions in which that is above the first segment's base
+    /// The first offset that readers may request. Only partitions in which that is above the first segment's base
     /// offset are listed.
     case logStartOffset = "log-start-offset-checkpoint"
     /// Everything below this offset has been compacted.

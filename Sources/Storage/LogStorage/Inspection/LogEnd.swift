@@ -15,7 +15,7 @@ public struct LogEnd: Sendable {
 
     /// Reads the log from the segment with the recovery point on. No broker may have it open.
     ///
-    /// - Parameter recoveryPoint: the offset up to which the log is known to be durable; nil if no checkpoint tells. Damage below
+    /// - Parameter recoveryPoint: the offset up to which the log is known to be durable; nil if no checkpoint has it. Damage below
     ///   it is skipped; damage behind it ends the log.
     /// - Throws: if the directory or a file cannot be read.
     public init(of directory: String, recoveryPoint: Int64?, _ fileSystem: any FileSystem) throws(FileError) {

@@ -17,7 +17,7 @@ public final class Log {
     public var directory: String { place.directory }
     public internal(set) var configuration: LogConfiguration
 
-    /// The first offset that readers may ask for.
+    /// The first offset that readers may request.
     public internal(set) var logStartOffset: Int64
     /// The offset that the next record gets.
     public internal(set) var logEndOffset: Int64
@@ -90,7 +90,7 @@ public final class Log {
         }
     }
 
-    /// Batches below this offset may be acknowledged, given the durability that the topic asks for.
+    /// Batches below this offset may be acknowledged, given the durability that the topic requests.
     public var acknowledgeableOffset: Int64 {
         syncState.acknowledgeableOffset(flushMessages: configuration.flushMessages)
     }

@@ -338,7 +338,7 @@ extension RecordBatchView {
 }
 
 extension RecordBatchHeader {
-    /// The timestamp if the header alone tells it; nil if the records must be read, as for a batch that lost records to
+    /// The timestamp if the header alone has it; nil if the records must be read, as for a batch that lost records to
     /// compaction.
     fileprivate func timestamp(ofFirstFrom offset: Int64) -> Int64? {
         if attributes.timestampType == .logAppendTime { return maxTimestamp }

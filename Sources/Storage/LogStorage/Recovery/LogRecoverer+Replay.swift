@@ -203,7 +203,7 @@ extension LogRecoverer {
         if header.nextOffset > replayedTo { try apply(header, at: position, file, index) }
     }
 
-    /// Whether a batch has a possible leader epoch, which its checksum does not cover. The leader epochs' file tells
+    /// Whether a batch has a possible leader epoch, which its checksum does not cover. The leader epochs' file has
     /// the epochs of all durable batches. A later batch has the epoch of the batch in front of it, or a higher one.
     private func isEpochRight(_ header: RecordBatchHeader, behind last: RecordBatchHeader?) -> Bool {
         let epoch = LeaderEpoch(header.partitionLeaderEpoch)

@@ -3,7 +3,7 @@ import Records
 
 /// The place between two batches at which a log is cut.
 public struct LogCut: Sendable, Equatable {
-    /// The end of the log after the cut. It is lower than the offset that was asked for where that lies inside a batch,
+    /// The end of the log after the cut. It is lower than the offset that was requested where that lies inside a batch,
     /// since batches stay whole, or in a gap between two.
     public let end: Int64
     /// The base offset of the segment that will be the last one.

@@ -23,7 +23,7 @@ public struct LogTruncation: Sendable {
     let logStartOffset: Int64
     /// Milliseconds since 1970.
     let now: Int64
-    /// Whether the batches behind a cut are kept in files named `.cut`, which nobody removes.
+    /// Whether the batches behind a cut are kept in files named `.cut`, which are never removed.
     public var keepsCutRecords = false
 
     /// Whether `prepare` has something to do.

@@ -17,7 +17,7 @@ public protocol PartitionEvents: AnyObject {
     /// A batch of this shard's connection was staged or refused later, or by another shard. Where it was staged,
     /// `acknowledged` follows.
     ///
-    /// - Parameter isAnswered: whether the request has a response in which the outcome can be told.
+    /// - Parameter expectsResponse: whether the request has a response that can carry the outcome.
     func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, expectsResponse: Bool)
     /// Partitions that this broker leads are to have other in-sync replicas. `ReplicaRoles.proposalsEnded` must follow.
     func propose(_ changes: [InSyncProposal])

@@ -117,7 +117,7 @@ final class PartitionMover {
         resources.loop.schedule(after: pause) { [weak self] in self?.goOn(move, limit) }
     }
 
-    /// Copies on, or closes the partition for the rest, which has to be little: producers wait for it. Within a limit a move may
+    /// Continues, or closes the partition to copy the remainder, which must be small: producers wait for it. Under a rate limit a move may
     /// take for ever when more is produced than it allows, as in Kafka.
     private func goOn(_ move: PartitionMove, _ limit: Int64?) {
         guard isUnderWay(move) else { return abandon(move) }

@@ -1,6 +1,6 @@
 import Bytes
 
-/// How the log directories fare, as the partitions of one shard find them, and what of that was logged.
+/// The health of the log directories as one shard sees it, and which failures were logged.
 struct DirectoryHealth {
     private enum Space {
         case enough

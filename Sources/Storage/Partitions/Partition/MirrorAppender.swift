@@ -18,7 +18,7 @@ extension HostedPartition {
 /// Brings the batches of another cluster into a leader's log, at their offsets. Like every append, its calls have to come before the
 /// writes of a tick.
 public struct MirrorAppender {
-    /// A segment's indexes cannot express much more between two batches.
+    /// The largest offset gap between two batches, about what a segment's indexes can express.
     private static let longestStep = Int64(Int32.max)
     /// Each step begins a segment, so a source that lies about its offsets must not cause any number of them.
     private static let mostSteps: Int64 = 1_024
@@ -88,7 +88,7 @@ public struct MirrorAppender {
         }
     }
 
-    /// Lets the log end at `offset`, as the source has deleted the records before it. Open transactions are aborted, because their
+    /// Advances the log's end to `offset`, as the source has deleted the records before it. Open transactions are aborted, because their
     /// markers may be among those.
     ///
     /// - Throws: if the partition accepts no writes now, or the log rejects a marker.
@@ -111,7 +111,7 @@ public struct MirrorAppender {
         }
     }
 
-    /// Lets an empty log begin at `offset`. Followers do the same when they find that they cannot fetch.
+    /// Sets the start of an empty log to `offset`. Followers do the same when they find that they cannot fetch.
     public func begin(at offset: Int64, then: @escaping (Bool) -> Void) {
         precondition(log.logStartOffset == log.logEndOffset, "no record of a leader is taken back")
         PartitionTruncation(hosted, .beginning(offset), resources, then).begin()

@@ -120,7 +120,7 @@ public struct PartitionFollower {
     ///
     /// If a newer leader epoch begins before the log can be cut, the log stays as it is: it has to be compared with the new leader's.
     ///
-    /// - Parameter then: hears whether the log ends at or before `offset` now; false where the partition was closed, or its log
+    /// - Parameter then: receives whether the log ends at or before `offset` now; false where the partition was closed, or its log
     ///   directory has failed.
     public func truncate(to offset: Int64, then: @escaping (Bool) -> Void) {
         PartitionTruncation(hosted, .end(offset), resources, then).begin()

@@ -59,7 +59,7 @@ public struct PartitionReader {
     private var mayReadFollower: Bool { follower == nil && options.version >= 11 }
 
     /// Why a replica refuses a read; nil if it does not. As in Kafka the epoch is checked before the role, so a
-    /// follower too tells a client whose metadata is the older one (KIP-320).
+    /// follower too reports which side has stale metadata (KIP-320).
     ///
     /// - Parameter epoch: the leader epoch that the client knows; negative if it knows none.
     public static func refusal(by hosted: HostedPartition, epoch: LeaderEpoch, mustLead: Bool) -> ErrorCode? {
@@ -179,7 +179,7 @@ public struct PartitionReader {
         }
     }
 
-    // MARK: What is told
+    // MARK: Feeds and offsets
 
     /// The feed that this fetch subscribes to.
     public static func feed(of replica: Partition, _ options: FetchOptions) -> PartitionFeed {

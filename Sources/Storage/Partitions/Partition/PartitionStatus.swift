@@ -21,7 +21,7 @@ struct PartitionStatus {
 enum MovePhase {
     /// No move is in progress.
     case none
-    /// Its segments are copied while it serves as ever; none of them is compacted.
+    /// Its segments are copied while it serves requests as usual; none of them is compacted.
     case copying
     /// It accepts no more batches until all that it has is durable and copied.
     case draining

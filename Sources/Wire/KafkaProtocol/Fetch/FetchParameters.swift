@@ -1,6 +1,6 @@
 import Bytes
 
-/// What a Fetch request asks for as a whole.
+/// The parameters of a Fetch request as a whole.
 public struct FetchParameters: Equatable, Sendable {
     /// The broker that follows; -1 for a consumer.
     public var replicaId: Int32 = -1
@@ -20,7 +20,7 @@ public struct FetchParameters: Equatable, Sendable {
     public init() {}
 }
 
-/// What a Fetch request asks of one partition.
+/// The parameters of a Fetch request for one partition.
 public struct FetchPartition: Equatable, Sendable, WireElement {
     public var index: Int32
     public var fetchOffset: Int64

@@ -10,7 +10,7 @@ public struct FetchResponsePartition: Sendable {
     public var logStartOffset: Int64
     /// For a reader of committed records those that it has to drop, by first offset; nil for any other.
     public var abortedTransactions: [AbortedTransaction]?
-    /// Whom to ask instead, from version 11 on; -1 for nobody.
+    /// The replica to fetch from instead, from version 11 on; -1 for none.
     public var preferredReadReplica: Int32 = -1
     /// Where the log of a follower and this one part, from version 12 on.
     public var divergingEpoch: EpochEndOffset?

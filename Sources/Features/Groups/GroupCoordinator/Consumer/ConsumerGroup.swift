@@ -81,7 +81,7 @@ struct ConsumerGroup: Sendable, Equatable {
             || patternUsers.contains { pattern, _ in patterns[pattern]?.topics.contains(topic) ?? false }
     }
 
-    /// The assignor that most members ask for. In a tie, or if no member asks for one, the first of those given.
+    /// The assignor that most members request. In a tie, or if no member requests one, the first of those given.
     func preferredAssignor(of assignors: [Name]) -> Name {
         var votes: [Name: Int] = [:]
         for (_, member) in members {

@@ -9,7 +9,7 @@ import Metadata
 /// DescribeGroups, versions 0 to 6. Version 1 added the throttle time; 3 the allowed operations; 4 instance IDs; 5
 /// flexible encoding. Since version 6 a group that does not exist is an error, before that it was described as dead.
 ///
-/// Martlet has tagged fields that Kafka does not have. With them a client can ask for the history of a group of any
+/// Martlet has tagged fields that Kafka does not have. With them a client can request the history of a group of any
 /// type, and for the members that the group waits for.
 enum DescribeGroupsHandler {
     private typealias Row = DescribeGroupsResponse.DescribedGroup

@@ -2,9 +2,9 @@ import Bytes
 import MartletCollections
 import TextFormats
 
-/// Reads another registry through Confluent's REST API: it says what to ask, and takes the responses.
+/// Reads another registry through Confluent's REST API: it makes the requests, and handles the responses.
 ///
-/// That API does not tell what has changed. So a reading begins with two small questions, for the subjects and for the next id, and
+/// That API does not tell what has changed. So a reading begins with two small requests, for the subjects and for the next id, and
 /// lists everything only if their responses are new.
 public struct RegistrySurvey: Sendable {
     public typealias Response = (status: Int, body: [UInt8])
