@@ -91,7 +91,7 @@ public struct Authorizer: Sendable {
     /// Whether there is any topic, existing or not, to which the requester may write. That is enough to get a producer
     /// id (KIP-679).
     public func allowsWritingAnyTopic(_ requester: Requester) -> Bool {
-        // No topic has this name, so it stands for all those that no narrower rule is about.
+        // No topic has this name, so it represents every topic that no narrower rule matches.
         let other = "\0"
         if decide(requester, .write, .topic(other)).isAllowed { return true }
         return requester.principals.flatMap(acls.rules(of:)).contains { rule in

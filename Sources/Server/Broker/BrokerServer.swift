@@ -20,7 +20,7 @@ public final class BrokerServer: Sendable {
         broker.threads.services.first { $0.type == SchemaManager.self }?.http?.endpoints ?? []
     }
 
-    /// Why the broker cannot go on; nil as long as it can.
+    /// The broker's fatal error; nil if there is none.
     public var failure: StartupError? { broker.context.status.failure }
 
     let broker: StartedBroker

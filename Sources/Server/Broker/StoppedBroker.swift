@@ -72,7 +72,7 @@ package struct StoppedBroker {
         }
     }
 
-    /// Keeps the newest of what the directories have: one that was full or missing has older files.
+    /// Keeps the newest files of all directories: a directory that was full or missing has older ones.
     private func readMetadata(in path: String, into export: inout BrokerExport, _ warn: (String) -> Void) {
         let (copyFile, entryFile) = (MetadataCopyFile(in: path, fileSystem), NewestEntryFile(in: path, fileSystem))
         do {

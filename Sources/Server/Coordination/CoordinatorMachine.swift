@@ -57,7 +57,7 @@ public protocol CoordinatorMachine {
     mutating func apply(_ record: Record, in version: StateVersion)
     /// Applies a record that counts only once its producer's transaction commits.
     mutating func apply(_ record: Record, pendingFor producerID: Int64, in version: StateVersion)
-    /// Makes the pending records of the marker's producer count, or drops them.
+    /// Commits or drops the pending records of the marker's producer.
     mutating func apply(_ marker: TransactionMarker, in version: StateVersion)
     /// Reports that all records of the log have been applied. The machine starts its timers.
     mutating func loaded(_ effects: inout Effects<Self>)

@@ -3,7 +3,7 @@ public struct ProducerIDAndEpoch: Sendable, Hashable {
     public var id: Int64
     public var epoch: Int16
 
-    /// What requests and responses have where they name no producer.
+    /// The value that means "no producer" in requests and responses.
     public static let unknown = ProducerIDAndEpoch(id: -1, epoch: -1)
 
     public init(id: Int64, epoch: Int16) {
@@ -26,7 +26,7 @@ public struct TransactionMarker: Sendable, Hashable {
     }
 }
 
-/// What a batch in a coordinator's log is to a producer's transaction.
+/// The role of a batch of a coordinator's log in a producer's transaction.
 public enum TransactionPart: Sendable, Hashable {
     /// Records that count only once a marker commits them.
     case records(of: ProducerIDAndEpoch)

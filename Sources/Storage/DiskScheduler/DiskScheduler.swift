@@ -63,7 +63,7 @@ public final class DiskScheduler {
 
     // MARK: Writing
 
-    /// Has the client's staged batches written at the end of this tick, or at once if many bytes are staged.
+    /// Schedules the write of the client's staged batches for the end of this tick, or at once if many bytes are staged.
     ///
     /// - Parameter bytes: the size of the newly staged batch.
     public func stage(_ client: any DiskClient, bytes: Int) {

@@ -1,6 +1,6 @@
 public import Bytes
 
-/// How far a follower is, as the leader of the partition knows it. Each new leader epoch begins without any knowledge.
+/// A follower's progress, as the partition's leader knows it. Each new leader epoch resets it.
 public struct FollowerProgress: Sendable, Equatable {
     public let node: NodeID
     /// The registration of the broker with which the follower fetched last; unknown until it has fetched in this leader epoch.

@@ -180,7 +180,7 @@ public final class Partition {
     /// Whether the leader has committed records that this follower lacks.
     public var lacksCommittedRecords: Bool { ofLeader.highWatermark > log.logEndOffset }
 
-    /// The log was cut, or begun anew.
+    /// The log was truncated, or restarted at a new offset.
     public func logWasCut() {
         waiters.removeAll()
         leadership?.logStartOffset = log.logStartOffset

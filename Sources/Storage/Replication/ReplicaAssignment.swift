@@ -28,7 +28,7 @@ public struct ReplicaAssignment: Sendable, Equatable {
     }
 }
 
-/// What a replica does. Only a leader takes batches of producers, and only a follower those of a leader.
+/// A replica's role. Only a leader accepts batches from producers, and only a follower those from a leader.
 public enum ReplicaRole: Sendable, Equatable {
     /// The partition has no leader, or the broker is not registered or is fenced.
     case none

@@ -76,7 +76,7 @@ struct AuditLine: Sendable {
     let event: AuditEvent
     /// nil for a flood from too many addresses.
     let client: AuditedClient?
-    /// Of the first of the equal events, in milliseconds since 1970.
+    /// The time of the first of the equal events, in milliseconds since 1970.
     var time: Int64
     var count = 1
 

@@ -9,7 +9,7 @@ protocol AuditSink {
     func store(_ lines: [[UInt8]], then: @escaping (_ problem: String?) -> Void)
 }
 
-/// Gives lines to a sink in their order, again and again until it has stored them. So a line may be stored twice. One that
+/// Sends lines to a sink in order, and retries until it has stored them. So a line may be stored twice. One that
 /// can wait no longer goes to the broker's log.
 final class AuditQueue {
     private static let maximumBytes = 32 << 20

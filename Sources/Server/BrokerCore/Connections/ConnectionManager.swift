@@ -125,7 +125,7 @@ package final class ConnectionManager {
         return handler
     }
 
-    /// Gives a connection to the next shard in turn, unless a limit refuses it.
+    /// Assigns a connection to a shard round-robin, unless a limit refuses it.
     private func handOver(_ handoff: ConnectionHandoff, _ listener: ListenerInfo) {
         // Releasing the last reference to a handoff closes its connection.
         if let refusal = refuse(handoff.peer) { return delay(refusal) { withExtendedLifetime(handoff) {} } }

@@ -28,7 +28,7 @@ package final class BrokerStatus: Sendable {
         }
     }
 
-    /// A problem with which the broker goes on serving clients.
+    /// A problem that does not stop the broker from serving clients.
     package enum Trouble: Int, Sendable, CaseIterable {
         case metadataUnavailable, metadataNearlyFull, metadataFull, metadataStopped
 
@@ -66,7 +66,7 @@ package final class BrokerStatus: Sendable {
     /// - Parameter failed: is called if the running broker cannot go on. It has to be stopped then.
     package init(failed: @escaping @Sendable (StartupError) -> Void = { _ in }) { self.failed = failed }
 
-    /// Why the broker cannot go on; nil as long as it can.
+    /// The broker's fatal error; nil if there is none.
     package var failure: StartupError? { firstFailure.withLock { $0 } }
 
     package func fail(_ error: StartupError) {

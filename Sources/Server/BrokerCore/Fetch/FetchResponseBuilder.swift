@@ -12,7 +12,7 @@ struct FetchResponseBuilder {
     private let reply: Reply
     private let sessionID: Int32
     private let throttleMs: Int32
-    /// Where the brokers are reached that the partitions name as their leaders.
+    /// The endpoints of the brokers that the partitions name as their leaders.
     private let nodeEndpoints: [NodeEndpoint]
     /// The partitions of a topic follow one another.
     private let reads: [PartitionRead]

@@ -42,7 +42,7 @@ final class SaslAuthenticator: RequestServer {
         (self.settings, self.dispatcher, self.logins) = (settings, dispatcher, logins)
     }
 
-    /// Keeps frames small and time short until the client has logged in.
+    /// Limits the size of frames and the connection's lifetime until the client has logged in.
     func awaitLogin(_ session: ClientSession) {
         session.connection.maximumFrameSize = settings.maximumFrameBytes
         guard let timeout = session.connection.options.firstFrameTimeout else { return }

@@ -6,7 +6,7 @@ import Partitions
 /// request (KIP-951).
 struct LeaderHints {
     private let endpoint: (NodeID) -> NodeEndpoint?
-    /// Where the brokers are reached that were named.
+    /// The endpoints of the named brokers.
     private(set) var endpoints: [NodeEndpoint] = []
 
     /// - Parameter endpoint: where clients of the connection's listener reach a broker; nil if they do not.

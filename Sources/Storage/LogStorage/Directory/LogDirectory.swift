@@ -94,7 +94,7 @@ public struct LogDirectory: Sendable {
             do throws(FileError) {
                 try fileSystem.syncDirectory(rest.isEmpty ? "." : String(rest))
             } catch  where error.isForbidden {
-                // What this user may not read, this user has not created.
+                // A directory that this user may not read was not created by this user.
             }
         }
     }

@@ -90,7 +90,7 @@ public final class Log {
         }
     }
 
-    /// Batches below this offset may be acknowledged, given the durability that the topic requests.
+    /// Batches below this offset may be acknowledged, given the durability that the topic requires.
     public var acknowledgeableOffset: Int64 {
         syncState.acknowledgeableOffset(flushMessages: configuration.flushMessages)
     }

@@ -11,7 +11,7 @@ public struct LogConfiguration: Sendable, Equatable {
     public var segmentIndexBytes: Int = 10 << 20
     /// `index.interval.bytes`: bytes of log between two entries of an index.
     public var indexIntervalBytes: Int = 4096
-    /// `retention.ms`; negative is for ever.
+    /// `retention.ms`; negative means no limit.
     public var retentionMs: Int64 = 7 * 86_400_000
     /// `retention.bytes`; negative is without limit.
     public var retentionBytes: Int64 = -1

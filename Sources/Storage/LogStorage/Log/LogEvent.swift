@@ -10,7 +10,7 @@ public enum LogEvent: Sendable, Equatable {
     case swapCompleted(baseOffset: Int64)
     /// An index was missing, or did not fit its log.
     case indexRebuilt(baseOffset: Int64)
-    /// A small file was missing or could not be read, and was made anew from the log.
+    /// A small file was missing or could not be read, and was rebuilt from the log.
     case fileRebuilt(name: String)
     /// Behind the recovery point the log did not end with a whole batch, and was cut. The rest is kept in the named
     /// file unless it was all zeros. If a valid batch stood behind the cut, this was more than one interrupted write.

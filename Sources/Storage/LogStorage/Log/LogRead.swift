@@ -165,7 +165,7 @@ extension Log {
         }
     }
 
-    /// Has the checksums of all batches compared again before these are read: the disk may have changed them since.
+    /// Makes reads verify the checksums of all batches again: the disk may have changed them since.
     public func forgetVerification() {
         for index in segments.segments.indices {
             segments.segments[index].verified = VerifiedBlocks(end: segments.segments[index].writtenSize)

@@ -2,7 +2,7 @@ import Bytes
 import Files
 import Records
 
-/// Goes from batch to batch through a log file, through a window of memory.
+/// Iterates over the batches of a log file, reading it through a buffer.
 ///
 /// It reads headers only, unless asked for a checksum, and steps over ranges that are known to be damaged.
 struct BatchWalker: ~Copyable {

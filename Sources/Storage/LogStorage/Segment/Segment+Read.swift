@@ -13,7 +13,7 @@ struct ReadRequest: Sendable {
     var epochs: LeaderEpochCache
 }
 
-/// What one segment has for a reader.
+/// The result of a read from one segment.
 enum SegmentRead {
     /// Positions of whole batches, and the lowest offset that may follow them.
     case bytes(Range<Int64>, nextOffset: Int64)

@@ -37,7 +37,7 @@ struct Segment: Sendable {
     var isSealed = false
     /// Whether the file exists under its name.
     var exists = false
-    /// Whether recovery found that its index files do not fit and has to make them anew.
+    /// Whether recovery found that its index files do not fit and has to rebuild them.
     var hasBadIndexes = false
     /// Whether bytes were written that no sync covers.
     var isDirty = false

@@ -46,7 +46,7 @@ extension Log {
             recoveryPoint: offset, logStartOffset: offset, now: now)
     }
 
-    /// Has a repaired segment take the place of the damaged one; otherwise as `beginTruncation`. nil if records or files were removed
+    /// Replaces the damaged segment with a repaired one; otherwise as `beginTruncation`. nil if records or files were removed
     /// since the repair began.
     public func beginReplacement(by repair: SegmentRepair, now: Int64) -> LogTruncation? {
         precondition(isIdle, "the files of a log are replaced while nothing else uses them")
@@ -60,7 +60,7 @@ extension Log {
             now: now)
     }
 
-    /// The files are as the log says: it goes on from there.
+    /// The files match the log's state again, and it accepts writes.
     public func endTruncation(_ recovered: RecoveredLog) {
         precondition(isTruncating, "no truncation is under way")
         isTruncating = false

@@ -2,7 +2,7 @@ import Bytes
 import Files
 import Records
 
-/// Puts a segment together anew, with the batches of another replica in place of one damaged range. For the blocking pool.
+/// Rebuilds a segment, with the batches of another replica in place of one damaged range. For the blocking pool.
 ///
 /// The new file has a temporary name, which recovery removes, until `Log.beginReplacement` has it take the place of the old one.
 /// So the log never has less than before, wherever a crash interrupts this.
@@ -100,7 +100,7 @@ public struct SegmentRepair: Sendable {
         guard try old.copy(positions, to: file, shift: shift) == positions.upperBound else { throw place.unreadable }
     }
 
-    /// Gives the new file the segment's name. What was derived from the old file goes first, so that recovery makes it anew.
+    /// Gives the new file the segment's name. What was derived from the old file goes first, so that recovery rebuilds it.
     ///
     /// - Parameters:
     ///   - size: bytes of the old file now.

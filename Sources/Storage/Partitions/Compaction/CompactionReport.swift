@@ -1,7 +1,7 @@
 public import Bytes
 public import Runtime
 
-/// How the compaction of one shard's logs stands.
+/// The compaction statistics of one shard's logs.
 public struct CompactionReport: Sendable {
     public init() {}
 

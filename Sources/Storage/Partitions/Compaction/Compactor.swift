@@ -32,7 +32,7 @@ final class Compactor {
 
     private var settings: BrokerConfiguration.Compaction { resources.configuration.current.compaction }
 
-    /// Looks for something to compact from now on.
+    /// Starts to look for logs to compact.
     func start() {
         resources.loop.schedule(after: .milliseconds(max(settings.backoff, 1))) { [unowned self] in
             compact()
@@ -180,7 +180,7 @@ final class Compactor {
     /// Whether compaction leaves the partition alone, since it met damage in it.
     func isUncleanable(_ hosted: HostedPartition) -> Bool { uncleanable.contains(PartitionKey(hosted)) }
 
-    /// How compaction stands, for the metrics.
+    /// The compaction statistics, for the metrics.
     func report() -> CompactionReport {
         var report = statistics
         for key in uncleanable {

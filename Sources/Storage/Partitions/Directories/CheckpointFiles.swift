@@ -52,7 +52,7 @@ struct CheckpointFiles {
         isDirty = true
     }
 
-    /// Writes the files if they do not say all that was noted; what cannot be written is still to be written afterwards.
+    /// Writes the files that are out of date. A file that cannot be written stays marked as out of date.
     ///
     /// The files are always synced. Without its recovery point, a start would mistake old damage for a torn write, and
     /// truncate the log there.

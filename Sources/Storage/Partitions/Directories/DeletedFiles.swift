@@ -10,7 +10,7 @@ struct DeletedFiles {
     private var nextNumber: UInt64 = 0
     /// When the directory was last found to be short of space.
     private var lastShortage: MonotonicTime?
-    /// How long a directory counts as short of space after it was: what was freed may be used up at any time.
+    /// How long a directory still counts as full after it last was: freed space may be used up at any time.
     private static let shortage = Interval.seconds(60)
 
     /// Keeps the files until `remove` or `takeAll`.

@@ -13,7 +13,7 @@ struct DirectoryNames {
     }
 
     private var holders: [TopicPartition: UUID]
-    /// Names that were given up, and that the checkpoint files on the disk may still have.
+    /// The names of removed partitions that the checkpoint files on the disk may still have.
     private var released: Set<TopicPartition> = []
     private var waiting: [TopicPartition: [Claim]] = [:]
 

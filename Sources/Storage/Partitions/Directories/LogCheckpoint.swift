@@ -1,6 +1,6 @@
 public import Bytes
 
-/// Where one log stands, for the next start.
+/// The checkpointed offsets of one log, for the next start.
 public struct LogCheckpoint: Sendable {
     public let id: TopicPartition
     public let directory: DirectoryIndex

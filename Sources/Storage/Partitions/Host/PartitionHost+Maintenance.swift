@@ -38,7 +38,7 @@ extension PartitionHost {
 
     // MARK: Log directories
 
-    /// Begins the moves anew that the last run of the broker did not finish.
+    /// Restarts the moves that the last run of the broker did not finish.
     public func resumeMoves() { mover.resume() }
 
     /// Whether new partitions may be put into the log directory (`cordoned.log.dirs`).
@@ -89,7 +89,7 @@ extension PartitionHost {
     }
 }
 
-/// A partition as it lies in a log directory.
+/// A partition as it is stored in a log directory.
 public struct StoredPartition: Sendable {
     /// The most ranges of damaged offsets that are reported for one partition.
     static let maximumRanges = 100

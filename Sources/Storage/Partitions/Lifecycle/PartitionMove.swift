@@ -41,7 +41,7 @@ struct DirectoryExchange: Sendable {
     let id: TopicPartition
     let source: LogDirectory
     let target: LogDirectory
-    /// Where the copy lies.
+    /// The directory of the copy.
     let copy: String
     let token: UUID
 

@@ -10,7 +10,7 @@ import Runtime
 
 /// Moves partitions between the log directories of this broker, while they serve.
 final class PartitionMover {
-    /// With less than this to copy the partition is closed for the rest.
+    /// When less than this remains, the partition is closed and the remainder is copied.
     private static let smallPass: Int64 = 8 << 20
     private static let maximumPasses = 16
     private static let restInterval = Interval.milliseconds(1)
@@ -62,7 +62,7 @@ final class PartitionMover {
         !resources.disk.isFailed(target) && !resources.disk.isFailed(source.directory) && source.replica.failure == nil
     }
 
-    /// Begins the moves anew that the last run did not finish.
+    /// Restarts the moves that the last run did not finish.
     func resume() {
         // The first metadata contains every partition of this broker.
         guard !hasResumed else { return }

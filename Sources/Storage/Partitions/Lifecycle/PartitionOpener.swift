@@ -70,7 +70,7 @@ final class PartitionOpener {
         !resources.configuration.current.isCordoned(resources.environment.directories[directory.rawValue].path)
     }
 
-    /// Opens nothing any more; what is being opened goes on.
+    /// Starts no further opens; those in progress complete.
     func stop() { isStopped = true }
 
     // MARK: Names

@@ -70,7 +70,7 @@ public final class HostedPartition {
 
     public var retention: PartitionRetention { PartitionRetention(hosted: self) }
 
-    /// Where the log stands, for the next start.
+    /// The log's offsets to checkpoint, for the next start.
     var checkpoint: LogCheckpoint {
         LogCheckpoint(
             id: id, directory: directory, recoveryPoint: log.recoveryPoint, logStartOffset: log.logStartOffset,

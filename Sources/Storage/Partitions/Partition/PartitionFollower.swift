@@ -7,7 +7,7 @@ import Records
 import Replication
 import Runtime
 
-/// Where a follower goes on fetching.
+/// The position from which a follower fetches next.
 public struct FollowPosition: Sendable, Equatable {
     /// The follower has all records before this offset, as durable as the topic demands.
     public let offset: Int64

@@ -190,7 +190,7 @@ public struct PartitionReader {
     /// were given any other offset.
     private var feedEnd: Int64 { PartitionReader.feed(of: hosted.replica, options).end }
 
-    /// Where the partition stands.
+    /// The partition's high watermark, last stable offset and log start.
     private var marks: FetchResponsePartition {
         FetchResponsePartition(
             index: wanted.index, highWatermark: hosted.replica.highWatermark,

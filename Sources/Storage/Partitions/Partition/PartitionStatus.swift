@@ -17,7 +17,7 @@ struct PartitionStatus {
     var isDraining: Bool { move == .draining || repair == .replacing }
 }
 
-/// How far a partition is on its way to another log directory.
+/// The phase of a partition's move to another log directory.
 enum MovePhase {
     /// No move is in progress.
     case none
@@ -27,7 +27,7 @@ enum MovePhase {
     case draining
 }
 
-/// How far the repair of a partition's damaged records is.
+/// The phase of the repair of a partition's damaged records.
 enum RepairPhase {
     /// No damage is known, or no other replica is expected to have the records.
     case none

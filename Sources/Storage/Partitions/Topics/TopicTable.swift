@@ -42,7 +42,7 @@ public final class TopicTable {
         byID[topicID]?.route(partition)?.hosted
     }
 
-    /// Where a request for the partition goes that only its leader serves.
+    /// Routes a request that only the partition's leader serves.
     public func destination(_ entry: TopicEntry, _ partition: Int32) -> RequestDestination {
         guard let route = entry.route(partition) else { return .nobody(.unknownTopicOrPartition) }
         if let hosted = route.hosted, hosted.replica.isLeader { return .here(hosted) }
@@ -50,7 +50,7 @@ public final class TopicTable {
         return route.shard == shard ? .nobody(route.refusal) : .shard(route.shard)
     }
 
-    /// Where a request for the partition goes that any replica serves.
+    /// Routes a request that any replica of the partition serves.
     public func replicaDestination(_ entry: TopicEntry, _ partition: Int32) -> RequestDestination {
         guard let route = entry.route(partition) else { return .nobody(.unknownTopicOrPartition) }
         if let hosted = route.hosted { return .here(hosted) }

@@ -20,7 +20,7 @@ struct ConsumerMember: Sendable, Equatable {
         var pattern: Name?
         /// Milliseconds; -1 if it is not known.
         var rebalanceTimeout: Int32 = -1
-        /// The assignor that the member requests, if it asks for one.
+        /// The assignor that the member requests, if any.
         var assignor: Name?
         /// Set for a member that uses the classic protocol.
         var classic: ClassicSide?
