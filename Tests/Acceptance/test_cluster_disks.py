@@ -52,7 +52,7 @@ def start_all(cluster):
     cluster.heal()
 
 
-def test_corrupt_records_of_a_leader_are_copied_from_a_follower(cluster):
+def test_corrupt_records_of_a_leader_are_repaired_from_a_follower(cluster):
     stop_all(cluster)
     segment = cluster.brokers[0].data / SEGMENT
     right = segment.read_bytes()

@@ -181,7 +181,7 @@ def test_a_source_that_cannot_be_imported(broker):
     assert absent.returncode == 1 and "--from-config" in absent.stderr
 
 
-def test_the_original_of_a_copy_at_the_source_is_not_to_be_deleted(broker, tmp_path):
+def test_the_original_of_a_mirrored_topic_at_the_source_is_not_to_be_deleted(broker, tmp_path):
     clients.create_topic(broker, "t")
     with brokers.Martlet(tmp_path / "source", {}) as source:
         mirrors.create(broker, source, "t")

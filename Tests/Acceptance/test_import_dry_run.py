@@ -28,7 +28,7 @@ def store_schemas(broker, *records):
     registries.Registry(broker).copy_in(records)
 
 
-def test_each_topic_is_copied_or_named(source, target):
+def test_each_topic_is_mirrored_or_named(source, target):
     for topic in "__heartbeat.shop", "__martlet-mirror-old", "a.b", "spared":
         clients.create_topic(source, topic)
     clients.create_topic(target, "a_b")

@@ -68,7 +68,7 @@ def test_topics_partitions_settings_and_batches_follow_the_source(source, target
     assert "other" not in call(target, "topic", "list")
 
 
-def test_a_copy_is_read_only_and_early_producers_lose_nothing(source, target):
+def test_a_mirrored_topic_is_read_only_and_early_producers_lose_nothing(source, target):
     write(source, "t", "old")
     copy(source, target)
     assert mirrors.delete_records(target, "t", 1) == 44
@@ -202,7 +202,7 @@ def test_offsets_of_groups(source, target):
     assert has("g", 5), "what was committed here is not moved back"
 
 
-def test_a_copy_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(source, target):
+def test_a_mirror_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(source, target):
     write(source, "t", *"abc")
     write(source, "t", *"def")
     mirrors.delete_records(source, "t", 4)
@@ -226,7 +226,7 @@ def test_a_copy_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(sourc
 
 
 @pytest.mark.nightly
-def test_a_topic_that_is_made_anew_halts_until_it_is_copied_anew(source, target):
+def test_a_topic_that_is_made_anew_halts_until_it_is_mirrored_anew(source, target):
     write(source, "t", "first life")
     copy(source, target)
     call(source, "topic", "delete", "t")

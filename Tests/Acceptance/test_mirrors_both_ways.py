@@ -42,7 +42,7 @@ def test_a_revoked_right_and_a_removed_quota_do_not_come_back(east, west):
     wait_until(lambda: "alice" not in rules(west) and "carol" not in rules(west))
 
 
-def test_a_registry_is_not_copied_back_over_its_source(east, west):
+def test_a_registry_is_not_mirrored_back_over_its_source(east, west):
     original, copy = Registry(east), Registry(west)
     clients.create_topic(east, "t")
     for name in ("kept", "deleted"):

@@ -184,7 +184,7 @@ def test_a_compacted_topic_with_more_ranges_than_a_page(export, kafka):
     assert (code, row["different"]) == (0, 0) and row["equal"] > 400 and settings(kafka, copy)["cleanup.policy"] == "compact"
 
 
-def test_a_promoted_copy_goes_back(export, kafka):
+def test_a_promoted_topic_goes_back(export, kafka):
     source, origin = export.source, "t." + export.name
     clients.create_topic(kafka, origin)
     write(kafka, origin, "old")

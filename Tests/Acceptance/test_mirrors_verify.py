@@ -48,7 +48,7 @@ def produce(broker, topic, records, **settings):
     assert producer.flush(60) == 0
 
 
-def test_all_records_are_compared_up_to_the_end_of_the_copy(source, target):
+def test_all_records_are_compared_up_to_the_end_of_the_mirror(source, target):
     writer = Confluent(source, "writer")
     begin_with(writer, "t", "aborted").abort()
     begin_with(writer, "t", "committed").commit()
@@ -105,7 +105,7 @@ def test_retention_and_compaction_are_counted_apart(source, target):
     assert verify(target, "t") == (0, [[2, 1, 0, 0]])
 
 
-def test_a_deletion_that_the_copy_has_missed_is_a_difference(source, target):
+def test_a_deletion_that_the_mirror_has_missed_is_a_difference(source, target):
     compacted = {"cleanup.policy": "compact", "segment.ms": "1", "delete.retention.ms": "0", "min.cleanable.dirty.ratio": "0"}
     clients.create_topic(source, "t.keys", **compacted)
     for key in ("deleted", "replaced", "kept"):

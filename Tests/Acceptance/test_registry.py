@@ -214,7 +214,7 @@ def test_skipped_records_and_earlier_deletions_do_not_count_after_compaction(reg
     assert after_compaction(registry, make_broker).get("/schemas?deleted=true") == registry.get("/schemas?deleted=true")
 
 
-def test_a_copied_topic_is_served_and_nothing_comes_back_after_compaction(registry, make_broker):
+def test_a_mirrored_topic_is_served_and_nothing_comes_back_after_compaction(registry, make_broker):
     foreign = protobuf("package p; message M { .p.M next = 1; }")
     registry.copy_in([
         ('{"keytype":"NOOP","magic":0}', None), stored("a", 21, FIRST), stored("p", 22, foreign), stored("b", 23, SECOND),

@@ -34,7 +34,7 @@ extension CodecScratch {
     }
 
     /// Version 1, independent blocks, no dictionary, a block size of 64 KiB to 4 MiB, reserved bits clear: what Java's
-    /// reader requests. A frame that the library alone can read would poison the partition for other consumers.
+    /// reader requires. A frame that the library alone can read would poison the partition for other consumers.
     private static func isReadableLz4Frame(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard bytes.count >= 7, bytes.starts(with: lz4Magic) else { return false }
         let flags = bytes[4]

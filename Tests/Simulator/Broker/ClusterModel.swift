@@ -26,7 +26,7 @@ struct ClusterModel {
         let isDamaged: Bool
         /// It may be handled by another leader than the one that has stored it.
         let isIdempotent: Bool
-        /// Whose copies its producer waits for: -1 for those of all in-sync replicas.
+        /// The replicas that its producer waits for: -1 for all in-sync replicas.
         var acks: Int16 = -1
 
         /// Whether nothing is different but what the broker sets: the offset and the leader epoch.

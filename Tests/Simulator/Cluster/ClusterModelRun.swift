@@ -183,7 +183,7 @@ package struct ClusterModelRun: ModelRun {
 
     // MARK: Replicas
 
-    /// Stops all brokers when there is nothing left to copy, and compares what they have on their disks.
+    /// Stops all brokers when there is nothing left to replicate, and compares what they have on their disks.
     private func compareReplicas() throws {
         for client in clients { simulation.kill(client) }
         workload?.killClients()

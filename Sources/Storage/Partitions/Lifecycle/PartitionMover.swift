@@ -118,7 +118,7 @@ final class PartitionMover {
     }
 
     /// Continues, or closes the partition to copy the remainder, which must be small: producers wait for it. Under a rate limit a move may
-    /// take for ever when more is produced than it allows, as in Kafka.
+    /// never finish when more is produced than the limit allows, as in Kafka.
     private func goOn(_ move: PartitionMove, _ limit: Int64?) {
         guard isUnderWay(move) else { return abandon(move) }
         guard move.copy.isCaughtUp else { return copyMore(move) }

@@ -117,20 +117,20 @@ struct MirrorChangeTests {
         #expect(result.reply.count == 2 && result.reply.allSatisfy { $0.contains("min.compaction.lag.ms (9)") })
     }
 
-    @Test func noCopyGetsTheNameOfAnInternalTopic() throws {
+    @Test func noMirroredTopicGetsTheNameOfAnInternalTopic() throws {
         var cluster = try TestCluster(mirror: ["prefix": "_"])
         try cluster.align([source("schemas"), source("_consumer_offsets"), source("t")])
         #expect(cluster.image.topics.all.map(\.name) == ["_t"])
     }
 
-    @Test func noCopyIsDeletedWhereDeletionIsDisabled() throws {
+    @Test func noMirroredTopicIsDeletedWhereDeletionIsDisabled() throws {
         var cluster = try TestCluster(settings: [("delete.topic.enable", "false")])
         try cluster.run(MirrorCommand(.create, "m", settings: ["bootstrap.servers": "a:1", "topics": "*"]))
         try cluster.align([source("t")])
         #expect(try cluster.run(MirrorCommand(.recopy, "m", topics: ["t"])) == .topicDeletionDisabled)
     }
 
-    @Test func aQuotaThatNoRequestCouldSetIsNotCopied() throws {
+    @Test func aQuotaThatNoRequestCouldSetIsNotMirrored() throws {
         var cluster = try TestCluster(mirror: ["rules": "all"])
         let host = ClientQuotaEntity([.init(kind: .address, name: "example.org")])
         let values = ["producer_byte_rate": 1e30, "consumer_byte_rate": -1, "unknown": 1, "request_percentage": 1.5]
@@ -139,7 +139,7 @@ struct MirrorChangeTests {
     }
 }
 
-struct CopiedRuleTests {
+struct MirroredRuleTests {
     private let right = rule(.allow, .group, "g")
 
     /// Each cluster mirrors the one before it, and the first one the last.
@@ -188,7 +188,7 @@ struct CopiedRuleTests {
         #expect(ring.map(\.image.acls.count) == [0, 0])
     }
 
-    @Test func aRuleFromHereStillRestrictsACopyWithAnotherName() throws {
+    @Test func aRuleFromHereStillRestrictsAMirroredTopicWithAnotherName() throws {
         var cluster = try TestCluster(mirror: ["prefix": "x."])
         let denial = rule(.deny, .topic, "secret", .prefixed)
         var survey = SourceSnapshot(sourceCluster: "there", targetCluster: "here")
@@ -197,7 +197,7 @@ struct CopiedRuleTests {
         #expect(cluster.image.acls.all == [rule(.deny, .topic, "x.secrets")])
     }
 
-    @Test func whatIsSetHereIsNoCopyAnyMore() throws {
+    @Test func whatIsSetHereIsNotMirroredAnyMore() throws {
         var cluster = try TestCluster(mirror: ["rules": "all"])
         try cluster.align([], acls: [right], quotas: [ann: ["producer_byte_rate": 1]])
         var request = CreateAclsRequest()
@@ -224,7 +224,7 @@ struct CopiedRuleTests {
         }
     }
 
-    @Test func aRegistryIsACopyUntilThePromotion() throws {
+    @Test func aRegistryIsMirroredUntilThePromotion() throws {
         var cluster = try TestCluster(mirror: ["schema.context": "."])
         try cluster.take(cluster.controller.note(schemaOrigins: Origins("far,there"), of: "m").records)
         try cluster.align([])
@@ -237,7 +237,7 @@ struct CopiedRuleTests {
 }
 
 struct MirrorTests {
-    @Test func rulesAreNarrowedToWhatIsCopied() throws {
+    @Test func rulesAreNarrowedToWhatIsMirrored() throws {
         var cluster = try TestCluster(mirror: ["prefix": "x.", "groups": "g*"])
         let acls = [
             rule(.allow, .topic, "*"), rule(.deny, .topic, "or", .prefixed), rule(.allow, .group, "*"),
@@ -265,7 +265,7 @@ struct MirrorTests {
         #expect(cluster.controller.image.mirrors.settings["m"]?["sasl.password"] == nil)
     }
 
-    @Test func theNamesOfCopiesAreNotCreatedOnDemand() throws {
+    @Test func theNamesOfMirroredTopicsAreNotCreatedOnDemand() throws {
         var cluster = try TestCluster(mirror: ["prefix": "x."])
         let result = cluster.controller.autoCreateTopics(["x.a", "a"], using: &cluster.random)
         #expect(result.reply == ["x.a": .policyViolation, "a": .none])
@@ -298,7 +298,7 @@ struct MirrorTests {
     }
 
     @Test(arguments: [(Int32(1), nil), (3, "2")] as [(Int32, String?)])
-    func aCopyBehavesAsItsSourceWhereItCan(brokers: Int32, minimum: String?) throws {
+    func aMirroredTopicBehavesAsItsSourceWhereItCan(brokers: Int32, minimum: String?) throws {
         var cluster = try TestCluster(mirror: [:], brokers: brokers)
         let settings = [
             "retention.ms": "-1", "segment.ms": "5", "flush.messages": "9", "min.insync.replicas": "2",

@@ -220,7 +220,7 @@ extension RecoveryPlan {
         #expect(try eligible(exports) == [3] && makePlan(exports).electedOutOfSync == [orders])
     }
 
-    /// Broker 2 has led in epoch 2, and written a record that nobody has copied. Then broker 1 has committed its own in that place.
+    /// Broker 2 has led in epoch 2, and written a record that no follower has. Then broker 1 has committed its own in that place.
     @Test func aLeaderWithoutRecordsOfItsOwnKeepsWhatItHasCommitted() throws {
         var history = try History()
         try history.lead(2, in: 2, inSync: [1, 2, 3])

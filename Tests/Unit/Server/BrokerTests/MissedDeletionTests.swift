@@ -40,7 +40,7 @@ import Testing
         #expect(try client.fetch(from: 3, of: 2).recordBytes > 0)
     }
 
-    @Test(arguments: [true, false]) func aReplicaThatWasMovedAwayAndBackIsCopiedAnew(isKilled: Bool) throws {
+    @Test(arguments: [true, false]) func aReplicaThatWasMovedAwayAndBackIsReplicatedAnew(isKilled: Bool) throws {
         let settings = [
             "cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0",
             "delete.retention.ms": "100",

@@ -92,7 +92,7 @@ import Testing
     }
 
     @Test(arguments: [("DELETE", "subjects/a", ""), ("PUT", "config/a", #"{"compatibility": "FULL"}"#)])
-    func aRegistryWithChangesOfItsOwnIsNotCopiedOver(method: String, path: String, body: String) throws {
+    func aRegistryWithChangesOfItsOwnIsNotOverwritten(method: String, path: String, body: String) throws {
         var (source, target) = (Registry(), Registry())
         try source.register("a", "int")
         try target.copy(source)

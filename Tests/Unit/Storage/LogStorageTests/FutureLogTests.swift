@@ -5,7 +5,7 @@ import Testing
 
 @testable import LogStorage
 
-@Suite struct LogCopyTests {
+@Suite struct FutureLogTests {
     private let directory: TemporaryDirectory
     private let source: LogHarness
     private var future: String { "\(directory.path)/t-0.x-future" }

@@ -3,10 +3,10 @@ import Testing
 
 @testable import Partitions
 
-@Suite struct CopyPaceTests {
+@Suite struct ReplicationPaceTests {
     private func time(_ seconds: Int64) -> MonotonicTime { MonotonicTime(nanoseconds: seconds * 1_000_000_000) }
 
-    @Test func copiesArePaidForOneAfterTheOther() {
+    @Test func transfersArePaidForOneAfterTheOther() {
         let pace = ReplicationPace()
         #expect(pace.pause(at: time(100)) == .zero)
         #expect(pace.transferred(300, bytesPerSecond: 100, now: time(100)) == .seconds(3))
@@ -16,7 +16,7 @@ import Testing
         #expect(pace.transferred(100, bytesPerSecond: 100, now: time(200)) == .seconds(1))
     }
 
-    @Test func timeWithoutCopiesCountsAsFarAsTheCreditGoes() {
+    @Test func timeWithoutTransfersCountsAsFarAsTheCreditGoes() {
         let pace = ReplicationPace(credit: .seconds(2))
         #expect(pace.transferred(200, bytesPerSecond: 100, now: time(100)) == .zero)
         #expect(pace.transferred(100, bytesPerSecond: 100, now: time(100)) == .seconds(1))

@@ -103,7 +103,7 @@ struct ReassignmentPlanTests {
         #expect(plan.moves.filter { $0.partition.topic == "orders" }.map(\.partition.partition) == [0, 1])
     }
 
-    @Test func leadersAreBalancedWithoutCopies() {
+    @Test func leadersAreBalancedWithoutMovingData() {
         var plan = ReassignmentPlan(layout(racks: [nil, nil, nil], Array(repeating: [1, 2, 3], count: 6)))
         plan.balance()
         #expect(plan.bytes == 0)

@@ -47,7 +47,7 @@ extension OffsetTable {
         #expect((table.knownFrom..<table.position).allSatisfy { table.translate($0) == ($0 + 2) / 3 * 2 })
     }
 
-    @Test func aNewCopyTakesTheOldPagesOutOfTheJournal() {
+    @Test func aNewExportTakesTheOldPagesOutOfTheJournal() {
         var old = emptyTable()
         old.appendSingles(0..<300)
         _ = old.takeEntries(of: place)

@@ -29,7 +29,7 @@ private func marker(at offset: Int64, of producer: Int64, isEmptied: Bool = fals
 }
 
 /// A mirrored topic and its log.
-private struct Copy {
+private struct Target {
     var machine = PartitionMirror()
     var log: PartitionMirror.Position
 
@@ -45,12 +45,12 @@ private struct Copy {
     }
 
     /// A mirrored topic of the offsets 0 to 9 that follows its source.
-    static func following(open: [Int64], age: Int64 = 1_000) throws -> Copy {
-        var copy = Copy(0..<10, open: open, age: age)
-        copy.bounds(0..<10)
-        try copy.read(last: batch(at: 9, ["a"]))
-        #expect(copy.respond(batch(at: 9, ["a"]), of: 0..<10) == .append)
-        return copy
+    static func following(open: [Int64], age: Int64 = 1_000) throws -> Target {
+        var target = Target(0..<10, open: open, age: age)
+        target.bounds(0..<10)
+        try target.read(last: batch(at: 9, ["a"]))
+        #expect(target.respond(batch(at: 9, ["a"]), of: 0..<10) == .append)
+        return target
     }
 
     var need: PartitionMirror.Need { machine.need(at: log) }
@@ -77,59 +77,59 @@ extension PartitionMirror.Verdict {
     fileprivate var isHalt: Bool { if case .halt = self { true } else { false } }
 }
 
-struct PartitionCopyTests {
+struct PartitionMirrorTests {
     @Test func goesOnOnlyAfterTheLastBatchWasCompared() throws {
-        var copy = Copy(0..<10)
-        #expect(copy.need == .bounds)
-        copy.bounds(0..<12)
-        #expect(copy.need == .lastBatch)
-        try copy.read(last: batch(at: 8, ["a", "b"]))
-        #expect(copy.need == .records(from: 9))
-        #expect(copy.respond([], of: 0..<12) == .goOn)
-        #expect(copy.need == .records(from: 9), "a full response without the partition proves nothing")
-        #expect(copy.respond(batch(at: 8, ["a", "b"]) + batch(at: 10, ["c"]), of: 0..<12) == .append)
-        #expect(copy.need == .records(from: 10))
-        copy.machine.distrust()
-        #expect(copy.need == .bounds)
+        var target = Target(0..<10)
+        #expect(target.need == .bounds)
+        target.bounds(0..<12)
+        #expect(target.need == .lastBatch)
+        try target.read(last: batch(at: 8, ["a", "b"]))
+        #expect(target.need == .records(from: 9))
+        #expect(target.respond([], of: 0..<12) == .goOn)
+        #expect(target.need == .records(from: 9), "a full response without the partition proves nothing")
+        #expect(target.respond(batch(at: 8, ["a", "b"]) + batch(at: 10, ["c"]), of: 0..<12) == .append)
+        #expect(target.need == .records(from: 10))
+        target.machine.distrust()
+        #expect(target.need == .bounds)
     }
 
     @Test(arguments: [batch(at: 8, ["a", "other"]), batch(at: 8, ["a", "b", "longer"])])
     func otherRecordsHalt(theirs: [UInt8]) throws {
-        var copy = Copy(0..<10)
-        copy.bounds(0..<20)
-        try copy.read(last: batch(at: 8, ["a", "b"]))
-        #expect(copy.respond(theirs, of: 0..<20).isHalt)
+        var target = Target(0..<10)
+        target.bounds(0..<20)
+        try target.read(last: batch(at: 8, ["a", "b"]))
+        #expect(target.respond(theirs, of: 0..<20).isHalt)
     }
 
     @Test(arguments: [batch(at: 9, ["b"]), batch(at: 15, ["later"])])
     func whatCompactionLeavesAgrees(theirs: [UInt8]) throws {
-        var copy = Copy(0..<10)
-        copy.bounds(0..<20)
-        try copy.read(last: batch(at: 8, ["a", "b"]))
-        #expect(copy.respond(theirs, of: 0..<20) == .append)
+        var target = Target(0..<10)
+        target.bounds(0..<20)
+        try target.read(last: batch(at: 8, ["a", "b"]))
+        #expect(target.respond(theirs, of: 0..<20) == .append)
     }
 
     @Test func aShorterSourceHaltsOnlyIfItStaysShorter() {
-        var copy = Copy(0..<10)
-        #expect(!copy.bounds(0..<9, now: 0).isHalt)
-        #expect(copy.bounds(0..<10, now: 1_000) == .goOn)
-        #expect(!copy.bounds(0..<9, now: 5_000).isHalt)
-        #expect(copy.bounds(0..<9, now: 9_000).isHalt)
+        var target = Target(0..<10)
+        #expect(!target.bounds(0..<9, now: 0).isHalt)
+        #expect(target.bounds(0..<10, now: 1_000) == .goOn)
+        #expect(!target.bounds(0..<9, now: 5_000).isHalt)
+        #expect(target.bounds(0..<9, now: 9_000).isHalt)
     }
 
     @Test func beginsWithTheBatchInWhichTheSourceStarts() {
-        var copy = Copy(0..<0)
-        copy.bounds(101..<200)
-        #expect(copy.need == .records(from: 101))
-        #expect(copy.respond([], of: 101..<200) == .goOn)
-        #expect(copy.respond(batch(at: 100, ["a", "b"]), of: 101..<200) == .begin(at: 100))
-        copy.log = .init(start: 100, end: 100)
-        #expect(copy.need == .records(from: 101))
-        #expect(copy.respond(batch(at: 100, ["a", "b"]), of: 101..<200) == .append)
+        var target = Target(0..<0)
+        target.bounds(101..<200)
+        #expect(target.need == .records(from: 101))
+        #expect(target.respond([], of: 101..<200) == .goOn)
+        #expect(target.respond(batch(at: 100, ["a", "b"]), of: 101..<200) == .begin(at: 100))
+        target.log = .init(start: 100, end: 100)
+        #expect(target.need == .records(from: 101))
+        #expect(target.respond(batch(at: 100, ["a", "b"]), of: 101..<200) == .append)
     }
 
     @Test func deletedRecordsAreAGapUnlessTheirBatchIsLeft() {
-        var (behind, emptied, within) = (Copy(0..<10), Copy(0..<10), Copy(0..<10))
+        var (behind, emptied, within) = (Target(0..<10), Target(0..<10), Target(0..<10))
         behind.bounds(50..<60)
         #expect(behind.respond(batch(at: 55, ["a"]), of: 50..<60) == .skip(10..<50))
         emptied.bounds(50..<50)
@@ -140,70 +140,70 @@ struct PartitionCopyTests {
 
     /// A negative age is a producer's clock that is ahead.
     @Test(arguments: [batch(at: 15, ["later"]), batch(at: 10, ["next"]) + batch(at: 15, ["later"])], [Int64(500), -1])
-    func anOldTransactionMustStillHaveABatchBeforeAGapIsCopied(response: [UInt8], age: Int64) throws {
-        var copy = try Copy.following(open: [2, 4], age: age)
-        #expect(copy.respond(response, of: 0..<20) == .goOn)
-        #expect(copy.need == .records(from: 2))
-        #expect(copy.respond(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
-        #expect(copy.need == .records(from: 4))
-        #expect(copy.respond(response, of: 0..<20).isHalt)
+    func anOldTransactionMustStillHaveABatchBeforeAGapIsMirrored(response: [UInt8], age: Int64) throws {
+        var target = try Target.following(open: [2, 4], age: age)
+        #expect(target.respond(response, of: 0..<20) == .goOn)
+        #expect(target.need == .records(from: 2))
+        #expect(target.respond(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
+        #expect(target.need == .records(from: 4))
+        #expect(target.respond(response, of: 0..<20).isHalt)
     }
 
     @Test func alsoAfterAnInterruption() throws {
-        var copy = Copy(0..<10, open: [9])
-        copy.bounds(0..<20)
-        try copy.read(last: batch(at: 9, ["a"]))
-        #expect(copy.respond(batch(at: 15, ["later"]), of: 0..<20) == .goOn)
-        #expect(copy.need == .records(from: 9))
-        #expect(copy.respond(batch(at: 15, ["later"]), of: 0..<20).isHalt)
+        var target = Target(0..<10, open: [9])
+        target.bounds(0..<20)
+        try target.read(last: batch(at: 9, ["a"]))
+        #expect(target.respond(batch(at: 15, ["later"]), of: 0..<20) == .goOn)
+        #expect(target.need == .records(from: 9))
+        #expect(target.respond(batch(at: 15, ["later"]), of: 0..<20).isHalt)
     }
 
     @Test func aProbeCountsOnlyForTheGapsThatWereSeenBeforeIt() throws {
-        var copy = try Copy.following(open: [2])
+        var target = try Target.following(open: [2])
         let later = batch(at: 13, ["later"])
         for response in [marker(at: 12, of: 2) + later, later] {
-            #expect(copy.respond(response, of: 0..<20) == .goOn)
-            #expect(copy.need == .records(from: 2))
-            #expect(copy.respond(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
-            #expect(copy.need == .records(from: 10))
+            #expect(target.respond(response, of: 0..<20) == .goOn)
+            #expect(target.need == .records(from: 2))
+            #expect(target.respond(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
+            #expect(target.need == .records(from: 10))
         }
-        #expect(copy.respond(later, of: 0..<20) == .append)
+        #expect(target.respond(later, of: 0..<20) == .append)
     }
 
     @Test func nothingIsProbedWhereNoMarkerCanBeMissing() throws {
-        var (young, ended) = try (Copy.following(open: [2], age: 499), Copy.following(open: [2]))
+        var (young, ended) = try (Target.following(open: [2], age: 499), Target.following(open: [2]))
         #expect(young.respond(batch(at: 15, ["later"]), of: 0..<20) == .append)
         #expect(ended.respond(marker(at: 10, of: 2) + batch(at: 15, ["later"]), of: 0..<20) == .append)
     }
 
     @Test func aGapHaltsIfRetentionHasTakenTheTransactionsBeginning() throws {
-        var copy = try Copy.following(open: [2])
-        #expect(copy.respond(batch(at: 15, ["later"]), of: 5..<20).isHalt)
+        var target = try Target.following(open: [2])
+        #expect(target.respond(batch(at: 15, ["later"]), of: 5..<20).isHalt)
     }
 
     @Test func aMarkerWithoutItsOutcomeHalts() throws {
-        var copy = try Copy.following(open: [2], age: 0)
-        #expect(copy.respond(marker(at: 10, of: 7, isEmptied: true), of: 0..<20) == .append)
-        #expect(copy.respond(marker(at: 10, of: 2, isEmptied: true), of: 0..<20).isHalt)
+        var target = try Target.following(open: [2], age: 0)
+        #expect(target.respond(marker(at: 10, of: 7, isEmptied: true), of: 0..<20) == .append)
+        #expect(target.respond(marker(at: 10, of: 2, isEmptied: true), of: 0..<20).isHalt)
     }
 
     @Test func aGapWithoutSpaceForTheAbortsHalts() {
-        var copy = Copy(0..<10, open: [2, 4])
-        copy.bounds(11..<11)
-        #expect(copy.respond([], of: 11..<11).isHalt)
+        var target = Target(0..<10, open: [2, 4])
+        target.bounds(11..<11)
+        #expect(target.respond([], of: 11..<11).isHalt)
     }
 
     @Test func impossibleOffsetsAreNotFollowed() {
-        var copy = Copy(0..<0)
-        copy.bounds(Int64.max..<Int64.max)
-        #expect(copy.need == .bounds)
+        var target = Target(0..<0)
+        target.bounds(Int64.max..<Int64.max)
+        #expect(target.need == .bounds)
     }
 
     @Test func aTransactionWhoseMarkerIsGoneHalts() {
-        var copy = Copy(4..<10, open: [4])
-        copy.bounds(10..<10)
-        #expect(copy.respond([], of: 0..<10, stable: 4) == .goOn)
-        #expect(copy.respond([], of: 6..<10, stable: 6) == .goOn, "retention has moved the last stable offset")
-        #expect(copy.respond([], of: 0..<10, stable: 10).isHalt)
+        var target = Target(4..<10, open: [4])
+        target.bounds(10..<10)
+        #expect(target.respond([], of: 0..<10, stable: 4) == .goOn)
+        #expect(target.respond([], of: 6..<10, stable: 6) == .goOn, "retention has moved the last stable offset")
+        #expect(target.respond([], of: 0..<10, stable: 10).isHalt)
     }
 }

@@ -13,7 +13,7 @@ struct TopicSelectionTests {
         ("__deb*", ["__debezium.shop"], []),
         ("__martlet-mirror-back,__consumer_offsets", ["__martlet-mirror-back"], []),
     ])
-    func whatMatchesIsCopiedOrNamed(patterns: String, copied: [String], named: [String]) throws {
+    func whatMatchesIsMirroredOrNamed(patterns: String, copied: [String], named: [String]) throws {
         let selection = try TopicSelection(included: patterns)
         #expect(names.filter(selection.selects) == copied)
         #expect(selection.remarks(on: names).map { String($0.split(separator: " ")[1]) } == named)

@@ -79,7 +79,7 @@ import Testing
         #expect(try move(at: 3, to: path) == .none)
     }
 
-    @Test func aFollowerMovesBetweenDirectoriesWhileItCopies() throws {
+    @Test func aFollowerMovesBetweenDirectoriesWhileItReplicates() throws {
         var count: Int64 = 1
         for path in ["/more", "/data", "/more"] {
             #expect(try move(at: 2, to: path) == .none)

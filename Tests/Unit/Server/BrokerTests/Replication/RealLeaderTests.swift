@@ -13,7 +13,7 @@ import Testing
 @testable import ControlPlane
 @testable import Partitions
 
-/// A follower that copies from a real broker.
+/// A follower that replicates from a real broker.
 @Suite struct RealLeaderTests {
     /// Notes which batches it is sent.
     private final class Copy: FollowedPartition {

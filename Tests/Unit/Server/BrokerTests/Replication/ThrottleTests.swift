@@ -5,7 +5,7 @@ import Metadata
 import Runtime
 import Testing
 
-/// Throttles of replication (KIP-73): a new replica copies records no faster than they allow.
+/// Throttles of replication (KIP-73): a new replica fetches records no faster than they allow.
 @Suite struct ThrottleTests {
     /// Who is limited, and with which settings of broker and topic.
     enum Side: String, CaseIterable {
@@ -39,13 +39,13 @@ import Testing
         cluster.pass(.seconds(1))
     }
 
-    @Test(arguments: Side.allCases) func aNewReplicaIsCopiedAtTheRate(side: Side) throws {
+    @Test(arguments: Side.allCases) func aNewReplicaFetchesAtTheRate(side: Side) throws {
         try set(4, "\(side.broker)", side.rate, "200000")
         try set(2, "t", side.replicas, "0:\(side.broker)")
         // The first megabyte comes at once, and the second one when it is paid for.
         #expect((3_000...20_000).contains(try client.move(to: [1, 2])))
 
-        // An in-sync replica does not wait, whatever it copies: two megabytes would take ten seconds.
+        // An in-sync replica does not wait, whatever it fetches: two megabytes would take ten seconds.
         let start = cluster.simulation.now
         for _ in 1...20 { #expect(try client.produce([UInt8](repeating: 7, count: 100_000), to: 1) == .none) }
         #expect(cluster.simulation.now - start < .seconds(2))
