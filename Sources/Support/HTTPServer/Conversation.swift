@@ -13,7 +13,7 @@ final class Conversation {
         case refused
     }
 
-    /// How many bytes beyond the limit of a body are still read, so that the request can be answered.
+    /// How many bytes beyond the limit of a body are still read, so that the request can get a response.
     private static let maximumOverflow = 16 << 20
 
     private let core: ServerCore
@@ -36,7 +36,7 @@ final class Conversation {
         switch state {
         case .begun:
             self.connection = connection
-            // Until its request is whole the connection may have to make room, after those that have rested longer.
+            // Until its request is whole the connection may have to be closed for a new one, after those that were idle longer.
             core.isAtWork(connection, false)
             return begin(method, connection)
         case .receiving(let route, let method, let target, let headers, let parameters):

@@ -53,7 +53,7 @@ public final class HTTPBodyStream: Sendable {
         }
     }
 
-    /// Calls `action` once, on the server's thread, when the stream has room again or is closed. If that is so already,
+    /// Calls `action` once, on the server's thread, when the stream has capacity again or is closed. If that is so already,
     /// it is called at once, on the caller's thread.
     public func whenDrained(_ action: @escaping @Sendable () -> Void) {
         let isDrained = state.withLock { (state) -> Bool in

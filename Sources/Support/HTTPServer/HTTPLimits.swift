@@ -3,7 +3,7 @@ public import Runtime
 /// The limits for clients of the server.
 public struct HTTPLimits: Sendable {
     /// The largest number of open connections. When it is reached, a connection without a whole request is closed to make
-    /// room.
+    /// space.
     public var connections = 512
     /// Further connections that each address may have open: those that are accepted but not counted yet, or are being
     /// closed.

@@ -1,7 +1,7 @@
 import Synchronization
 
 /// Accepts the response to one request, at once or later, from any thread. Until then the connection is suspended, and
-/// the server handles other connections. If a responder is released without a response, the request is answered with
+/// the server handles other connections. If a responder is released without a response, the request is refused with
 /// status 500.
 public final class HTTPResponder: Sendable {
     private let exchange: Exchange
@@ -58,12 +58,12 @@ final class Exchange: Sendable {
                 state = .suspended(connection)
                 return nil
             case .suspended, .sent, .ended:
-                preconditionFailure("a suspended or answered connection does not ask for its response")
+                preconditionFailure("a suspended or finished connection does not ask for its response")
             }
         }
     }
 
-    /// Ends the exchange because the server stops: a waiting request is answered with status 503, and a stream is cut
+    /// Ends the exchange because the server stops: a waiting request is refused with status 503, and a stream is cut
     /// off.
     func cancel() {
         respond(.text("The server is stopping.\n", status: .serviceUnavailable))

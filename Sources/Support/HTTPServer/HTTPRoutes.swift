@@ -15,7 +15,7 @@ public struct HTTPRoutes: Sendable {
     /// - Parameters:
     ///   - pattern: a path such as `/subjects/{subject}/versions`. A name in braces matches any one segment.
     ///     `{name...}` at the end matches all further segments, with the slashes between them.
-    ///   - maximumBodyBytes: requests with a larger body are answered with status 413.
+    ///   - maximumBodyBytes: requests with a larger body are refused with status 413.
     public mutating func add(
         _ method: HTTPMethod, _ pattern: String, maximumBodyBytes: Int = 1 << 20, _ handler: @escaping Handler
     ) {

@@ -80,10 +80,10 @@ public final class HTTPServer: Sendable {
 
     public var statistics: HTTPStatistics { core.statistics }
 
-    /// Stops the server: refuses new connections and requests, waits until the present requests are answered, and
+    /// Stops the server: refuses new connections and requests, waits until the present requests are done, and
     /// closes all connections. Blocks until that is done. Call it once.
     ///
-    /// - Parameter timeout: how long the present requests may take. After that they are answered with status 503, and
+    /// - Parameter timeout: how long the present requests may take. After that they are refused with status 503, and
     ///   streams are cut off.
     public func stop(within timeout: Interval = .seconds(1)) {
         for daemon in daemons { martlet_http_quiesce(daemon.pointer) }

@@ -65,7 +65,7 @@ final class ServerCore: Sendable {
     // MARK: Connections
 
     /// Whether a new connection is accepted. If there are too many, the one that has been without a request for longest
-    /// is closed to make room. If all have a request, the new one is refused.
+    /// is closed for it. If all have a request, the new one is refused.
     func admits() -> Bool {
         let (isAdmitted, victim) = state.withLock { (state) -> (Bool, Int32?) in
             guard state.connections.count >= limits.connections else { return (true, nil) }

@@ -49,6 +49,8 @@ struct martlet_http_daemon {
     struct MHD_Daemon *daemon;
     /* What every callback gets. */
     martlet_http_settings settings;
+    /* Stays open until the daemon's thread has ended, which may still use its number. -1 if there is none. */
+    int quiesced_listener;
 };
 
 static enum MHD_Result on_admission(void *argument, const struct sockaddr *address, socklen_t length) {
@@ -118,8 +120,10 @@ martlet_http_daemon *martlet_http_start(int listener, const martlet_http_setting
     if (!started) return NULL;
     started->settings = *given;
     martlet_http_settings *settings = &started->settings;
-    /* With epoll, version 0.9.75 keeps a processor busy for as long as a handshake waits for its client. */
-    unsigned int mode = given->secure ? MHD_USE_TLS | MHD_USE_POLL_INTERNAL_THREAD : MHD_USE_EPOLL_INTERNAL_THREAD;
+    started->quiesced_listener = -1;
+    /* Not epoll: with that, version 0.9.75 keeps a processor busy while a handshake waits for its client, and has aborted
+       the process during a stop. */
+    unsigned int mode = MHD_USE_POLL_INTERNAL_THREAD | (given->secure ? MHD_USE_TLS : 0);
     started->daemon = library.MHD_start_daemon(
         mode | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_ERROR_LOG, 0, on_admission, settings, on_request, settings,
         /* First, so that it hears of the others. */
@@ -142,12 +146,13 @@ martlet_http_daemon *martlet_http_start(int listener, const martlet_http_setting
 }
 
 void martlet_http_quiesce(martlet_http_daemon *daemon) {
-    int listener = library.MHD_quiesce_daemon(daemon->daemon);
-    if (listener >= 0) close(listener);
+    daemon->quiesced_listener = library.MHD_quiesce_daemon(daemon->daemon);
+    if (daemon->quiesced_listener >= 0) shutdown(daemon->quiesced_listener, SHUT_RDWR);
 }
 
 void martlet_http_stop(martlet_http_daemon *daemon) {
     library.MHD_stop_daemon(daemon->daemon);
+    if (daemon->quiesced_listener >= 0) close(daemon->quiesced_listener);
     free(daemon);
 }
 

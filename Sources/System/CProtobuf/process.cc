@@ -205,7 +205,7 @@ Result compile_in_child(const std::string &request, const martlet_protobuf_limit
     if (received.size() > limits.response_bytes) return too_expensive(limits.response_bytes, "bytes for the result");
     if (!has_ended) {
         const std::string limit = std::to_string(limits.wall_milliseconds);
-        return {MARTLET_PROTOBUF_UNAVAILABLE, "the Protobuf parser did not answer within " + limit + " ms"};
+        return {MARTLET_PROTOBUF_UNAVAILABLE, "the Protobuf parser did not respond within " + limit + " ms"};
     }
     if (received.empty()) return not_started("it could not be loaded, or could not set its limits");
     Header header{};

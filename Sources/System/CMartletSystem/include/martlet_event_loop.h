@@ -9,7 +9,7 @@
 /* epoll_ctl with the event's parts apart: its C structure is packed on some machines. 0, or -1 with errno. */
 int martlet_epoll_control(int epoll, int operation, int fd, uint32_t events, uint64_t data);
 
-/* Allocates room for `count` events; free() it. */
+/* Allocates memory for `count` events; free() it. */
 struct epoll_event *martlet_epoll_events(int count);
 
 static inline uint32_t martlet_epoll_event_flags(const struct epoll_event *events, int index) {

@@ -9,7 +9,7 @@
 #include <sys/types.h>
 #include <sys/uio.h>
 
-/* fallocate(FALLOC_FL_KEEP_SIZE): room for the file without changing its length. 0, or -1 with errno. */
+/* fallocate(FALLOC_FL_KEEP_SIZE): space for the file without changing its length. 0, or -1 with errno. */
 int martlet_fallocate_keep_size(int fd, off_t offset, off_t length);
 
 /* preadv2 with RWF_NOWAIT: bytes read, or -1 with errno (EAGAIN: not in the page cache). */

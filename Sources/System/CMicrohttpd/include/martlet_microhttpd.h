@@ -47,7 +47,7 @@ typedef struct martlet_http_settings {
 /* Serves the connections of a listening socket on a thread of its own; the socket is the daemon's from here on. NULL if
    no thread could be started. The settings are copied. */
 martlet_http_daemon *martlet_http_start(int listener, const martlet_http_settings *settings);
-/* Takes no more connections; those there are go on. The listening socket is closed. */
+/* Refuses new connections; open ones go on. Call it once. */
 void martlet_http_quiesce(martlet_http_daemon *daemon);
 /* Closes all connections and ends the thread. None may be suspended. */
 void martlet_http_stop(martlet_http_daemon *daemon);
@@ -73,9 +73,9 @@ void martlet_http_headers(martlet_http_connection *connection, void *argument,
 
 /* A response with a copy of these bytes. */
 martlet_http_response *martlet_http_bytes(const void *bytes, size_t count);
-/* A response whose body `source` gives in pieces: the number of bytes put into `room`, 0 after it has suspended the
+/* A response whose body `source` gives in pieces: the number of bytes put into `buffer`, 0 after it has suspended the
    connection, or one of the ends below. `released` is called when the response is. */
-typedef ssize_t martlet_http_source(void *argument, uint64_t position, char *room, size_t count);
+typedef ssize_t martlet_http_source(void *argument, uint64_t position, char *buffer, size_t count);
 martlet_http_response *martlet_http_stream(size_t block, void *argument, martlet_http_source *source,
                                            void (*released)(void *argument));
 extern const ssize_t martlet_http_end_of_stream;

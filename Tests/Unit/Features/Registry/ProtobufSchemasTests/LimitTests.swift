@@ -22,7 +22,7 @@ struct LimitTests {
     }
 
     @Test func waitingTooLongIsTemporary() throws {
-        let expected = SchemaError("the Protobuf parser did not answer within 1 ms", isTemporary: true)
+        let expected = SchemaError("the Protobuf parser did not respond within 1 ms", isTemporary: true)
         #expect(try failure(of: Compiler(wallMilliseconds: 1)) == expected)
     }
 
