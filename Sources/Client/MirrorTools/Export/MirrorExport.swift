@@ -120,8 +120,8 @@ package final class MirrorExport {
             guard isComplete else { return schedule(after: MirrorExport.retryInterval) }
             if !hasBegun { introduce() }
             if isLast { return end { [self] in summarize(isInterrupted: false) } }
-            // A large source is asked for a fifth of the time at most.
-            schedule(after: isAtGoal ? .zero : max(MirrorExport.roundInterval, .nanoseconds(4 * took.nanoseconds)))
+            let pause = Interval.milliseconds(RoundPause.milliseconds(afterRoundOf: took.milliseconds))
+            schedule(after: isAtGoal ? .zero : max(MirrorExport.roundInterval, pause))
         }
     }
 

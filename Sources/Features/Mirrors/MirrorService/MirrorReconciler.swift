@@ -299,8 +299,8 @@ final class MirrorReconciler {
                 metadata: ["mirror": "\(name)", "reason": "\(problem)"])
         }
         (last, isCurrent) = (round, !isHurried)
-        // A large source is queried for a fifth of the time at most.
-        let rest = round.status.problem == nil ? Interval.nanoseconds(4 * (loop.now - round.began).nanoseconds) : .zero
+        let pauseMs = RoundPause.milliseconds(afterRoundOf: (loop.now - round.began).milliseconds)
+        let rest = round.status.problem == nil ? Interval.milliseconds(pauseMs) : .zero
         schedule(after: isHurried ? .zero : retriesSoon ? .milliseconds(500) : max(MirrorReconciler.interval, rest))
     }
 }
