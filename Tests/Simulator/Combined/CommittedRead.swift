@@ -14,7 +14,8 @@ struct CommittedRead: Sendable {
     /// - Parameter offsets: the bounds of the leader's log. The replica has to be stable up to their end.
     /// - Throws: `NotYet` if the replica does not serve them now.
     init(of partition: TopicPartition, _ offsets: Range<Int64>, on broker: Int32, _ client: SiteClient) throws {
-        var next = offsets.lowerBound
+        // Each replica enforces retention for itself, so it may begin after the leader.
+        var next = max(offsets.lowerBound, try client.logStartOffset(of: partition, on: broker))
         logStartOffset = next
         repeat {
             let page: Page = try client.call { [next] links, done in
@@ -27,7 +28,7 @@ struct CommittedRead: Sendable {
             }
             if let problem = page.problem { throw ModelFailure("contents: \(place): \(problem)") }
             logStartOffset = page.logStartOffset
-            if offsets.isEmpty { return }
+            if next >= offsets.upperBound { return }
             guard page.nextOffset > next else { throw NotYet("\(place) has nothing at \(next)") }
             records += page.records.filter { $0.offset >= next }
             next = page.nextOffset

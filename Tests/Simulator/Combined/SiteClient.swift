@@ -94,6 +94,25 @@ final class SiteClient {
         }
     }
 
+    /// Of one replica, which need not be the leader.
+    func logStartOffset(of partition: TopicPartition, on broker: Int32) throws -> Int64 {
+        let (debuggingReplica, earliest): (Int32, Int64) = (-2, -2)
+        let response: ListOffsetsResponse = try call { links, done in
+            var row = ListOffsetsRequest.ListOffsetsPartition()
+            (row.partitionIndex, row.timestamp) = (partition.partition, earliest)
+            var topic = ListOffsetsRequest.ListOffsetsTopic()
+            (topic.name, topic.partitions) = (partition.topic, [row])
+            var request = ListOffsetsRequest()
+            (request.replicaId, request.topics) = (debuggingReplica, [topic])
+            links.client.send(request, to: .node(broker), completion: done)
+        }
+        let rows = response.topics.flatMap(\.partitions)
+        guard let row = rows.first, row.errorCode == 0 else {
+            throw NotYet("\(partition) on broker \(broker): \(rows.map { ErrorCode(rawValue: $0.errorCode) })")
+        }
+        return row.offset
+    }
+
     func createTopic(_ topic: NewTopic) throws {
         try call { links, done in links.client.admin.topics.create([topic]) { done($0[0].result.map { _ in }) } }
     }
