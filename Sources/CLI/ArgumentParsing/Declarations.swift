@@ -4,18 +4,19 @@ public struct CommandDeclaration: Sendable {
     public let path: [String]
     public let configuration: CommandConfiguration
     public let parameters: [ParameterDeclaration]
-    public let subcommands: [CommandDeclaration]
+
+    /// Read at each use: reflecting all commands would take most of the time of a program's start.
+    public var subcommands: [CommandDeclaration] {
+        configuration.subcommands.map { CommandDeclaration(of: $0, parents: path) }
+    }
 
     /// `path` as one text, as it is typed.
     public var fullName: String { path.joined(separator: " ") }
 
-    /// Reads the declaration of `command` and of all its subcommands.
     public init(of command: any ParsableCommand.Type, parents: [String] = []) {
         configuration = command.configuration
-        let path = parents + [command.configuration.commandName]
-        self.path = path
+        path = parents + [configuration.commandName]
         parameters = declaredParameters(of: command.init()).map(\.declaration)
-        subcommands = command.configuration.subcommands.map { CommandDeclaration(of: $0, parents: path) }
     }
 }
 
