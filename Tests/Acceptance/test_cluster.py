@@ -174,7 +174,7 @@ def test_commands_say_what_a_cluster_waits_for(tmp_path):
         last.kill()
         three.await_fence(last)
         assert "t-0 waits for broker 3" in call(first, "topic", "describe", "t")
-        for command, reason in ("brokers --wait", "broker 3 is dead"), ("move t --to 1", "there is no leader to copy t-0"):
+        for command, reason in ("brokers --wait", "broker 3 is dead"), ("move t --to 1", "there is no leader to replicate t-0"):
             with Program(brokers.BINARY, "cluster", *command.split(), "--bootstrap", first.address) as waiting:
                 waiting.wait_for(f"waiting: {reason}")
         three.etcd.process.kill()

@@ -103,7 +103,7 @@ public struct ClusterAdmin {
     }
 
     /// The `metadataOffset` of each of these brokers that responds within three seconds.
-    package func metadataOffsets(
+    func metadataOffsets(
         of brokers: ArraySlice<Int32>, known: [Int32: Int64] = [:], completion: @escaping ([Int32: Int64]) -> Void
     ) {
         guard let broker = brokers.first else { return completion(known) }

@@ -20,7 +20,6 @@ package struct ReassignmentPlan {
         package let reason: String
         package let advice: String
 
-        package init(reason: String, advice: String) { (self.reason, self.advice) = (reason, advice) }
     }
 
     package let before: ClusterLayout
@@ -41,19 +40,43 @@ package struct ReassignmentPlan {
 
     package var bytes: Int64 { moves.reduce(0) { $0 + $1.bytes } }
 
-    package mutating func place(_ partition: TopicPartition, on replicas: [Int32]) {
+    mutating func place(_ partition: TopicPartition, on replicas: [Int32]) {
         after.partitions[partition]?.replicas = replicas
     }
 }
 
 // MARK: - Moving partitions to named brokers
 
+extension PartitionSelection {
+    /// Says what the selection names that does not exist; nil if all of it exists.
+    ///
+    /// - Parameter existing: partitions that the topic has.
+    func absence(among existing: [Int32]) -> ReassignmentPlan.Impossible? {
+        let missing = partitions?.first { !existing.contains($0) }
+        guard existing.isEmpty || missing != nil else { return nil }
+        let what = missing.map { "partition \($0) of topic" } ?? "topic"
+        return ReassignmentPlan.Impossible(
+            reason: "there is no \(what) \(topic)", advice: "'martlet topic list' shows the existing topics.")
+    }
+}
+
 extension ReassignmentPlan {
+    /// Moves topics, or some partitions of them, to these brokers.
+    ///
+    /// - Throws: if a topic, a partition or a broker does not exist.
+    package mutating func move(_ selections: [PartitionSelection], to brokers: [Int32]) throws(Impossible) {
+        for selection in selections {
+            let chosen = selection.chosen(from: before.partitions.keys)
+            if let absence = selection.absence(among: chosen.map(\.partition)) { throw absence }
+            try move(chosen, to: brokers, isExact: selection.partitions != nil)
+        }
+    }
+
     /// Moves partitions to these brokers.
     ///
     /// - Parameter isExact: whether the first broker is to be the preferred leader of each partition. Otherwise the brokers take
     ///   turns, and a partition that is on them already keeps its order.
-    package mutating func move(_ partitions: [TopicPartition], to brokers: [Int32], isExact: Bool) throws(Impossible) {
+    mutating func move(_ partitions: [TopicPartition], to brokers: [Int32], isExact: Bool) throws(Impossible) {
         if let unknown = brokers.first(where: { id in !before.brokers.contains { $0.id == id } }) {
             throw Impossible(
                 reason: "there is no broker \(unknown)",
@@ -75,7 +98,12 @@ extension ReassignmentPlan {
 
 extension ReassignmentPlan {
     /// Gives all replicas of a broker to others: to racks that have none of the partition, and to brokers with few partitions.
+    ///
+    /// - Throws: if there is no such broker, or no other one can take one of its replicas.
     package mutating func drain(_ broker: Int32) throws(Impossible) {
+        guard before.brokers.contains(where: { $0.id == broker }) else {
+            throw Impossible(reason: "there is no broker \(broker)", advice: "'martlet cluster brokers' shows all.")
+        }
         var counts = after.loads.mapValues(\.partitions)
         var stuck = 0
         for (id, state) in before.sortedPartitions where state.replicas.contains(broker) {

@@ -11,7 +11,7 @@ struct ClusterBalanceCommand: ParsableCommand {
                 gets its share of every topic. Small partitions move first, and none is left on fewer racks than before.
                 """,
             examples: [
-                Example("show what would be copied", "martlet cluster balance --dry-run"),
+                Example("show what would move", "martlet cluster balance --dry-run"),
                 Example("use a new broker", "martlet cluster balance"),
             ], seeAlso: ["martlet cluster brokers", "martlet cluster move"])
     }
@@ -23,6 +23,6 @@ struct ClusterBalanceCommand: ParsableCommand {
         try ReassignmentRun.run(
             connection, options: plan, conclusion: "the brokers are balanced", electsAll: true,
             follows: { _ in true }
-        ) { plan, _ in plan.balance() }
+        ) { plan in plan.balance() }
     }
 }

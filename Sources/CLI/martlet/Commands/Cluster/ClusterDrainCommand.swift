@@ -7,11 +7,11 @@ struct ClusterDrainCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "drain", abstract: "Move all partitions of a broker to others",
             discussion: """
-                The other brokers get the replicas, with regard to racks. The broker may be dead: its partitions are copied \
-                from their leaders. When it is empty, stop it and remove it from the cluster.
+                The other brokers get the replicas, with regard to racks. The broker may be dead: its partitions are \
+                replicated from their leaders. When it is empty, stop it and remove it from the cluster.
                 """,
             examples: [
-                Example("show what would be copied", "martlet cluster drain 4 --dry-run"),
+                Example("show what would move", "martlet cluster drain 4 --dry-run"),
                 Example("empty a broker", "martlet cluster drain 4"),
             ], seeAlso: ["martlet cluster remove", "martlet cluster brokers"])
     }
@@ -24,12 +24,6 @@ struct ClusterDrainCommand: ParsableCommand {
     func run() throws {
         try ReassignmentRun.run(
             connection, options: plan, conclusion: "broker \(node) has no partitions", follows: { _ in true }
-        ) { plan, _ in
-            guard plan.before.brokers.contains(where: { $0.id == node }) else {
-                throw ReassignmentPlan.Impossible(
-                    reason: "there is no broker \(node)", advice: "'martlet cluster brokers' shows all.")
-            }
-            try plan.drain(node)
-        }
+        ) { plan in try plan.drain(node) }
     }
 }

@@ -6,6 +6,7 @@ import Files
 import LogStorage
 import MartletConfiguration
 import Metadata
+import OfflineTools
 import PlainText
 
 struct ClusterExportCommand: ParsableCommand {
@@ -32,8 +33,7 @@ struct ClusterExportCommand: ParsableCommand {
 
     func run() throws {
         let (terminal, fileSystem) = (Terminal.current(), RealFileSystem())
-        // The file is replaced by a rename, which would remove a device or a pipe of that name, or a file given by mistake.
-        if try fileSystem.status(file) != nil, try !isExport(fileSystem) {
+        guard try ExportFile(file).isReplaceable() else {
             throw ValidationError("\(file) exists, and is no export of a broker: choose another name")
         }
         let stopped = StoppedBroker(try BrokerConfiguration(try broker.configurationInput()), fileSystem)
@@ -43,10 +43,5 @@ struct ClusterExportCommand: ParsableCommand {
         try terminal.write(
             "\(file) has broker \(export.node): \(metadata ?? "no copy of the metadata"), and the ends of "
                 + "\(counted(export.logs.count, "log"))\n")
-    }
-
-    private func isExport(_ fileSystem: RealFileSystem) throws -> Bool {
-        guard try fileSystem.status(file)?.size != 0, let bytes = try fileSystem.readAll(file) else { return false }
-        return (try? BrokerExport(bytes)) != nil
     }
 }

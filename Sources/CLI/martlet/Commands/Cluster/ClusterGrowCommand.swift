@@ -1,7 +1,6 @@
 import Admin
 import ArgumentParsing
 import CommandSession
-import KafkaClientCore
 
 struct ClusterGrowCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -11,7 +10,7 @@ struct ClusterGrowCommand: ParsableCommand {
                 The broker moves its metadata into etcd, and goes on serving its clients meanwhile. Its later starts find \
                 the metadata there by themselves. If the command is interrupted, run it again: it waits for the same move.
 
-                Nothing is changed if etcd does not answer, or if it has a cluster of this name already. If etcd asks for \
+                Nothing is changed if etcd does not respond, or if it has a cluster of this name already. If etcd asks for \
                 a login or a certificate, start the broker with the settings martlet.metadata.store.* first, but without \
                 martlet.metadata.store itself.
                 """,
@@ -30,29 +29,14 @@ struct ClusterGrowCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.client.describeCluster(topics: []) { result in
-                switch result {
-                case .failure(let error): session.fail(error)
-                case .success(let cluster): grow(cluster.brokers.keys.sorted(), session)
+            session.call({ session.admin.cluster.grow(store: store, completion: $0) }) { outcome in
+                switch outcome {
+                case .alreadyCluster(let count):
+                    session.refuse("there are \(count) brokers: this is a cluster already", nil)
+                case .grown(let broker):
+                    session.write(advice(after: broker, session))
+                    session.finish()
                 }
-            }
-        }
-    }
-
-    private func grow(_ brokers: [Int32], _ session: ClusterSession) {
-        guard let broker = brokers.first, brokers.count == 1 else {
-            session.terminal.writeError(
-                "\(session.terminal.errorStyle.red("error")): there are \(brokers.count) brokers: this is a cluster already\n"
-            )
-            return session.finish(.failure)
-        }
-        let change = SettingOverride(name: "martlet.metadata.store", value: store)
-        session.admin.settings.alter(of: .broker(broker), [change]) { result in
-            switch result {
-            case .failure(let error): session.fail(error)
-            case .success:
-                session.write(advice(after: broker, session))
-                session.finish()
             }
         }
     }
@@ -63,7 +47,7 @@ struct ClusterGrowCommand: ParsableCommand {
 
         Start more brokers, each with a node.id and a data directory of its own:
           martlet server --listen HOST:9092 --data DIR --set node.id=\(broker + 1) --set martlet.metadata.store=\(store)
-        Then copy topics to them, for example:
+        Then replicate topics to them, for example:
           \(session.hint("martlet cluster move TOPIC --to \(broker),\(broker + 1)"))
 
         """

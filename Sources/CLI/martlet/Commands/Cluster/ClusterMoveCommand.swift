@@ -14,7 +14,8 @@ struct ClusterMoveCommand: ParsableCommand {
                 """,
             examples: [
                 Example("give a topic three replicas", "martlet cluster move orders --to 1,2,3"),
-                Example("copy at most 50 MiB in a second", "martlet cluster move orders --to 1,2,3 --throttle 50M"),
+                Example(
+                    "replicate at most 50 MiB in a second", "martlet cluster move orders --to 1,2,3 --throttle 50M"),
                 Example("move two partitions, with broker 4 as leader", "martlet cluster move orders:0,5 --to 4,2,3"),
             ], seeAlso: ["martlet cluster balance", "martlet topic describe"])
     }
@@ -32,36 +33,17 @@ struct ClusterMoveCommand: ParsableCommand {
         try ReassignmentRun.run(
             connection, options: plan, conclusion: "\(names) \(verb) on \(to.argumentText)",
             follows: { partition in topics.contains { !$0.chosen(from: [partition]).isEmpty } }
-        ) { plan, _ in
-            for argument in topics {
-                let chosen = argument.chosen(from: plan.before.partitions.keys)
-                if let absence = argument.absence(among: chosen.map(\.partition)) { throw absence }
-                try plan.move(chosen, to: to.ids, isExact: argument.partitions != nil)
-            }
-        }
-    }
-}
-
-extension PartitionSelection {
-    /// Says what the argument names that does not exist; nil if all of it exists.
-    ///
-    /// - Parameter existing: partitions that the topic has.
-    func absence(among existing: [Int32]) -> ReassignmentPlan.Impossible? {
-        let missing = partitions?.first { !existing.contains($0) }
-        guard existing.isEmpty || missing != nil else { return nil }
-        let what = missing.map { "partition \($0) of topic" } ?? "topic"
-        return ReassignmentPlan.Impossible(
-            reason: "there is no \(what) \(topic)", advice: "'martlet topic list' shows the existing topics.")
+        ) { plan in try plan.move(topics, to: to.ids) }
     }
 }
 
 /// The options of commands that move partitions.
 struct PlanOptions: ParsableArguments {
-    @Flag(help: "Only show what would move, and how many bytes would be copied.")
+    @Flag(help: "Only show what would move, and how many bytes would be replicated.")
     var dryRun = false
     @Option(
         valueName: "RATE",
-        help: "Bytes per second that each broker copies at most, such as 500K or 50M, until all have moved.")
+        help: "Bytes per second that each broker replicates at most, such as 500K or 50M, until all have moved.")
     var throttle: ByteRateArgument?
 }
 

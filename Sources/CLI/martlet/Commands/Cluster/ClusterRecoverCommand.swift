@@ -5,7 +5,6 @@ import Bytes
 import CommandSession
 import EtcdStore
 import Files
-import KafkaClientCore
 import MartletConfiguration
 import OfflineTools
 import Runtime
@@ -33,12 +32,6 @@ struct ClusterRecoverCommand: ParsableCommand {
                     "martlet cluster recover broker-*.export --config /etc/martlet/server.properties"),
             ], seeAlso: ["martlet cluster export", "martlet cluster brokers"])
     }
-
-    /// The offset of the newest record in the metadata of each broker that answers.
-    private typealias Offsets = [Int32: Int64]
-
-    /// How long the brokers may take to follow the recovered metadata.
-    private static let followTimeout = Interval.seconds(30)
 
     @Argument(isRequired: false, valueName: "FILE", kind: .file, help: "The exports of stopped brokers.")
     var files: [String]
@@ -68,19 +61,8 @@ struct ClusterRecoverCommand: ParsableCommand {
     func run() throws {
         guard files.isEmpty else { return try recoverFromFiles() }
         try ClusterSession.run(connection) { session in
-            session.client.describeCluster(topics: []) { result in
-                switch result {
-                case .success(let cluster):
-                    let brokers = cluster.brokers.keys.sorted()
-                    session.admin.cluster.metadataOffsets(of: brokers[...]) { choose(among: brokers, $0, session) }
-                case .failure(let error) where error.isOfConnection:
-                    session.refuse(
-                        "no broker answers: \(error)",
-                        "If none runs, give this command the file that 'martlet cluster export' writes for each broker."
-                    )
-                case .failure(let error): session.fail(error)
-                }
-            }
+            let recovery = OnlineRecovery(from: from, isDryRun: dryRun, client: session.client) { show($0, session) }
+            session.call(recovery.start) { finish($0, session) }
         }
     }
 
@@ -97,64 +79,40 @@ struct ClusterRecoverCommand: ParsableCommand {
     }
 
     private func read(_ file: String) throws -> BrokerExport {
-        guard let bytes = try RealFileSystem().readAll(file) else { throw ValidationError("there is no file \(file)") }
-        do throws(StoredValueError) {
-            return try BrokerExport(bytes)
-        } catch {
-            throw OfflineRecoveryRun.Failure(
-                description: "\(file) cannot be used: \(error). 'martlet cluster export' writes such files")
-        }
+        guard let export = try ExportFile(file).read() else { throw ValidationError("there is no file \(file)") }
+        return export
     }
 
-    private func choose(among brokers: [Int32], _ offsets: Offsets, _ session: ClusterSession) {
-        for broker in brokers {
-            let state = offsets[broker].map { "has the metadata up to record \($0)" } ?? "does not answer"
+    private func show(_ event: OnlineRecovery.Event, _ session: ClusterSession) {
+        switch event {
+        case .examined(let broker, let offset):
+            let state = offset.map { "has the metadata up to record \($0)" } ?? "does not respond"
             session.write("broker \(broker) \(state)\n")
-        }
-        let newest = brokers.first { offsets[$0] == offsets.values.max() }
-        guard let source = from ?? newest, let offset = offsets[source] else {
-            return session.refuse(from.map { "there is no running broker \($0)" } ?? "no broker answers", nil)
-        }
-        store(from: source, isTrial: true, session) {
-            guard from != nil || offsets.count == brokers.count else {
-                return session.refuse(
-                    "a broker that does not answer may have newer metadata",
-                    "If it has stopped, go on without it: \(session.hint("martlet cluster recover --from \(source)"))")
-            }
-            for broker in offsets.filter({ $0.value > offset }).keys.sorted() {
-                session.write("broker \(broker) has newer metadata than broker \(source): the recovery stops it\n")
-            }
-            if dryRun {
-                session.write("etcd has lost metadata: broker \(source) would store its own there\n")
-                return session.finish()
-            }
-            store(from: source, isTrial: false, session) {
-                session.write("broker \(source) has stored its metadata in etcd\n")
-                let following = offsets.filter { $0.value <= offset }.keys.sorted()
-                wait(for: following, toPass: offset, until: session.eventLoop.now + Self.followTimeout, session)
-            }
+        case .newerThanSource(let broker, let source):
+            session.write("broker \(broker) has newer metadata than broker \(source): the recovery stops it\n")
+        case .stored(let source): session.write("broker \(source) has stored its metadata in etcd\n")
         }
     }
 
-    private func store(from broker: Int32, isTrial: Bool, _ session: ClusterSession, then: @escaping () -> Void) {
-        session.call({ session.admin.settings.recoverMetadata(from: broker, isTrial: isTrial, completion: $0) }) {
-            then()
-        }
-    }
-
-    private func wait(for brokers: [Int32], toPass offset: Int64, until end: MonotonicTime, _ session: ClusterSession) {
-        session.admin.cluster.metadataOffsets(of: brokers[...]) { offsets in
-            let behind = brokers.filter { offsets[$0, default: offset] <= offset }
-            guard let late = behind.first else {
-                session.write("the brokers follow the metadata in etcd again\n")
-                return session.finish()
-            }
-            guard session.eventLoop.now < end else {
-                return session.refuse("broker \(late) does not follow the metadata yet", "Its log says why.")
-            }
-            session.eventLoop.schedule(after: .milliseconds(200)) {
-                wait(for: behind, toPass: offset, until: end, session)
-            }
+    private func finish(_ outcome: OnlineRecovery.Outcome, _ session: ClusterSession) {
+        switch outcome {
+        case .unreachable(let error):
+            session.refuse(
+                "no broker responds: \(error)",
+                "If none runs, give this command the file that 'martlet cluster export' writes for each broker.")
+        case .noSource: session.refuse(from.map { "there is no running broker \($0)" } ?? "no broker responds", nil)
+        case .uncertainSource(let source):
+            session.refuse(
+                "a broker that does not respond may have newer metadata",
+                "If it has stopped, go on without it: \(session.hint("martlet cluster recover --from \(source)"))")
+        case .wouldStore(let source):
+            session.write("etcd has lost metadata: broker \(source) would store its own there\n")
+            session.finish()
+        case .lagging(let broker):
+            session.refuse("broker \(broker) does not follow the metadata yet", "Its log says why.")
+        case .recovered:
+            session.write("the brokers follow the metadata in etcd again\n")
+            session.finish()
         }
     }
 }

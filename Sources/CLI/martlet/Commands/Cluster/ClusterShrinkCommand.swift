@@ -12,7 +12,7 @@ struct ClusterShrinkCommand: ParsableCommand {
                 directory. Clients go on meanwhile.
                 """,
             examples: [
-                Example("show what would be copied to broker 1", "martlet cluster shrink --to 1 --dry-run"),
+                Example("show what would move to broker 1", "martlet cluster shrink --to 1 --dry-run"),
                 Example("keep only broker 1", "martlet cluster shrink --to 1"),
             ], seeAlso: ["martlet cluster grow", "martlet cluster drain"])
     }
@@ -29,51 +29,34 @@ struct ClusterShrinkCommand: ParsableCommand {
     }
 
     private func shrink(_ layout: ClusterLayout, _ session: ClusterSession) {
-        guard layout.active.contains(where: { $0.id == to }) else {
-            return session.refuse("there is no running broker \(to)", "'martlet cluster brokers' shows all.")
-        }
-        let others = layout.brokers.filter { $0.id != to }
-        let running = others.filter { !$0.isFenced }.map { "\($0.id)" }.joined(separator: ", ")
-        let elsewhere = layout.partitions.filter { $0.value.replicas != [to] || $0.value.isMoving }.keys
-        if !elsewhere.isEmpty {
-            var moves = ReassignmentPlan(layout)
-            for partition in elsewhere { moves.place(partition, on: [to]) }
-            return ReassignmentRun.run(
+        switch ShrinkStep(layout, keeping: to) {
+        case .brokerNotRunning:
+            session.refuse("there is no running broker \(to)", "'martlet cluster brokers' shows all.")
+        case .movePartitions(let moves):
+            ReassignmentRun.run(
                 moves, session, options: plan,
                 conclusion: "broker \(to) has all partitions. Stop the other brokers, then run the command again")
-        }
-        guard running.isEmpty else {
-            return session.refuse("other brokers still run: \(running)", "Stop them, then run the command again.")
-        }
-        if plan.dryRun {
+        case .stopBrokers(let brokers):
+            let running = brokers.map { "\($0)" }.joined(separator: ", ")
+            session.refuse("other brokers still run: \(running)", "Stop them, then run the command again.")
+        case .removeBrokers where plan.dryRun:
             session.write("no partition has to move: broker \(to) can be alone\n")
-            return session.finish()
-        }
-        remove(others.map(\.id)[...], session)
-    }
-
-    private func remove(_ brokers: ArraySlice<Int32>, _ session: ClusterSession) {
-        guard let broker = brokers.first else { return leaveEtcd(session) }
-        session.call({ session.admin.cluster.unregisterBroker(broker, completion: $0) }) {
-            session.write("removed broker \(broker)\n")
-            remove(brokers.dropFirst(), session)
+            session.finish()
+        case .removeBrokers(let brokers): remove(brokers, session)
         }
     }
 
-    private func leaveEtcd(_ session: ClusterSession) {
-        // Nobody could create topics otherwise.
-        let factor = SettingOverride(name: "default.replication.factor", value: "1")
-        let store = SettingOverride(name: "martlet.metadata.store", value: nil)
-        session.call({ session.admin.settings.alter(of: .brokerDefaults, [factor], completion: $0) }) {
-            session.call({ session.admin.settings.alter(of: .broker(to), [store], completion: $0) }) {
-                session.write(
-                    """
-                    broker \(to) is alone now: its metadata is in its own log directory, and it needs no etcd
-                    If its configuration has martlet.metadata.store, remove that line.
+    private func remove(_ brokers: [Int32], _ session: ClusterSession) {
+        let shrunk = session.orFail { (_: Void) in
+            session.write(
+                """
+                broker \(to) is alone now: its metadata is in its own log directory, and it needs no etcd
+                If its configuration has martlet.metadata.store, remove that line.
 
-                    """)
-                session.finish()
-            }
+                """)
+            session.finish()
         }
+        session.admin.cluster.shrink(
+            to: to, removing: brokers[...], report: { session.write("removed broker \($0)\n") }, completion: shrunk)
     }
 }

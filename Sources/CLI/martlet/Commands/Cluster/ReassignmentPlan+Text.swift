@@ -9,7 +9,7 @@ extension ReassignmentPlan {
     /// The moves, and what each broker has before and after them.
     var text: String {
         let moves = moves
-        var table = TextTable(["topic", "partition", "from", "to", "copies"])
+        var table = TextTable(["topic", "partition", "from", "to", "replicates"])
         for move in moves.prefix(ReassignmentPlan.shownMoves) {
             table.append([
                 move.partition.topic, "\(move.partition.partition)", list(move.from), list(move.to),

@@ -26,13 +26,13 @@ struct ReassignmentRun {
     static func run(
         _ connection: ClusterOptions, options: PlanOptions, conclusion: String, electsAll: Bool = false,
         follows: @escaping (TopicPartition) -> Bool,
-        makePlan: @escaping (inout ReassignmentPlan, ClusterSession) throws -> Void
+        makePlan: @escaping (inout ReassignmentPlan) throws -> Void
     ) throws {
         try ClusterSession.run(connection) { session in
             session.call(session.admin.cluster.layout) { layout in
                 var plan = ReassignmentPlan(layout)
                 do {
-                    try makePlan(&plan, session)
+                    try makePlan(&plan)
                 } catch let error as ReassignmentPlan.Impossible {
                     return session.refuse(error.reason, error.advice)
                 } catch {
@@ -48,15 +48,13 @@ struct ReassignmentRun {
     private static func warnOfFewReplicas(
         _ plan: ReassignmentPlan, _ session: ClusterSession, then: @escaping () -> Void
     ) {
-        let reduced = plan.moves.filter { $0.to.count < $0.from.count }.map { ($0.partition.topic, $0.to.count) }
-        let remaining = Dictionary(reduced) { min($0, $1) }
-        session.admin.topics.minimumInSyncReplicas(of: remaining.keys.sorted()) { minimums in
-            for (topic, minimum) in minimums.sorted(by: { $0.key < $1.key }) {
-                guard let count = remaining[topic], count < minimum else { continue }
+        session.admin.reassignments.shortages(after: plan) { shortages in
+            for shortage in shortages {
                 session.terminal.writeError(
                     """
-                    \(session.terminal.errorStyle.yellow("warning")): topic \(topic) keeps \(counted(count, "replica")), \
-                    fewer than its min.insync.replicas=\(minimum): its records will have fewer copies than that
+                    \(session.terminal.errorStyle.yellow("warning")): topic \(shortage.topic) keeps \
+                    \(counted(shortage.replicaCount, "replica")), fewer than its min.insync.replicas=\(shortage.minimum): \
+                    its records will have fewer replicas than that
 
                     """)
             }
@@ -104,13 +102,13 @@ struct ReassignmentRun {
             if let first = offline.first {
                 let command = session.hint("martlet topic describe \(first.topic)")
                 reasons.append(
-                    "there is no leader to copy \(named(offline.map(\.description))) from ('\(command)' says why)")
+                    "there is no leader to replicate \(named(offline.map(\.description))) from ('\(command)' says why)")
             }
             notice.show(reasons, clearing: progress)
-        case .progress(let moved, let total, let copiedBytes, let totalBytes):
+        case .progress(let moved, let total, let replicatedBytes, let totalBytes):
             progress.show(
-                "\(grouped(moved)) of \(counted(total, "partition")) moved, \(byteCountText(copiedBytes)) of "
-                    + "\(byteCountText(totalBytes)) copied")
+                "\(grouped(moved)) of \(counted(total, "partition")) moved, \(byteCountText(replicatedBytes)) of "
+                    + "\(byteCountText(totalBytes)) replicated")
         }
     }
 

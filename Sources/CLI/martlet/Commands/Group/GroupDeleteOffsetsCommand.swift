@@ -31,35 +31,19 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
             of: "the offsets of \(group) in \(listed("topic", topic.map(\.argumentText)))",
             at: connection.bootstrap.argumentText)
         try ClusterSession.run(connection) { session in
-            session.admin.groups.describe(group) { result in
-                if case .failure(let error) = result { return session.fail(error) }
-                session.client.committedOffsets(of: group) { result in
-                    switch result {
-                    case .failure(let error): session.fail(error)
-                    case .success(let offsets): delete(from: offsets, session)
-                    }
-                }
+            session.call({ session.admin.groups.deleteOffsets(of: group, selected: topic, completion: $0) }) {
+                show($0, session)
             }
         }
     }
 
-    private func delete(from offsets: [TopicPartition: GroupOffset], _ session: ClusterSession) {
-        var chosen: Set<TopicPartition> = []
-        for argument in topic {
-            let found = argument.chosen(from: offsets.keys)
-            guard !found.isEmpty else {
-                session.terminal.writeError("error: group \(group) has no offset in \(argument.argumentText)\n")
-                return session.finish(.failure)
-            }
-            chosen.formUnion(found)
-        }
-        let partitions = chosen.sorted()
-        session.admin.groups.deleteOffsets(of: group, in: partitions) { result in
-            switch result {
-            case .failure(let error): session.fail(error)
-            case .success(let outcomes):
-                session.finish(outcomes: outcomes, of: partitions) { "deleted the offset of \(group) in \($0)\n" }
-            }
+    private func show(_ deletion: OffsetDeletion, _ session: ClusterSession) {
+        switch deletion {
+        case .noOffset(let selection):
+            session.terminal.writeError("error: group \(group) has no offset in \(selection.argumentText)\n")
+            session.finish(.failure)
+        case .requested(let partitions, let outcomes):
+            session.finish(outcomes: outcomes, of: partitions) { "deleted the offset of \(group) in \($0)\n" }
         }
     }
 }
