@@ -77,7 +77,7 @@ final class Compactor {
         defer { statistics.dirtyRatios[directory] = dirtiest }
         for hosted in topics.hosted
         where hosted.directory == directory && hosted.rules.log.cleanupPolicy.contains(.compact)
-            && hosted.interruptions.move == .none && !hosted.log.isTruncating
+            && hosted.status.move == .none && !hosted.log.isTruncating
             && !uncleanable.contains(PartitionKey(hosted))
         {
             let need = hosted.log.compactionNeed(

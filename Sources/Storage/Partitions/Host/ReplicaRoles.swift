@@ -42,7 +42,7 @@ public final class ReplicaRoles {
     /// Replicates a partition that this broker does not lead, as long as its disk is usable.
     func follow(_ hosted: HostedPartition) {
         guard case .follower(let leader) = hosted.replica.role, !unusable.contains(hosted.directory),
-            hosted.interruptions.repair != .replacing, !hosted.interruptions.isBeingEmptied
+            hosted.status.repair != .replacing, !hosted.status.isBeingEmptied
         else {
             events?.becameFollower(hosted, of: .none)
             return
@@ -70,17 +70,17 @@ public final class ReplicaRoles {
         resources.log.info(
             "a replica of a compacted topic that is being added is fetched from its beginning: it may have missed deletions",
             metadata: ["topic": "\(hosted.id.topic)", "partition": .init(hosted.id.partition)])
-        hosted.interruptions.isBeingEmptied = true
+        hosted.status.isBeingEmptied = true
         events?.becameFollower(hosted, of: .none)
         hosted.follower.restart(at: 0) { [self] hasSucceeded in
-            hosted.interruptions.isBeingEmptied = false
+            hosted.status.isBeingEmptied = false
             if hasSucceeded, !hosted.replica.isLeader { follow(hosted) }
         }
     }
 
     /// A log is recovered after its repair, which may take long: meanwhile others lead, and do not wait for this replica.
     func repairChanged(_ hosted: HostedPartition) {
-        if hosted.interruptions.repair == .replacing { events?.leave([PartitionKey(hosted)]) }
+        if hosted.status.repair == .replacing { events?.leave([PartitionKey(hosted)]) }
         if !hosted.replica.isLeader { follow(hosted) }
     }
 
@@ -110,8 +110,8 @@ public final class ReplicaRoles {
         var (isolated, hasChanged) = (0, false)
         for hosted in topics.hosted {
             let isIsolated = brokers.map(hosted.replica.isIsolated) ?? false
-            if isIsolated != hosted.interruptions.isIsolated { hasChanged = true }
-            hosted.interruptions.isIsolated = isIsolated
+            if isIsolated != hosted.status.isIsolated { hasChanged = true }
+            hosted.status.isIsolated = isIsolated
             if isIsolated { isolated += 1 }
         }
         guard hasChanged else { return }

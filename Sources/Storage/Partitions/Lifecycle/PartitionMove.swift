@@ -22,14 +22,14 @@ final class PartitionMove {
     var copiedOffset: Int64
     private let truncations: Int
     /// Whether the log was truncated since the copy was begun, which may have records that are gone.
-    var isOutdated: Bool { source.interruptions.truncations != truncations }
+    var isOutdated: Bool { source.status.truncations != truncations }
 
     init(_ source: HostedPartition, target: DirectoryIndex, copy: FutureLog) {
         self.source = source
         self.target = target
         self.copy = copy
         copiedOffset = source.log.logStartOffset
-        truncations = source.interruptions.truncations
+        truncations = source.status.truncations
     }
 
     var id: TopicPartition { source.id }

@@ -52,7 +52,7 @@ final class PartitionMover {
             source, target: target,
             copy: FutureLog(of: source.log.directory, to: copy, resources.environment.fileSystem))
         moves[key] = move
-        source.interruptions.move = .copying
+        source.status.move = .copying
         resources.log.info("moving partition", metadata: ["partition": "\(source.id)", "to": "\(path)"])
         compactor.end(key) { [self] in copyMore(move) }
         return .none
@@ -89,7 +89,7 @@ final class PartitionMover {
     private func copyMore(_ move: PartitionMove) {
         guard isUnderWay(move) else { return abandon(move) }
         if move.source.log.isTruncating {
-            return move.source.interruptions.postponedQueries.append { [self] in copyMore(move) }
+            return move.source.status.postponedQueries.append { [self] in copyMore(move) }
         }
         let (position, end, copy) = (move.source.log.copyPosition, move.source.log.writtenOffset, move.copy)
         let limit = resources.configuration.current.quotas.moveBytesPerSecond
@@ -128,7 +128,7 @@ final class PartitionMover {
         let rest = limit.map { PartitionMover.chunk($0) } ?? PartitionMover.smallPass
         if bytes > rest, limit != nil || move.passes < PartitionMover.maximumPasses { return copyMore(move) }
         move.state = .draining
-        move.source.interruptions.move = .draining
+        move.source.status.move = .draining
         closeWhenAtRest(move)
     }
 
@@ -247,7 +247,7 @@ final class PartitionMover {
     private func cancel(_ move: PartitionMove) {
         move.state = .cancelled
         moves[move.key] = nil
-        move.source.interruptions.move = .none
+        move.source.status.move = .none
     }
 
     private func abandon(_ move: PartitionMove, because error: FileError? = nil) {

@@ -27,7 +27,7 @@ public final class HostedPartition {
     let following = FollowedBatches()
     /// The deleted prefix of the log.
     var beginning: LogBeginning
-    var interruptions = PartitionStatus()
+    var status = PartitionStatus()
 
     init(
         _ replica: Partition, directory: DirectoryIndex, rules: PartitionRules, metrics: TopicMetrics,
@@ -63,7 +63,7 @@ public final class HostedPartition {
         case .needsDisk(let job):
             resources.runOnPool({ job.run() }) { [self] result in
                 let goOn = { [self] in consult(log.finish(result), then: then) }
-                if log.isTruncating { interruptions.postponedQueries.append(goOn) } else { goOn() }
+                if log.isTruncating { status.postponedQueries.append(goOn) } else { goOn() }
             }
         }
     }
@@ -106,7 +106,7 @@ public final class HostedPartition {
     func refusal(_ resources: PartitionResources) -> ErrorCode? {
         guard replica.isLeader else { return .notLeaderOrFollower }
         if replica.failure != nil || resources.disk.isFailed(directory) { return .kafkaStorageError }
-        return interruptions.isDraining ? .notLeaderOrFollower : nil
+        return status.isDraining ? .notLeaderOrFollower : nil
     }
 
     /// Begins to move the partition to the log directory of this path, or ends a move that is under way where it is to stay.

@@ -12,7 +12,7 @@ extension HostedPartition {
     public var mirrorAppender: MirrorAppender { MirrorAppender(hosted: self) }
 
     /// Whether this is a mirrored partition that accepts no local writes yet.
-    public var isReadOnly: Bool { interruptions.mirrorFence.map { log.logEndOffset < $0.firstOwnOffset } ?? false }
+    public var isReadOnly: Bool { status.mirrorFence.map { log.logEndOffset < $0.firstOwnOffset } ?? false }
 }
 
 /// Brings the batches of another cluster into a leader's log, at their offsets. Like every append, its calls have to come before the
@@ -34,20 +34,20 @@ public struct MirrorAppender {
     /// Applies the metadata's end of the mirrored records; nil for a partition that was never mirrored.
     func apply(_ terms: MirrorWriteFence.Terms?) {
         guard let terms else { return }
-        if hosted.interruptions.mirrorFence == nil { hosted.interruptions.mirrorFence = MirrorWriteFence(terms) }
-        hosted.interruptions.mirrorFence?.terms = terms
+        if hosted.status.mirrorFence == nil { hosted.status.mirrorFence = MirrorWriteFence(terms) }
+        hosted.status.mirrorFence?.terms = terms
     }
 
     /// The response to a producer whose batch may not be appended yet. Every client sends it again after this error.
     public func refusal(of records: UnsafeRawBufferPointer) -> ProducedPartition? {
         let header = try? RecordBatchHeader(records)
-        let isAdmitted = hosted.interruptions.mirrorFence?.admits(
+        let isAdmitted = hosted.status.mirrorFence?.admits(
             producer: header?.producerId ?? -1, epoch: header?.producerEpoch ?? -1,
             sequence: header?.baseSequence ?? -1,
             logEndOffset: log.logEndOffset, now: resources.nowMs)
         guard isAdmitted == false else { return nil }
         var refusal = ProducedPartition(index: hosted.id.partition, error: .notEnoughReplicas)
-        refusal.details = hosted.interruptions.mirrorFence?.terms.refusal
+        refusal.details = hosted.status.mirrorFence?.terms.refusal
         return refusal
     }
 
@@ -103,7 +103,7 @@ public struct MirrorAppender {
     ///
     /// - Throws: if the partition accepts no writes now, or the log rejects a marker.
     public func finish() throws(FollowRefusal) {
-        guard hosted.isReadOnly, let first = hosted.interruptions.mirrorFence?.firstOwnOffset, first < .max else {
+        guard hosted.isReadOnly, let first = hosted.status.mirrorFence?.firstOwnOffset, first < .max else {
             return
         }
         try abortTransactions(before: first - 1) { bytes throws(FollowRefusal) in

@@ -46,10 +46,10 @@ public struct PartitionAppender {
     {
         hosted.metrics.counts.produceRequests &+= 1
         if let refusal = hosted.refusal(resources) { return ProducedPartition(index: index, error: refusal) }
-        if hosted.interruptions.isIsolated || options.acks == -1 && !hosted.replica.hasEnoughInSyncReplicas {
+        if hosted.status.isIsolated || options.acks == -1 && !hosted.replica.hasEnoughInSyncReplicas {
             return ProducedPartition(index: index, error: .notEnoughReplicas)
         }
-        if hosted.interruptions.mirrorFence != nil,
+        if hosted.status.mirrorFence != nil,
             let refusal = hosted.mirrorAppender.refusal(of: UnsafeRawBufferPointer(records))
         {
             return refusal
@@ -164,7 +164,7 @@ public struct PartitionAppender {
     // MARK: Coordinators
 
     /// Whether this leader has had no contact with etcd or another in-sync replica for the duration of a lease.
-    public var isIsolated: Bool { hosted.interruptions.isIsolated }
+    public var isIsolated: Bool { hosted.status.isIsolated }
 
     /// The largest batch that a client may append, in bytes.
     public var maximumBatchSize: Int { hosted.rules.verification.maximumBatchSize }

@@ -63,7 +63,7 @@ public struct PartitionFollower {
         records: UnsafeMutableRawBufferPointer, then: @escaping (Bool) -> Void
     ) throws(FollowRefusal) {
         guard case .follower = replica.role, replica.failure == nil, !resources.disk.isFailed(hosted.directory),
-            !hosted.interruptions.isDraining
+            !hosted.status.isDraining
         else { throw .unavailable }
         var batches = FetchedBatches(records, leaderEpoch: replica.leaderEpoch)
         while let batch = try PartitionFollower.next(&batches) {

@@ -213,7 +213,7 @@ public struct PartitionReader {
         return refused(.kafkaStorageError)
     }
 
-    private func fetched(_ outcome: LogReadOutcome, _ marks: FetchResponsePartition) -> FetchedPartition {
+    private func fetched(_ outcome: LogReadOutcome, _ marks: consuming FetchResponsePartition) -> FetchedPartition {
         switch outcome {
         case .bytes(let read):
             // The reader has caught up, and comes back for what is written next.
@@ -226,11 +226,10 @@ public struct PartitionReader {
         }
     }
 
-    private func fetched(_ records: FetchedRecords, _ marks: FetchResponsePartition) -> FetchedPartition {
+    private func fetched(_ records: FetchedRecords, _ marks: consuming FetchResponsePartition) -> FetchedPartition {
         let end = feedEnd
         if follower != nil { ReplicationThrottle(hosted: hosted).sent(records.byteCount) }
         guard options.readsCommitted else { return FetchedPartition(marks, records, upTo: end) }
-        var marks = marks
         let readEnd = if case .file(let read) = records { read.nextOffset } else { bound(marks) }
         marks.abortedTransactions = log.abortedTransactions(from: wanted.fetchOffset, to: readEnd)
             .map { .init(producerId: $0.producerID, firstOffset: $0.firstOffset) }

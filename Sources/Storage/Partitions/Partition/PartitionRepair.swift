@@ -18,10 +18,10 @@ public struct PartitionRepair {
     ///
     /// - Returns: whether another replica is expected to have the records, so that the reader should try again.
     public func report(_ offsets: Range<Int64>) -> Bool {
-        guard hosted.interruptions.repair == .none else { return true }
+        guard hosted.status.repair == .none else { return true }
         resources.log.error("corrupt records: these offsets cannot be read", metadata: metadata(offsets))
         resources.host.foundDamage(hosted)
-        return hosted.interruptions.repair != .none
+        return hosted.status.repair != .none
     }
 
     /// Reads the segment that begins at `offset`, so that the log learns which of its records are damaged.
@@ -33,7 +33,7 @@ public struct PartitionRepair {
     }
 
     /// Sets whether readers of damaged records get a retriable error.
-    public func setExpected(_ isExpected: Bool) { hosted.interruptions.repair = isExpected ? .copying : .none }
+    public func setExpected(_ isExpected: Bool) { hosted.status.repair = isExpected ? .copying : .none }
 
     /// Stores another replica's response to a fetch from `repair.nextOffset`. If that was the last part, the log has
     /// the records when `then` runs.
@@ -54,7 +54,7 @@ public struct PartitionRepair {
     }
 
     private func replace(by repair: SegmentRepair, then: @escaping (Bool) -> Void) {
-        guard hosted.interruptions.move == .none, !hosted.replica.isClosed else { return then(false) }
+        guard hosted.status.move == .none, !hosted.replica.isClosed else { return then(false) }
         enter(.replacing)
         resources.host.endCompaction(hosted) {
             PartitionTruncation(hosted, .repaired(repair), resources) { isReplaced in
@@ -70,7 +70,7 @@ public struct PartitionRepair {
     }
 
     private func enter(_ phase: RepairPhase) {
-        hosted.interruptions.repair = phase
+        hosted.status.repair = phase
         if !hosted.replica.isClosed { resources.host.repairChanged(hosted) }
     }
 

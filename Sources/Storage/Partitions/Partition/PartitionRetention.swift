@@ -149,11 +149,11 @@ public struct PartitionRetention {
     private func storeStart(_ start: Int64, attempts: Int, _ then: @escaping (Result<Int64, Refusal>) -> Void) {
         guard !hosted.replica.isClosed else { return then(.failure(Refusal(error: .notLeaderOrFollower))) }
         let checkpoint = hosted.checkpoint
-        let truncations = hosted.interruptions.truncations
+        let truncations = hosted.status.truncations
         resources.keep(checkpoint) { isKept in
             if isKept {
                 // A log that has begun anew meanwhile may start lower.
-                if truncations == hosted.interruptions.truncations {
+                if truncations == hosted.status.truncations {
                     hosted.beginning.keptStart = max(hosted.beginning.keptStart, checkpoint.logStartOffset)
                     resources.host.keptStartMoved(hosted)
                 }

@@ -111,7 +111,7 @@ final class PartitionTruncation {
         // The broker may become the leader before the files are cut.
         if dropsRecords { hosted.replica.logWasCut() }
         hosted.tail.clear()
-        hosted.interruptions.truncations += 1
+        hosted.status.truncations += 1
         resources.disk.hold(hosted)
         guard truncation.needsPreparation else { return store(truncation) }
         run({ () throws(FileError) in try truncation.prepare() }) { [self] in store(truncation) }
@@ -183,8 +183,8 @@ final class PartitionTruncation {
     private func finish(_ isTruncated: Bool) {
         if isTruncated, dropsRecords { hosted.replica.logWasCut() }
         then(isTruncated)
-        let queries = hosted.interruptions.postponedQueries
-        hosted.interruptions.postponedQueries = []
+        let queries = hosted.status.postponedQueries
+        hosted.status.postponedQueries = []
         for query in queries { query() }
         hosted.retention.logIsFree()
     }
