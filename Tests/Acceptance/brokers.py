@@ -137,8 +137,10 @@ class Broker:
 
 
 class Martlet(Broker):
+    binary = BINARY
+
     def command(self):
-        command = [str(BINARY), "server"]
+        command = [str(self.binary), "server"]
         if "listeners" not in self.settings:
             self.port = self.port or reserve_port()
             command += ["--listen", self.address]
