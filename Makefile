@@ -40,7 +40,7 @@ INSTALLED = $(PREFIX)/bin/martlet $(PREFIX)/libexec/martlet/swift-backtrace $(PR
 BINARY ?= .build/release/martlet
 # The release has a folder of its own, because SwiftPM locks it: the tests are built at the same time.
 RELEASE := -c release --scratch-path .build/optimized --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked \
-	-Xswiftc -gline-tables-only --no-color-diagnostics
+	-Xswiftc -gline-tables-only -Xcxx -gline-tables-only --no-color-diagnostics
 # One build for all simulations: a bug in it does nothing until it is planted. They have one thread, so references are counted without atomics.
 PLANTABLE := -c release --scratch-path .build/planted -Xswiftc -DPLANTED_BUGS -Xswiftc -enforce-exclusivity=unchecked \
 	-Xswiftc -Xfrontend -Xswiftc -assume-single-threaded -Xswiftc -gline-tables-only --no-color-diagnostics
@@ -171,11 +171,11 @@ build-tests: toolchain build-packages
 	swift build --build-tests
 
 build-address build-thread: build-%: toolchain build-packages
-	swift build $(SANITIZED) --sanitize=$* --scratch-path .build/$*
+	MARTLET_BUILD=$* swift build $(SANITIZED) --sanitize=$* --scratch-path .build/$*
 
 build-simulators: toolchain build-packages
-	swift build $(PLANTABLE) --product Simulate
-	swift build $(PLANTABLE) --product PlantedBugs
+	MARTLET_BUILD=simulators swift build $(PLANTABLE) --product Simulate
+	MARTLET_BUILD=simulators swift build $(PLANTABLE) --product PlantedBugs
 
 # Without libFuzzer there is nothing to build; running the fuzzers then says so.
 build-fuzzers: toolchain build-packages
@@ -202,7 +202,7 @@ planted: build-simulators ## Plant one bug after the other, and show which seed 
 reference: kafka-home java-packages $(VENV) ## Run the acceptance tests against Apache Kafka in KAFKA_HOME, to check the tests themselves
 	REFERENCE=1 $(PYTEST) Tests/Acceptance $(PYTEST_FLAGS)
 
-wire: wire-home build test-packages $(VENV) ## Compare every answer with Apache Kafka's (WIRE_HOME names the comparison tool)
+wire: wire-home build test-packages $(VENV) ## Compare every response with Apache Kafka's (WIRE_HOME names the comparison tool)
 	$(PYTEST) Tests/Acceptance/test_wire.py $(PYTEST_FLAGS)
 
 generate: toolchain build-packages ## Write the Swift files of the protocol's messages from Tools/MessageGenerator

@@ -8,9 +8,18 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
+/// Set for the builds that choose their own optimization: `simulators`, `fuzz`, `address` and `thread`.
+let variant = Context.environment["MARTLET_BUILD"]
 /// Targets that do nothing for each record or request. A release compiles them without optimization, in a quarter of the time.
 let unoptimized: Set = [
-    "Admin", "ArgumentParsing", "Broker", "CommandSession", "Diagnostics", "OfflineTools", "SchemaClient", "martlet",
+    "Admin", "ArgumentParsing", "Broker", "CommandSession", "ControlPlane", "Controller", "Diagnostics", "EtcdGateway",
+    "EtcdStore", "HTTPClient", "MartletConfiguration", "MirrorService", "OfflineTools", "SASL", "SchemaClient",
+    "martlet",
+]
+/// Targets that are not on the path of a plain produce or fetch. Optimizing them for size takes less time, and less memory when they run.
+let optimizedForSize: Set = [
+    "AvroSchemas", "EmbeddedStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages", "Metadata",
+    "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryService", "SchemaRegistry",
 ]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
 let openSSL = [":libssl.a", ":libcrypto.a"]
@@ -19,7 +28,9 @@ let openSSL = [":libssl.a", ":libcrypto.a"]
 func name(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
 
 func swiftSettings(_ path: String) -> [SwiftSetting] {
-    strict + (unoptimized.contains(name(path)) ? [.unsafeFlags(["-Onone"], .when(configuration: .release))] : [])
+    let flag = unoptimized.contains(name(path)) ? "-Onone" : optimizedForSize.contains(name(path)) ? "-Osize" : nil
+    guard let flag, variant == nil else { return strict }
+    return strict + [.unsafeFlags([flag], .when(configuration: .release))]
 }
 
 func library(_ path: String, _ dependencies: [Target.Dependency] = [], links: [String] = []) -> Target {
@@ -361,7 +372,7 @@ let cliTargets: [Target] = [
             "MartletLogging", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "RecordStreams",
             "Records", "RegularExpressions", "Runtime", "SASL", "SchemaClient", "SchemaCore", "SchemaRegistry", "TLS",
             "TextFormats",
-        ], exclude: ["README.md"]),
+        ] + (variant == "thread" ? ["CThreadSanitizer"] : []), exclude: ["README.md"]),
     tests(
         "CLI/martlet",
         [
@@ -426,7 +437,7 @@ let fuzzed: [Target.Dependency] = [
     "KafkaProtocol",
     "LogStorage", "MessageCodecs", "Metadata", "Records", "SASL", "SimulatedDisk", "TLS", "TextFormats",
 ]
-if Context.environment["MARTLET_FUZZ"] != nil {
+if variant == "fuzz" {
     package.targets.append(
         .executableTarget(name: "Fuzz", dependencies: fuzzed, path: "Fuzz/Sources", swiftSettings: strict))
 } else {
