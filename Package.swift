@@ -129,16 +129,24 @@ let wireTargets: [Target] = [
 
 /// Logs and their replication.
 let storageTargets: [Target] = [
-    library("Storage/LogStorage", ["BugInjection", "Bytes", "Files", "MartletCollections", "Records"]),
-    tests("Storage/LogStorage", ["Bytes", "Files", "Records", "SimulatedDisk", "Simulator"]),
-    library("Storage/DiskScheduler", ["BugInjection", "Bytes", "Files", "LogStorage", "MartletMetrics", "Runtime"]),
+    library("Storage/WriteAheadLog", ["BugInjection", "Bytes", "Files", "Records"]),
+    tests("Storage/WriteAheadLog", ["Bytes", "Files", "SimulatedDisk"]),
+    library(
+        "Storage/LogStorage", ["BugInjection", "Bytes", "Files", "MartletCollections", "Records", "WriteAheadLog"]),
+    tests("Storage/LogStorage", ["Bytes", "Files", "Records", "SimulatedDisk", "Simulator", "WriteAheadLog"]),
+    library(
+        "Storage/DiskScheduler",
+        [
+            "BugInjection", "Bytes", "Files", "LogStorage", "MartletCollections", "MartletLogging", "MartletMetrics",
+            "Runtime", "WriteAheadLog",
+        ]),
     library("Storage/Replication", ["BugInjection", "Bytes", "LogStorage", "MartletCollections"]),
     tests("Storage/Replication", ["Bytes", "Records", "Simulator"]),
     library(
         "Storage/Partitions",
         [
             "BugInjection", "Bytes", "DiskScheduler", "Files", "KafkaProtocol", "LogStorage", "MartletCollections",
-            "MartletConfiguration", "MartletLogging", "Metadata", "Records", "Replication", "Runtime",
+            "MartletConfiguration", "MartletLogging", "Metadata", "Records", "Replication", "Runtime", "WriteAheadLog",
         ]),
     tests(
         "Storage/Partitions",
@@ -436,6 +444,7 @@ let fuzzed: [Target.Dependency] = [
     "Bytes", "MartletConfiguration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "HTTPClient",
     "KafkaProtocol",
     "LogStorage", "MessageCodecs", "Metadata", "Records", "SASL", "SimulatedDisk", "TLS", "TextFormats",
+    "WriteAheadLog",
 ]
 if variant == "fuzz" {
     package.targets.append(

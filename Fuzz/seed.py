@@ -194,11 +194,23 @@ def properties(seeds, files):
             seeds.add("properties", f"{key}={value}\n".encode())
 
 
+def write_ahead_logs(seeds):
+    """Two writes and a release, with each kind of fault in the frame between them."""
+    def write(end, position):
+        return b"\1" + bytes(20) + struct.pack(">qqii", end, 0, position, 70) + bytes([end]) * 70
+
+    release = b"\2" + bytes(20) + struct.pack(">q", 1)
+    for choices in (0, 1, 2, 4, 8, 16, 32):
+        frames = [(0, write(1, 100)), (choices, release), (0, write(2, 170))]
+        seeds.add("wal", b"".join(bytes([how, number, 0]) + part(entries) for number, (how, entries) in enumerate(frames)))
+
+
 def main():
     seeds = Seeds(sys.argv[1])
     messages(seeds)
     logins(seeds)
     names(seeds)
+    write_ahead_logs(seeds)
     for files in archives():
         logs(seeds, files)
         metadata(seeds, files)

@@ -11,6 +11,7 @@ enum FuzzTarget: String, CaseIterable {
     case lz4
     case zstd
     case segments
+    case wal
     case indexes
     case checkpoints
     case producers
@@ -35,6 +36,7 @@ enum FuzzTarget: String, CaseIterable {
         case .lz4: Codecs.run(&input, .lz4)
         case .zstd: Codecs.run(&input, .zstd)
         case .segments: Segments.run(&input)
+        case .wal: WriteAheadLogs.run(&input)
         case .indexes: SmallFiles.runIndex(&input)
         case .checkpoints: SmallFiles.runCheckpoint(&input)
         case .producers: SmallFiles.runProducers(&input)

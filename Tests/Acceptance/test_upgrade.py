@@ -7,7 +7,9 @@ import clusters
 import history
 import mirrors
 import registries
+from brokers import StartFailed
 from conftest import SEED, need
+from test_write_ahead_log import PARTITIONS, check_rounds, produce_until_logged
 from transactions import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
@@ -18,7 +20,7 @@ SETTINGS = registries.SETTINGS | {
 
 def use_every_feature(cluster, source, step):
     """Through each broker, so that old and new ones forward to each other."""
-    mirrors.write(source, "mirrored", f"step {step}".encode())
+    mirrors.write(source, "mirrored", f"step {step}")
     for node, broker in enumerate(cluster.brokers):
         name = f"step{step}node{node}"
         registries.Registry(broker).register(name, registries.avro(name))
@@ -53,3 +55,16 @@ def test_a_running_cluster_keeps_records_offsets_rights_schemas_and_its_mirror(t
             wait_until(lambda: registries.Registry(broker).get("/subjects") == names)
             for listing in ("acl", "group"):
                 wait_until(lambda: all(name in clusters.call(broker, listing, "list") for name in names))
+
+
+def test_the_earlier_version_opens_a_directory_only_after_a_clean_stop(broker):
+    clusters.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
+    rounds = produce_until_logged(broker.address, broker)
+    broker.kill()
+    broker.binary = need("EARLIER_MARTLET")
+    with pytest.raises(StartFailed, match="meta.properties has no valid version"):
+        broker.start()
+    del broker.binary
+    assert broker.start().stop() == 0
+    broker.binary = need("EARLIER_MARTLET")
+    check_rounds(broker.start().address, rounds)

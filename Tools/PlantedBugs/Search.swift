@@ -47,6 +47,12 @@ extension PlantedBug {
             [.log]
         case .cleanedSegmentNotSynced, .compactionForgetsProducers: [.compaction]
         case .highWatermarkAheadOfSync, .failedRoundForgotten, .manyFilesNotSynced: [.partitions]
+        case .frameNotSynced, .writeAheadNamesNotSynced, .refusedWriteConfirmed, .confirmedAcrossGap,
+            .releasedBeforeSync,
+            .checkpointCoversLaterFrames, .tornFrameReplayed, .replayNotSynced:
+            [.broker]
+        case .truncationBeforeRelease, .releasedWritesReplayed, .staleFramesReplayed: [.cluster]
+        case .compactionBeforeRelease: [.transactions]
         case .journalNotSynced, .journalTailTrustedUnchecked, .metadataSnapshotNotSynced, .metadataNamesNotSynced,
             .controllerEpochNotStored:
             [.metadata]

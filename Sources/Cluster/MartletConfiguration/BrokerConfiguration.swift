@@ -54,6 +54,12 @@ public struct BrokerConfiguration: Sendable {
         public let producerIdExpirationCheckInterval: Int64
         public let verifiesCompressed: Bool
         public let maximumDecompressedBytes: Int
+        /// The most that the write-ahead log of each log directory may take on the disk; 0 if there is none.
+        public let writeAheadBytes: Int
+        /// The memory for batches that are in a write-ahead log and not in their segments yet.
+        public let writeBufferBytes: Int
+        /// Batches are buffered when a shard writes to at least so many partitions in one tick.
+        public let fewestBufferedPartitions: Int
         /// The log directories that get no new partitions. The single element `*` stands for all.
         public let cordonedDirectories: [String]
     }
@@ -236,6 +242,9 @@ extension BrokerConfiguration.Logs {
         producerIdExpirationCheckInterval = settings.number("producer.id.expiration.check.interval.ms")
         verifiesCompressed = settings.flag("martlet.produce.verify.compressed")
         maximumDecompressedBytes = Int(settings.number("martlet.produce.maximum.decompressed.bytes"))
+        writeAheadBytes = Int(settings.number("martlet.wal.max.bytes"))
+        writeBufferBytes = Int(settings.number("martlet.wal.buffer.bytes"))
+        fewestBufferedPartitions = Int(settings.number("martlet.wal.buffer.min.partitions"))
         cordonedDirectories = settings.value(of: "cordoned.log.dirs")?.list ?? []
     }
 }

@@ -42,5 +42,16 @@ extension BrokerKeys {
         int(
             "martlet.produce.maximum.decompressed.bytes", 67_108_864, .atLeast(1),
             about: "Largest size in bytes that a compressed batch may have when it is unpacked."),
+        int(
+            "martlet.wal.max.bytes", 268_435_456, .atLeast(0),
+            about:
+                "Largest size in bytes of the write-ahead log in each log directory; with 0, every write is synced in its segment."
+        ),
+        int(
+            "martlet.wal.buffer.bytes", 67_108_864, .atLeast(0),
+            about: "Memory in bytes for batches that are in a write-ahead log and not yet written to their segments."),
+        int(
+            "martlet.wal.buffer.min.partitions", 5, .atLeast(1),
+            about: "Fewest partitions that a shard must write to at once for their batches to be buffered."),
     ]
 }

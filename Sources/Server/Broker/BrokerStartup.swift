@@ -121,7 +121,10 @@ struct BrokerStartup {
         let compactors = try BlockingPool(
             name: "compactor", threads: max(min(configuration.compaction.threads, directories.all.count), 1))
         for (index, directory) in directories.all.enumerated() {
-            threads.sync.append(try SyncThread(directory: index, on: fileSystem.volume(of: directory.path)))
+            threads.disks.append(
+                try DiskThreads(
+                    index, of: directory.directory, on: fileSystem.volume(of: directory.path),
+                    writeAheadBytes: configuration.logs.writeAheadBytes, pool: pool))
         }
         let limits = shareDescriptors()
         let shardCount = configuration.shardCount ?? max(1, ProcessSetup.processorCount - 1)
@@ -133,7 +136,7 @@ struct BrokerStartup {
             partitions: PartitionEnvironment(
                 nodeID: NodeID(configuration.nodeId), incarnationID: UUID.random(using: &random),
                 shardCount: shardCount, fileSystem: fileSystem,
-                pool: pool, compactors: compactors, directories: directories.all, syncThreads: threads.sync,
+                pool: pool, compactors: compactors, directories: directories.all, diskThreads: threads.disks,
                 openFileLimit: limits.logs, progress: status.progress),
             resolvers: try BlockingPool(name: "resolver", threads: 2),
             searches: try BlockingPool(name: "search", threads: 1),

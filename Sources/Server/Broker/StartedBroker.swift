@@ -126,7 +126,7 @@ package struct StartedBroker: Sendable {
 /// The threads of a broker, to be stopped in the reverse order of their start.
 struct StartedThreads: Sendable {
     var pool: BlockingPool?
-    var sync: [SyncThread] = []
+    var disks: [DiskThreads] = []
     var directoryManagers: [LogDirectoryManager] = []
     var control: EventLoopHandle?
     var shards: [EventLoopHandle] = []
@@ -141,7 +141,7 @@ struct StartedThreads: Sendable {
         control?.stop()
         control?.join()
         for directoryManager in directoryManagers { directoryManager.stop() }
-        for thread in sync { thread.stop() }
+        for threads in disks { threads.stop() }
         pool?.shutDown()
     }
 }

@@ -9,38 +9,31 @@ extension DiskScheduler {
         guard let write = try client.log.takeOwnedWrite() else { return }
         keepStaged(client)
         directories[client.directory.rawValue].poolWrites[ObjectIdentifier(client)] = shard.now
-        submit(write, of: client)
-    }
-
-    private func submit(_ write: OwnedLogWrite, of client: any DiskClient) {
-        do throws(BlockingPool.Refused) {
-            try shard.run(on: pool, job: { PoolWrite(write) }) { [self] in finished($0, of: client) }
-        } catch {
-            shard.schedule(after: .milliseconds(5)) { [self] in submit(write, of: client) }
-        }
-    }
-
-    private func finished(_ outcome: PoolWrite, of client: any DiskClient) {
-        directories[client.directory.rawValue].poolWrites[ObjectIdentifier(client)] = nil
-        if let error = outcome.error {
-            writeFailed(client, error)
-        } else {
-            statistics.poolWrites += 1
-            written(client, outcome.write.offsets, outcome.write.byteCount, in: outcome.write.buffers)
-            accountForKept(client)
-            if outcome.duration <= DiskScheduler.longestWrite, directories[client.directory.rawValue].poolWrites.isEmpty
-            {
-                directories[client.directory.rawValue].isSlow = false
+        shard.run(patientlyOn: pool, job: { TimedWrite(write.perform) }) { [self] outcome in
+            poolWriteEnded(outcome, of: client)
+            if let error = outcome.error {
+                writeFailed(client, error)
+            } else {
+                written(client, write.offsets, write.byteCount, in: write.buffers)
+                accountForKept(client)
+                self.write(client)
             }
-            write(client)
+            settle()
         }
-        settle()
+    }
+
+    func poolWriteEnded(_ outcome: TimedWrite, of client: any DiskClient) {
+        let index = client.directory.rawValue
+        directories[index].poolWrites[ObjectIdentifier(client)] = nil
         shard.requestTick()
+        guard outcome.error == nil else { return }
+        statistics.poolWrites += 1
+        if !outcome.isSlow, directories[index].poolWrites.isEmpty { directories[index].isSlow = false }
     }
 
     /// Copies the staged batches if they cannot be written before the end of the tick.
     func keepStaged(_ client: any DiskClient) {
-        guard client.log.isWriteInFlight else { return }
+        guard client.log.nextWriteBytes > 0 else { return }
         client.log.keepStaged()
         accountForKept(client)
     }
@@ -57,21 +50,20 @@ extension DiskScheduler {
     }
 }
 
-/// A write that the pool has made.
-private struct PoolWrite: Sendable {
-    let write: OwnedLogWrite
+/// The outcome of a write.
+struct TimedWrite: Sendable {
     let error: FileError?
-    let duration: Interval
+    /// Whether it took too long for a shard.
+    let isSlow: Bool
 
-    init(_ write: OwnedLogWrite) {
-        self.write = write
+    init(_ write: () throws(FileError) -> Void) {
         let start = MonotonicTime.current()
         do throws(FileError) {
-            try write.perform()
+            try write()
             error = nil
         } catch {
             self.error = error
         }
-        duration = MonotonicTime.current() - start
+        isSlow = MonotonicTime.current() - start > DiskScheduler.longestWrite
     }
 }

@@ -3,9 +3,11 @@ import Files
 import LogStorage
 public import MartletMetrics
 public import Runtime
+public import WriteAheadLog
 
 /// Runs the disk work of one shard's logs. At the end of each tick, every log with staged batches is written, and then
-/// every directory in which a sync is due gets one sync round.
+/// every directory in which a sync is due gets one sync round. Small writes become durable in the directory's write-ahead log instead,
+/// and their segments are written and synced later.
 ///
 /// For syncs a directory has three states: *idle*; *syncing*, while one round is under way and further logs wait for
 /// the next; *failed*, permanently, after a write or sync error other than a lack of space. For writes it is *quick*, when
@@ -20,6 +22,7 @@ public final class DiskScheduler {
 
     let shard: EventLoop
     let pool: BlockingPool
+    let limits: WriteBehindLimits
     var directories: [DirectoryState] = []
     private var staged: [any DiskClient] = []
     /// An empty list that is kept to reuse its memory.
@@ -36,14 +39,23 @@ public final class DiskScheduler {
     /// Bytes of batches that were copied because they could not be written in their tick. They count against the
     /// shard's memory until they are written.
     var keptBytes: [ObjectIdentifier: Int] = [:]
+    /// Clients whose buffers have found no space lately.
+    var unflushed: Set<ObjectIdentifier> = []
 
     /// Counts for the metrics: writes, bytes, and the times of the sync rounds.
     public internal(set) var statistics = DiskStatistics()
 
-    public init(shard: EventLoop, pool: BlockingPool, syncThreads: [SyncThread]) {
+    /// - Parameter threads: those of each log directory.
+    public init(shard: EventLoop, pool: BlockingPool, threads: [DiskThreads], limits: WriteBehindLimits) {
+        self.limits = limits
         self.shard = shard
         self.pool = pool
-        directories = syncThreads.map { DirectoryState(syncThread: $0.mailbox) }
+        directories = threads.map { own in
+            DirectoryState(
+                syncThread: own.sync.mailbox,
+                writeAhead: own.writeAhead.map { WriteAheadQueue($0, mostLogs: limits.openLogs / threads.count, self) },
+                buffers: BufferedLogs(budget: limits.bufferBytes / threads.count))
+        }
         outcomes = shard.makeMailbox(of: SyncOutcome.self) { [unowned self] in finished($0) }
     }
 
@@ -52,13 +64,16 @@ public final class DiskScheduler {
     /// When the oldest write or sync of the directory was begun that has not ended.
     public func oldestWork(in directory: DirectoryIndex) -> MonotonicTime? {
         let state = directories[directory.rawValue]
-        return [state.syncing?.start, state.poolWrites.values.min()].compactMap(\.self).min()
+        return [state.syncing?.start, state.poolWrites.values.min(), state.writeAhead?.oldestRequest].compactMap(\.self)
+            .min()
     }
 
     /// Whether nothing is staged, no write or sync is waiting or under way, and no client is held.
     public var isIdle: Bool {
         staged.isEmpty && held.isEmpty
-            && directories.allSatisfy { $0.syncing == nil && $0.waiting.isEmpty && $0.poolWrites.isEmpty }
+            && directories.allSatisfy {
+                $0.syncing == nil && $0.waiting.isEmpty && $0.poolWrites.isEmpty && $0.writeAhead?.isIdle ?? true
+            }
     }
 
     // MARK: Writing
@@ -81,10 +96,31 @@ public final class DiskScheduler {
         shard.requestTick()
     }
 
+    /// Syncs and releases what the client's log has in the write-ahead log, so that its files may be changed.
+    public func requestRelease(_ client: any DiskClient) {
+        guard client.log.hasLoggedWrites, !isClosed else { return }
+        if let failure = directories[client.directory.rawValue].failure { return fail(client, failure) }
+        client.log.requestSyncOfLoggedWrites()
+        // Callers ask again and again, and the scheduler has to become idle on a full disk too.
+        if client.log.awaitsSync, !unflushed.contains(ObjectIdentifier(client)) { requestSync(client) }
+    }
+
+    /// Whether a replay might write to a log of this id in the directory. No new log may get that id there until this is false.
+    public func hasLoggedWrites(of id: LogID, in directory: DirectoryIndex) -> Bool {
+        directories[directory.rawValue].writeAhead?.hasWrites(of: id) ?? false
+    }
+
     /// Writes what was staged and starts the sync rounds. To be run once per tick, before the sockets are flushed.
     public func endOfTick() {
         writeStaged()
-        for index in directories.indices where !directories[index].waiting.isEmpty { startRound(index) }
+        for index in directories.indices {
+            if let queue = directories[index].writeAhead, !isClosed {
+                queue.submit()
+                queue.submitReleases()
+                flushOldest(in: index)
+            }
+            startRound(index)
+        }
     }
 
     private func writeStaged() {
@@ -93,10 +129,10 @@ public final class DiskScheduler {
         spareList = []
         swap(&clients, &staged)
         stagedBytes = 0
-        for client in clients {
-            client.isStaged = false
-            write(client)
-        }
+        for client in clients { client.isStaged = false }
+        buffer(clients)
+        for client in clients { write(client) }
+        for index in directories.indices { directories[index].writeAhead?.submit() }
         clients.removeAll(keepingCapacity: true)
         spareList = clients
     }
@@ -104,7 +140,7 @@ public final class DiskScheduler {
     /// Writes the client's staged batches on this thread, or has the pool write them if the directory is slow.
     func write(_ client: any DiskClient) {
         do {
-            while client.log.hasStagedWrites {
+            while client.log.hasStagedWrites, flush(client) {
                 if directories[client.directory.rawValue].isSlow { return try writeOnPool(client) }
                 try writeHere(client)
             }
@@ -132,11 +168,14 @@ public final class DiskScheduler {
     }
 
     func written(_ client: any DiskClient, _ offsets: Range<Int64>, _ bytes: Int, in buffers: [Buffer]?) {
-        client.log.writeCompleted(now: shard.wallClockMs)
+        let (log, queue) = (client.log, directories[client.directory.rawValue].writeAhead)
+        let isLogged = queue?.admit(client, log) ?? false
+        if isLogged { _ = queue?.add(CollectionOfOne(client)) }
+        log.writeCompleted(now: shard.wallClockMs, isLogged: isLogged)
         statistics.writes += 1
         statistics.bytesWritten += bytes
-        guard !client.log.isRetired else { return }
-        directories[client.directory.rawValue].waiting.append(client)
+        guard !log.isRetired else { return }
+        if !isLogged || log.hasUnloggedWrites { directories[client.directory.rawValue].waiting.append(client) }
         client.diskWritten(offsets, in: buffers)
     }
 
@@ -157,6 +196,7 @@ public final class DiskScheduler {
         if directories[directory.rawValue].failure == nil {
             directories[directory.rawValue].failure = error
             directories[directory.rawValue].syncThread.post(.failed(error))
+            directories[directory.rawValue].writeAhead?.fail(error)
         }
         if !client.log.isRetired { client.diskFailed(error) }
     }
@@ -165,28 +205,34 @@ public final class DiskScheduler {
 
     private func startRound(_ index: Int) {
         guard directories[index].syncing == nil else { return }
+        let waiting = directories[index].waiting
+        if !waiting.isEmpty { directories[index].waiting = [] }
         if let failure = directories[index].failure {
-            let clients = directories[index].waiting
-            directories[index].waiting.removeAll()
-            for client in clients { client.diskFailed(failure) }
+            for client in waiting { client.diskFailed(failure) }
             return
         }
-        let now = shard.wallClockMs
-        var clients: [(client: any DiskClient, sync: LogSync)] = []
-        for client in directories[index].waiting {
-            guard let sync = client.log.takeSync(now: now) else { continue }
-            clients.append((client, sync))
-        }
-        directories[index].waiting.removeAll(keepingCapacity: true)
-        if !clients.isEmpty { startRound(index, clients) }
+        let awaited = takeSyncs(of: waiting)
+        guard let queue = directories[index].writeAhead, !isClosed else { return startRound(index, awaited) }
+        let background = takeSyncs(of: queue.takeBackgroundGroup())
+        startRound(index, awaited + background, inBackground: background.count)
     }
 
-    private func startRound(_ index: Int, _ clients: [(client: any DiskClient, sync: LogSync)]) {
-        guard let outcomes else { return }
+    private func takeSyncs(of clients: [any DiskClient]) -> [(client: any DiskClient, sync: LogSync)] {
+        guard !clients.isEmpty else { return [] }
+        let now = shard.wallClockMs
+        return clients.compactMap { client in
+            guard client.log.isSyncDue(now: now), flushUnlessDiskFull(client) else { return nil }
+            return client.log.takeSync(now: now).map { (client, $0) }
+        }
+    }
+
+    private func startRound(_ index: Int, _ clients: [(client: any DiskClient, sync: LogSync)], inBackground: Int = 0) {
+        guard let outcomes, !clients.isEmpty else { return }
         nextRound += 1
         directories[index].syncing = SyncRound(number: nextRound, start: shard.now, clients: clients)
         directories[index].syncThread.post(
-            .sync(SyncRequest(round: nextRound, syncs: clients.map(\.sync), reply: outcomes)))
+            .sync(
+                SyncRequest(round: nextRound, syncs: clients.map(\.sync), inBackground: inBackground, reply: outcomes)))
     }
 
     private func finished(_ outcome: SyncOutcome) {
@@ -199,6 +245,7 @@ public final class DiskScheduler {
         case .success(let remainders):
             for ((client, sync), remainder) in zip(round.clients, remainders) {
                 client.log.syncCompleted(sync, leaving: remainder)
+                directories[outcome.directory].writeAhead?.releaseSoon(client)
                 if remainder != .none { closing?.isWhole = false }
                 if !client.log.isRetired { client.diskSynced() }
             }
@@ -222,12 +269,13 @@ public final class DiskScheduler {
     public func close(_ clients: [any DiskClient], then: @escaping (Bool) -> Void) {
         precondition(isIdle, "logs are closed only while the scheduler is idle")
         isClosed = true
-        closing = Closing(isWhole: !clients.contains { $0.log.isTruncating }, then: then)
+        let unwritten = clients.filter { !flush($0) }
+        closing = Closing(isWhole: unwritten.isEmpty && !clients.contains { $0.log.isTruncating }, then: then)
         for index in directories.indices {
             let syncs = clients.filter { $0.directory.rawValue == index }.compactMap { client in
                 client.log.close().map { (client: client, sync: $0) }
             }
-            if !syncs.isEmpty { startRound(index, syncs) }
+            startRound(index, syncs)
         }
         endClosingIfDone()
     }
@@ -260,6 +308,7 @@ public final class DiskScheduler {
         }
         for client in clients {
             client.log.retire()
+            directories[client.directory.rawValue].writeAhead?.releaseSoon(client)
             accountForKept(client)
         }
         retiring.append(Retirement(clients: gone, then: then))
@@ -282,6 +331,10 @@ public final class DiskScheduler {
 
 struct DirectoryState {
     let syncThread: Mailbox<SyncMessage>
+    /// nil if the write-ahead log is turned off.
+    let writeAhead: WriteAheadQueue?
+    var buffers: BufferedLogs
+    var hasFlushTimer = false
     var waiting: [any DiskClient] = []
     var syncing: SyncRound?
     var failure: FileError?
@@ -312,6 +365,10 @@ public struct DiskStatistics: Sendable {
     /// The writes that the blocking pool made, because the disk was slow.
     public var poolWrites = 0
     public var bytesWritten = 0
-    /// How long each sync round took on the disk.
+    /// Bytes of entries that became durable in write-ahead logs.
+    public var loggedBytes = 0
+    /// The writes that a write-ahead log had no space for.
+    public var refusedWrites = 0
+    /// How long each sync round, and each frame of a write-ahead log, took on the disk.
     public var syncTimes = LatencyHistogram()
 }

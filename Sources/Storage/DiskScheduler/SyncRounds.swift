@@ -21,12 +21,14 @@ public struct SyncRounds {
     public mutating func fail(_ error: FileError) { failure = failure ?? error }
 
     /// Performs these syncs in one round. Returns for each what could not be done because the disk was full.
-    public mutating func perform(_ syncs: [LogSync]) -> Result<[SyncRemainder], FileError> {
+    ///
+    /// - Parameter inBackground: how many of them no acknowledgement waits for. They are no reason for a `syncfs`.
+    public mutating func perform(_ syncs: [LogSync], inBackground: Int = 0) -> Result<[SyncRemainder], FileError> {
         if let failure, !PlantedBug.failedRoundForgotten.isOn { return .failure(failure) }
         do throws(FileError) {
             var remainders: [SyncRemainder] = []
             for sync in syncs { remainders.append(try sync.prepare()) }
-            if syncs.reduce(0, { $0 + $1.files.count }) > SyncRounds.separateSyncs {
+            if syncs.reduce(0, { $0 + $1.files.count }) - inBackground > SyncRounds.separateSyncs {
                 if !PlantedBug.manyFilesNotSynced.isOn { try volume.sync() }
             } else {
                 for (sync, remainder) in zip(syncs, remainders) { try sync.sync(leaving: remainder) }

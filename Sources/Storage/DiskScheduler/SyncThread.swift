@@ -14,6 +14,8 @@ public struct SyncRequest: Sendable {
     /// The shard's own number for this round.
     public var round: UInt64
     public var syncs: [LogSync]
+    /// How many of them no acknowledgement waits for.
+    public var inBackground: Int
     /// Receives the outcome.
     public var reply: Mailbox<SyncOutcome>
 }
@@ -29,7 +31,7 @@ public struct SyncOutcome: Sendable {
 }
 
 /// Syncs the logs of one log directory, one round at a time: what arrives during a round joins the next (group commit).
-public struct SyncThread: Sendable {
+struct SyncThread: Sendable {
     let mailbox: Mailbox<SyncMessage>
     private let handle: EventLoopHandle
 
@@ -37,7 +39,7 @@ public struct SyncThread: Sendable {
     ///
     /// - Parameter volume: the file system that holds the directory. It must have been opened before the first write.
     /// - Throws: if the thread or its event loop cannot be created.
-    public init(directory index: Int, on volume: any Volume) throws(SystemError) {
+    init(directory index: Int, on volume: any Volume) throws(SystemError) {
         (handle, mailbox) = try EventLoop.start(name: "sync-\(index)", receiving: SyncMessage.self) { loop, inbox in
             let rounds = SyncLoop(loop, directory: index, on: volume)
             inbox.open { rounds.receive($0) }
@@ -45,7 +47,7 @@ public struct SyncThread: Sendable {
     }
 
     /// Ends the thread after the current round. Blocks until then.
-    public func stop() {
+    func stop() {
         handle.stop()
         handle.join()
     }
@@ -76,7 +78,7 @@ private final class SyncLoop {
         let round = waiting
         waiting.removeAll(keepingCapacity: true)
         let start = MonotonicTime.current()
-        let result = rounds.perform(round.flatMap(\.syncs))
+        let result = rounds.perform(round.flatMap(\.syncs), inBackground: round.reduce(0) { $0 + $1.inBackground })
         let duration = MonotonicTime.current() - start
         var first = 0
         for request in round {

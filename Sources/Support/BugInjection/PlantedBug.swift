@@ -35,6 +35,19 @@ public enum PlantedBug: CaseIterable, Sendable {
     case highWatermarkAheadOfSync
     case failedRoundForgotten
     case manyFilesNotSynced
+    // The write-ahead log
+    case frameNotSynced
+    case writeAheadNamesNotSynced
+    case refusedWriteConfirmed
+    case confirmedAcrossGap
+    case releasedBeforeSync
+    case checkpointCoversLaterFrames
+    case truncationBeforeRelease
+    case compactionBeforeRelease
+    case tornFrameReplayed
+    case staleFramesReplayed
+    case releasedWritesReplayed
+    case replayNotSynced
     // The metadata
     case journalNotSynced
     case journalTailTrustedUnchecked

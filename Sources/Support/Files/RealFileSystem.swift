@@ -156,3 +156,10 @@ extension Int64 {
         return overflow ? .max : product
     }
 }
+
+/// The absolute path without links, `.` and `..`; nil if there is no such file.
+public func resolvedPath(_ path: String) -> String? {
+    guard let real = realpath(path, nil) else { return nil }
+    defer { free(real) }
+    return String(cString: real)
+}

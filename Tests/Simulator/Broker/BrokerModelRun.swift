@@ -64,6 +64,7 @@ package struct BrokerModelRun: ModelRun {
             // The topics of the coordinators are compacted within a run.
             if generator.chance(0.5) { settings += [("log.roll.ms", "300"), ("log.cleaner.backoff.ms", "200")] }
         }
+        settings += writeAheadSettings(using: &generator)
         input.arguments = settings.map { .init(key: $0.0, value: $0.1) }
         return try BrokerConfiguration(input)
     }

@@ -63,7 +63,9 @@ package struct SimulatedBroker {
     package func setPaused(_ isPaused: Bool) { process.isPaused = isPaused }
 
     /// Has the syncs of its first log directory hang, or go on.
-    package func setSyncsHanging(_ isHanging: Bool) { process.setHanging(isHanging, thread: "sync-0") }
+    package func setSyncsHanging(_ isHanging: Bool) {
+        for thread in ["sync-0", "wal-0"] { process.setHanging(isHanging, thread: thread) }
+    }
 
     /// Sets how far its wall clock is ahead.
     func setClockError(_ error: Interval) { process.clockError = error }

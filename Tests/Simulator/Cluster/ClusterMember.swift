@@ -36,7 +36,9 @@ final class ClusterMember {
             ("log.dirs", ClusterMember.directory),
         ]
         let store = isAlone ? [] : [("martlet.metadata.store", GrowthMachine.store)]
-        input.arguments = (own + store + settings).map { .init(key: $0.0, value: $0.1) }
+        input.arguments = (own + store + settings + writeAheadSettings(using: &generator)).map {
+            .init(key: $0.0, value: $0.1)
+        }
     }
 
     static func address(_ machine: Int) throws -> SocketAddress {

@@ -120,8 +120,8 @@ private struct AuditedLog {
 
     /// - Returns: whether the log has lost records.
     mutating func take(_ log: Log) -> Bool {
-        var wasCut = log.syncedOffset < synced
-        synced = log.syncedOffset
+        var wasCut = log.durableOffset < synced
+        synced = log.durableOffset
         while let last = epochs.last,
             epochs.count > log.writtenOffset || last != log.leaderEpoch(at: Int64(epochs.count) - 1)
         {

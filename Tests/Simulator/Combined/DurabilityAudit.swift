@@ -18,8 +18,8 @@ struct DurabilityAudit: Sendable {
 
     mutating func observe(_ replica: Partition) {
         let key = Key(topicID: replica.topicID, partition: replica.id.partition)
-        let before = synced[key, default: [:]].updateValue(replica.log.syncedOffset, forKey: replica.node)
-        if before ?? 0 > replica.log.syncedOffset { hasChanges = true }
+        let before = synced[key, default: [:]].updateValue(replica.log.durableOffset, forKey: replica.node)
+        if before ?? 0 > replica.log.durableOffset { hasChanges = true }
         // An empty log has its high watermark wherever it was told to begin.
         guard replica.highWatermark > max(replica.log.logStartOffset, committed[key] ?? 0) else { return }
         committed[key] = replica.highWatermark

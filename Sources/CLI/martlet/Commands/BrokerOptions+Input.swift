@@ -1,4 +1,5 @@
 import ArgumentParsing
+import Files
 import Glibc
 import MartletConfiguration
 import PlainText
@@ -24,11 +25,7 @@ extension BrokerOptions {
 private struct LocalProviderSystem: ProviderSystem {
     func read(_ path: String) throws -> String { try readText(path) }
 
-    func realPath(_ path: String) -> String? {
-        guard let real = realpath(path, nil) else { return nil }
-        defer { free(real) }
-        return String(cString: real)
-    }
+    func realPath(_ path: String) -> String? { resolvedPath(path) }
 
     func matches(_ name: String, pattern: String) throws -> Bool {
         try RegularExpression(pattern, memoryLimit: 1 << 20).matches(name)

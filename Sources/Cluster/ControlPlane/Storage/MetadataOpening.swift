@@ -165,16 +165,25 @@ struct MetadataOpening {
         jobs.run(
             { [context] in
                 Result {
-                    let directories = context.directories
+                    let (directories, fileSystem) = (context.directories, context.partitions.fileSystem)
+                    var replays: [(directory: BrokerDirectory, replay: WriteAheadReplay)] = []
                     for directory in directories {
                         try directory.directory.takeOver(newClusterID: context.identity.id)
+                        let replay = try directory.replay(fileSystem) { image.topics[$0]?.id }
+                        if let replay { replays.append((directory, replay)) }
                     }
-                    if isAlone { return KeptReplicas() }
-                    let fileSystem = context.partitions.fileSystem
-                    return try KeptReplicas.claim(
-                        directories, registered: registered, incarnationID: context.incarnationID,
-                        missing: KeptReplicas.missing(in: directories, of: context.nodeID, image, fileSystem),
-                        fileSystem)
+                    var kept = KeptReplicas()
+                    if !isAlone {
+                        let missing = try KeptReplicas.missing(in: directories, of: context.nodeID, image, fileSystem)
+                        let suspect = replays.filter { !$0.replay.damagedFrames.isEmpty }.flatMap(
+                            \.directory.partitions.keys)
+                        kept = try KeptReplicas.claim(
+                            directories, registered: registered, incarnationID: context.incarnationID,
+                            missing: missing.union(suspect), fileSystem)
+                    }
+                    // Only now: the evidence of damage has to last until the claim has noted it.
+                    for (directory, replay) in replays { try directory.finishReplay(replay) }
+                    return kept
                 }
             }, then: then)
     }

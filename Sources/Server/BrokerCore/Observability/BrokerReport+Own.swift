@@ -16,6 +16,12 @@ extension BrokerReport {
         writer.sample(sum { $0.disk.poolWrites })
         writer.begin("martlet_disk_written_bytes_total", .counter, "Bytes written to logs.")
         writer.sample(sum { $0.disk.bytesWritten })
+        writer.begin("martlet_wal_written_bytes_total", .counter, "Bytes that became durable in write-ahead logs.")
+        writer.sample(sum { $0.disk.loggedBytes })
+        writer.begin(
+            "martlet_wal_refused_writes_total", .counter,
+            "Writes that were synced in their segments, because the write-ahead log had no space.")
+        writer.sample(sum { $0.disk.refusedWrites })
         writer.begin("martlet_disk_sync_duration_seconds", .histogram, "Duration of each sync of logs to the disk.")
         BrokerReport.writeBuckets(syncTimes, [], to: &writer)
         writeLoops(to: &writer)

@@ -26,7 +26,7 @@ public struct CompactionNeed: Sendable, Equatable {
 }
 
 extension Log {
-    /// Computes what there is to compact: whole sealed segments that are durable, lie below the last stable offset, and
+    /// Computes what there is to compact: whole sealed segments that are synced and released, lie below the last stable offset, and
     /// have no records newer than `min.compaction.lag.ms` allows.
     ///
     /// - Parameters:
@@ -62,7 +62,8 @@ extension Log {
     }
 
     private func cleanableSegments(lastStableOffset: Int64, now: Int64) -> ArraySlice<Segment> {
-        let bound = min(lastStableOffset, syncedOffset)
+        let unreleased = PlantedBug.compactionBeforeRelease.isOn ? nil : syncState.writeAhead.unreleased
+        let bound = min(lastStableOffset, syncedOffset, unreleased?.lowerBound ?? .max)
         let (newest, overflow) = now.subtractingReportingOverflow(configuration.minCompactionLagMs)
         let firstDirty = firstDirtyOffset
         let end = segments.segments.dropLast().firstIndex { segment in

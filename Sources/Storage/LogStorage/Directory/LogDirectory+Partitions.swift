@@ -7,6 +7,12 @@ public struct PartitionDirectory: Sendable, Equatable {
     public var path: String
     /// What `partition.metadata` says; nil where that cannot be read.
     public var topicID: UUID?
+
+    public init(partition: TopicPartition, path: String, topicID: UUID?) {
+        self.partition = partition
+        self.path = path
+        self.topicID = topicID
+    }
 }
 
 /// What a log directory has.
@@ -27,7 +33,9 @@ extension LogDirectory {
     /// Reads what is in the directory.
     ///
     /// - Throws: if the directory, or the metadata file of a partition, cannot be read.
-    public func partitions() throws(FileError) -> FoundPartitions {
+    public func partitions() throws(FileError) -> FoundPartitions { try LogDirectory.partitions(in: path, fileSystem) }
+
+    static func partitions(in path: String, _ fileSystem: any FileSystem) throws(FileError) -> FoundPartitions {
         var found = FoundPartitions()
         for name in try fileSystem.list(path) {
             let inner = "\(path)/\(name)"
@@ -37,7 +45,7 @@ extension LogDirectory {
                 found.deleted.append(inner)
                 if let partition = arriving(name) { found.arriving.insert(partition) }
             } else if let partition = TopicPartition(directoryName: name) {
-                let topicID = try topicID(of: partition)
+                let topicID = try PartitionMetadata.read(in: inner, fileSystem)
                 // A path with a topic id inside is a directory for sure, and needs no second look.
                 if topicID == nil, try fileSystem.status(inner)?.isDirectory != true { continue }
                 found.partitions.append(PartitionDirectory(partition: partition, path: inner, topicID: topicID))
@@ -48,7 +56,7 @@ extension LogDirectory {
     }
 
     /// The partition that was being copied into a directory of this name; nil for other names.
-    private func arriving(_ name: String) -> TopicPartition? {
+    private static func arriving(_ name: String) -> TopicPartition? {
         guard name.hasSuffix(LogFiles.futureDirectorySuffix), let end = name.lastIndex(of: ".") else { return nil }
         return TopicPartition(directoryName: String(name[..<end]))
     }
@@ -57,8 +65,7 @@ extension LogDirectory {
     ///
     /// - Throws: if the metadata file exists and cannot be read.
     public func topicID(of partition: TopicPartition) throws(FileError) -> UUID? {
-        let metadata = try fileSystem.readAll("\(path(of: partition))/\(LogFiles.partitionMetadata)")
-        return PartitionMetadata.decode(metadata ?? [])
+        try PartitionMetadata.read(in: path(of: partition), fileSystem)
     }
 
     /// Makes the directory of a new partition; durable on return. It may be there already, as after a crash.
@@ -147,6 +154,10 @@ extension LogDirectory {
 /// changed id would make the partition another topic's.
 enum PartitionMetadata {
     static func encode(_ topicID: UUID) -> [UInt8] { CheckedText.encode("version: 0\ntopic_id: \(topicID)\n") }
+
+    static func read(in directory: String, _ fileSystem: any FileSystem) throws(FileError) -> UUID? {
+        decode(try fileSystem.readAll("\(directory)/\(LogFiles.partitionMetadata)") ?? [])
+    }
 
     static func decode(_ bytes: [UInt8]) -> UUID? {
         guard let text = CheckedText.decode(bytes) else { return nil }

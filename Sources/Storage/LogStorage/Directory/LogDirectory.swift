@@ -1,6 +1,7 @@
 import BugInjection
 import Bytes
 import Files
+public import WriteAheadLog
 
 /// A directory of partition directories (`log.dirs`), locked for this process.
 public struct LogDirectory: Sendable {
@@ -76,7 +77,8 @@ public struct LogDirectory: Sendable {
             guard let clusterID = clusterID ?? newClusterID else {
                 preconditionFailure("a new directory is given the id of its cluster")
             }
-            let text = "cluster.id=\(clusterID)\ndirectory.id=\(id)\nnode.id=\(nodeID)\nversion=1\n"
+            let text =
+                "cluster.id=\(clusterID)\ndirectory.id=\(id)\nnode.id=\(nodeID)\nversion=\(LogDirectory.kafkaVersion)\n"
             try fileSystem.replace("\(path)/\(LogDirectory.metaProperties)", with: CheckedText.encode(text), sync: true)
         }
         if wasCleanShutdown { try fileSystem.removeIfPresent("\(path)/\(LogDirectory.cleanShutdown)") }
@@ -99,10 +101,21 @@ public struct LogDirectory: Sendable {
         }
     }
 
-    /// Notes that all logs were closed and synced: the next start need not check them. The last thing before `release`.
+    /// Creates a file of the write-ahead log. From then on, versions that would not replay it refuse the directory.
     ///
-    /// - Throws: if the marker cannot be written or synced.
+    /// - Throws: as `WriteAheadFiles.create`, or if `meta.properties` cannot be replaced.
+    public func createWriteAheadFile(_ order: FileOrder) throws(FileError) -> any File {
+        try setVersion(LogDirectory.writeAheadVersion)
+        return try WriteAheadFiles(in: path, fileSystem).create(order)
+    }
+
+    /// Notes that all logs were closed and synced: the next start need not check them, and the write-ahead log is removed. The last
+    /// thing before `release`.
+    ///
+    /// - Throws: if a file cannot be removed, written or synced.
     public func markCleanShutdown(brokerEpoch: Int64) throws(FileError) {
+        try WriteAheadFiles(in: path, fileSystem).remove()
+        try setVersion(LogDirectory.kafkaVersion)
         try fileSystem.replace(
             "\(path)/\(LogDirectory.cleanShutdown)", with: Array(#"{"version":0,"brokerEpoch":\#(brokerEpoch)}"#.utf8),
             sync: true)
@@ -145,6 +158,23 @@ extension LogDirectoryError: CustomStringConvertible {
 // MARK: - meta.properties
 
 extension LogDirectory {
+    /// `version`: Kafka's, and that of a directory which may have a write-ahead log.
+    private static let (kafkaVersion, writeAheadVersion) = ("1", "1001")
+
+    private func setVersion(_ version: String) throws(FileError) {
+        let file = "\(path)/\(LogDirectory.metaProperties)"
+        guard let text = try fileSystem.readAll(file).flatMap(CheckedText.decode) else {
+            throw FileError("read", file, code: 5)
+        }
+        let lines = String(decoding: text, as: UTF8.self).split(separator: "\n")
+        if lines.contains("version=\(version)") { return }
+        let changed = lines.map { $0.hasPrefix("version=") ? "version=\(version)\n" : "\($0)\n" }.joined()
+        guard try fileSystem.replaceUnlessDiskFull(file, with: CheckedText.encode(changed), sync: true) else {
+            throw FileError("write", file, code: 28)
+        }
+        try fileSystem.syncDirectory(path)
+    }
+
     private struct Meta {
         var clusterID: String
         var nodeID: Int32
@@ -161,7 +191,9 @@ extension LogDirectory {
             let parts = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             if parts.count == 2 { values[String(parts[0])] = String(parts[1]) }
         }
-        guard values["version"] == "1" else { throw LogDirectoryError.badMeta(path: path, key: "version") }
+        guard [kafkaVersion, writeAheadVersion].contains(values["version"]) else {
+            throw LogDirectoryError.badMeta(path: path, key: "version")
+        }
         guard let clusterID = values["cluster.id"], !clusterID.isEmpty else {
             throw LogDirectoryError.badMeta(path: path, key: "cluster.id")
         }

@@ -15,10 +15,14 @@ public struct LogEnd: Sendable {
 
     /// Reads the log from the segment with the recovery point on. No broker may have it open.
     ///
-    /// - Parameter recoveryPoint: the offset up to which the log is known to be durable; nil if no checkpoint has it. Damage below
-    ///   it is skipped; damage behind it ends the log.
+    /// - Parameters:
+    ///   - recoveryPoint: the offset up to which the log is known to be durable; nil if no checkpoint has it. Damage below
+    ///     it is skipped; damage behind it ends the log.
+    ///   - replay: that of the log directory, if it has a write-ahead log.
     /// - Throws: if the directory or a file cannot be read.
-    public init(of directory: String, recoveryPoint: Int64?, _ fileSystem: any FileSystem) throws(FileError) {
+    public init(
+        of directory: String, recoveryPoint: Int64?, _ fileSystem: any FileSystem, after replay: WriteAheadReplay? = nil
+    ) throws(FileError) {
         let names = try fileSystem.list(directory)
         if let restart = names.compactMap(LogFiles.restartOffset).last {
             (firstSegmentOffset, offset) = (restart, restart)
@@ -38,7 +42,7 @@ public struct LogEnd: Sendable {
         // A segment that begins too early is left over from a reverted roll.
         for base in bases[first...] where base >= offset {
             guard base == offset else { return }
-            let file = try fileSystem.open(LogFiles.path(directory, base, .log), .read)
+            let file = try WriteAheadReplay.open(LogFiles.path(directory, base, .log), after: replay, fileSystem)
             let size = try file.size()
             do throws(ReadFailure) {
                 try walk(file, size: size, durable: durable)

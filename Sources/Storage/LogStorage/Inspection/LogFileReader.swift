@@ -16,9 +16,10 @@ public struct LogFileReader: ~Copyable {
     /// Where the next batch begins.
     public private(set) var position: Int64 = 0
 
+    /// - Parameter replay: adds the batches that are only in the write-ahead log.
     /// - Throws: if the file cannot be opened.
-    public init(_ path: String, _ fileSystem: any FileSystem) throws(FileError) {
-        let file = try fileSystem.open(path, .read)
+    public init(_ path: String, _ fileSystem: any FileSystem, after replay: WriteAheadReplay? = nil) throws(FileError) {
+        let file = try WriteAheadReplay.open(path, after: replay, fileSystem)
         end = try file.size()
         self.file = file
         buffer = MutableBuffer(uninitializedCount: 256 << 10)

@@ -65,15 +65,18 @@ public struct LogVerifier {
 
     /// Reads all of a partition's directory.
     ///
+    /// - Parameter replay: adds the batches that are only in the write-ahead log.
     /// - Throws: if a file cannot be read. Damage is reported in the result.
-    public func verify(partition directory: String) throws(FileError) -> LogVerification {
+    public func verify(partition directory: String, after replay: WriteAheadReplay? = nil) throws(FileError)
+        -> LogVerification
+    {
         var result = LogVerification()
         let offsets = try segmentOffsets(in: directory)
         for (index, offset) in offsets.enumerated() {
             let next = index + 1 < offsets.count ? offsets[index + 1] : Int64.max
             var segment = SegmentVerifier(fileSystem, directory: directory, baseOffset: offset, nextBase: next)
             do throws(FileError) {
-                try segment.run()
+                try segment.run(after: replay)
             } catch {
                 // Retention or compaction has removed the file meanwhile.
                 if error.isMissing { continue }

@@ -18,12 +18,12 @@ struct SegmentVerifier {
     }
 
     /// The indexes are read first: a broker that appends meanwhile writes batches before their entries.
-    mutating func run() throws(FileError) {
+    mutating func run(after replay: WriteAheadReplay?) throws(FileError) {
         let log = path(.log)
         var offsets = IndexEntries<UInt32>(try fileSystem.readAll(path(.offsetIndex)))
         var times = IndexEntries<Int64>(try fileSystem.readAll(path(.timeIndex)))
         let transactions = try fileSystem.readAll(path(.transactionIndex))
-        let file = try fileSystem.open(log, .read)
+        let file = try WriteAheadReplay.open(log, after: replay, fileSystem)
         let end = try file.size()
         result.segments = 1
         result.bytes = end

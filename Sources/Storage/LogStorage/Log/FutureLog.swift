@@ -150,12 +150,12 @@ extension Log {
     /// The end of the written batches, for a `FutureLog`.
     public var copyPosition: FutureLog.Position {
         let growing = segments.segments.first { !$0.isSealed } ?? segments.active
-        return FutureLog.Position(activeSegment: growing.baseOffset, activeBytes: growing.writtenSize)
+        return FutureLog.Position(activeSegment: growing.baseOffset, activeBytes: storedSize(of: growing))
     }
 
-    /// Whether nothing is staged, being written or synced, and every append was acknowledged: the log may be closed.
+    /// Whether nothing is staged, being written or synced, every append was acknowledged, and every logged write is released: the log may be closed.
     public var isAtRest: Bool {
         staged.isEmpty && !isWriteInFlight && !syncState.isSyncInFlight && !isTruncating
-            && (acknowledgeableOffset == logEndOffset || failure != nil)
+            && (acknowledgeableOffset == logEndOffset && !hasLoggedWrites || failure != nil)
     }
 }

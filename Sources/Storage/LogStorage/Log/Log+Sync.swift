@@ -2,18 +2,27 @@ import BugInjection
 import Files
 
 extension Log {
-    /// The sync that is due, nil if there is none or one is under way. `syncCompleted` or `syncFailed` must follow.
-    ///
-    /// A sync is due as `flush.messages` and `flush.ms` say, and after a roll.
+    /// Whether a sync is due, or will be when the one under way has ended: as `flush.messages` and `flush.ms` say, after a roll, and
+    /// when logged writes are to be released.
+    public func isSyncDue(now: Int64) -> Bool {
+        isActiveDue(now: now) || snapshots.hasWaiting || syncState.dirty.logStart
+    }
+
+    private func isActiveDue(now: Int64) -> Bool {
+        syncState.isFlushDue(flushMessages: configuration.flushMessages, flushMs: configuration.flushMs, now: now)
+    }
+
+    /// The sync that is due; nil if there is none, one is under way, or the buffer has to be flushed first. `syncCompleted` or
+    /// `syncFailed` must follow.
     public func takeSync(now: Int64) -> LogSync? {
-        guard !syncState.isSyncInFlight, !isTruncating, failure == nil else { return nil }
-        let isDue = syncState.isFlushDue(
-            flushMessages: configuration.flushMessages, flushMs: configuration.flushMs, now: now)
-        guard isDue || snapshots.hasWaiting || syncState.dirty.logStart else { return nil }
-        return makeSync(includingActive: isDue)
+        guard !syncState.isSyncInFlight, !isTruncating, failure == nil, buffer.isEmpty, isSyncDue(now: now) else {
+            return nil
+        }
+        return makeSync(includingActive: isActiveDue(now: now))
     }
 
     private func makeSync(includingActive: Bool) -> LogSync {
+        precondition(buffer.isEmpty, "a sync covers only what is in the files")
         let dirty = syncState.beginSync(includingActive: includingActive)
         segments.hints.insert(writtenOffset, in: segments.active.baseOffset, at: segments.active.writtenSize)
         let last = segments.segments.count - 1
@@ -89,9 +98,9 @@ extension Log {
     /// The last sync before a clean stop: afterwards everything is durable and all files are complete. The log must not
     /// be used any more. nil if there is nothing to do.
     public func close() -> LogSync? {
-        // A log that has failed may have staged batches, which are never written. One that is being truncated has to be
-        // recovered by the next start.
-        guard failure == nil, !isTruncating else { return nil }
+        // A log that has failed may have staged batches, which are never written. One that is being truncated, or whose buffer
+        // has found no space, has to be recovered by the next start.
+        guard failure == nil, !isTruncating, buffer.isEmpty else { return nil }
         precondition(staged.isEmpty && !syncState.isSyncInFlight, "a log is closed between two ticks and two syncs")
         guard logEndOffset > segments.segments[0].baseOffset || segments.active.exists else { return nil }
         if PlantedBug.closedBeforeLastSync.isOn { return nil }

@@ -95,12 +95,16 @@ extension Log {
     /// The size of the first write that `takeWrite` would return.
     public var nextWriteBytes: Int64 { staged.first?.byteCount ?? 0 }
 
-    /// The next write; nil if there is none or one is under way. `writeCompleted` or `writeFailed` must follow, also
-    /// when this call itself throws.
+    var nextWriteOffsets: Range<Int64> {
+        writtenOffset..<(staged.count > 1 ? staged[1].before.logEndOffset : logEndOffset)
+    }
+
+    /// The next write; nil if there is none, one is under way, or the buffer has to be flushed first. `writeCompleted` or
+    /// `writeFailed` must follow, also when this call itself throws.
     ///
     /// - Throws: if a file cannot be opened or created, or the directory cannot be synced.
     public func takeWrite() throws(FileError) -> LogWrite? {
-        guard !isWriteInFlight, !staged.isEmpty, failure == nil else { return nil }
+        guard hasStagedWrites, buffer.isEmpty else { return nil }
         isWriteInFlight = true
         guard let index = segments.index(of: staged[0].segment) else {
             preconditionFailure("a staged write has no segment")
@@ -110,9 +114,8 @@ extension Log {
         let indexWrites: [(file: any File, write: IndexWrite)] = try orRemoving(createdPath) { () throws(FileError) in
             try self.indexWrites(index)
         }
-        let end = staged.count > 1 ? staged[1].before.logEndOffset : logEndOffset
         return LogWrite(
-            file: file, position: staged[0].position, offsets: staged[0].before.logEndOffset..<end,
+            file: file, position: staged[0].position, offsets: nextWriteOffsets,
             pieces: staged[0].pieces, allocation: allocation(index, upTo: staged[0].end),
             indexWrites: indexWrites, createdPath: createdPath, fileSystem: place.fileSystem)
     }
@@ -128,8 +131,10 @@ extension Log {
 
     /// The write that `takeWrite` returned is done.
     ///
-    /// - Parameter now: milliseconds since 1970, for `flush.ms`.
-    public func writeCompleted(now: Int64) {
+    /// - Parameters:
+    ///   - now: milliseconds since 1970, for `flush.ms`.
+    ///   - isLogged: whether the write-ahead log was given the write. `writeConfirmed` or `writeRefused` follows then.
+    public func writeCompleted(now: Int64, isLogged: Bool = false) {
         precondition(isWriteInFlight, "no write is under way")
         isWriteInFlight = false
         let group = staged.removeFirst()
@@ -147,7 +152,10 @@ extension Log {
         }
         if let snapshot = group.snapshot { sealed(index - 1, with: snapshot) }
         indexFlush = nil
-        syncState.writeCompleted(upTo: staged.first?.before.logEndOffset ?? logEndOffset, now: now)
+        syncState.writeCompleted(
+            upTo: staged.first?.before.logEndOffset ?? logEndOffset, loggedBytes: isLogged ? group.byteCount : nil,
+            now: now)
+        if isLogged { segments.hints.insert(writtenOffset, in: group.segment, at: group.end) }
         precondition(writtenOffset <= logEndOffset, "nothing is written that was not appended")
         snapshots.written(bytes: group.byteCount)
     }
@@ -162,8 +170,10 @@ extension Log {
         // durable before anything else is acknowledged at these offsets.
         if let group = staged.first, let index = segments.index(of: group.segment), segments.segments[index].exists {
             segments.segments[index].isDirty = true
+            segments.segments[index].reservedSize = 0
         }
         syncState.dirty.directory = true
+        syncState.writeAhead.needsDirectSync = true
         revertStaged()
         if !error.isTransient { fence(error) }
         return WriteFailure(error: error, revertedTo: logEndOffset, isFenced: failure != nil)
@@ -212,6 +222,7 @@ extension Log {
         _ = try place.fileSystem.open("\(place.directory)/\(LogFiles.gapMarker)", .readWriteCreate)
         hasGaps = true
         syncState.dirty.directory = true
+        syncState.writeAhead.needsDirectSync = true
     }
 
     /// The segment's file. `createdPath` is set if the file was created for this write and must not remain empty.
@@ -288,7 +299,7 @@ extension Log {
 }
 
 extension Segment {
-    fileprivate var hasIndexEntriesToStore: Bool {
+    var hasIndexEntriesToStore: Bool {
         offsetIndex.pending.count >= IndexFlush.threshold || abortedTransactions.count > storedAbortedTransactions
     }
 

@@ -8,9 +8,10 @@ import Records
 ///
 /// It makes the decisions and keeps the offsets; the values that it returns move the bytes. The life of a batch:
 /// `append` stages it, `takeWrite` → `LogWrite.perform` → `writeCompleted` puts it into the file, `takeSync` →
-/// `LogSync.perform` → `syncCompleted` makes it durable. Staged bytes are borrowed until the end of the tick.
+/// `LogSync.perform` → `syncCompleted` makes it durable. Staged bytes are borrowed until the end of the tick. A small write
+/// takes a shorter way: `encodeNextWrite` → the write-ahead log → `writeConfirmed`, and its sync comes later.
 ///
-/// `logStartOffset` ≤ `syncedOffset` ≤ `writtenOffset` ≤ `logEndOffset`, but that deleting records may move the start past
+/// `logStartOffset` ≤ `syncedOffset` ≤ `durableOffset` ≤ `writtenOffset` ≤ `logEndOffset`, but that deleting records may move the start past
 /// what is synced.
 public final class Log {
     /// The partition's directory.
@@ -21,9 +22,11 @@ public final class Log {
     public internal(set) var logStartOffset: Int64
     /// The offset that the next record gets.
     public internal(set) var logEndOffset: Int64
-    /// All records below are in the file, and can be read.
+    /// All records below are in the file or in the buffer in front of it, and can be read.
     @inlinable public var writtenOffset: Int64 { syncState.writtenOffset }
-    /// All records below survive a power loss.
+    /// All records below survive a power loss, in their segments or in the write-ahead log.
+    @inlinable public var durableOffset: Int64 { syncState.durableOffset }
+    /// All records below are synced in their segments.
     @inlinable public var syncedOffset: Int64 { syncState.syncedOffset }
     /// Recovery does not read below this offset: everything there is durable, including the small files about it. It is
     /// lower than `syncedOffset` only after a sync that met a full disk.
@@ -40,6 +43,7 @@ public final class Log {
     var snapshots: SnapshotSchedule
 
     var staged: [StagedWrite] = []
+    var buffer = WriteBuffer()
     /// Whether a write was taken and its result was not reported yet.
     public internal(set) var isWriteInFlight = false
     var indexFlush: IndexFlush?
@@ -92,7 +96,7 @@ public final class Log {
 
     /// Batches below this offset may be acknowledged, given the durability that the topic requires.
     public var acknowledgeableOffset: Int64 {
-        syncState.acknowledgeableOffset(flushMessages: configuration.flushMessages)
+        syncState.acknowledgeableOffset(flushMessages: configuration.flushMessages, bufferedOffset: bufferedOffset)
     }
 
     /// Changes the configuration, from the next append on.

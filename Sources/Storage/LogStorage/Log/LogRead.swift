@@ -135,6 +135,13 @@ extension Log {
             offset: offset, maximumBytes: max(maximumBytes, 0), upTo: min(upTo, writtenOffset),
             atLeastOneBatch: atLeastOneBatch, epochs: epochs)
         if request.offset >= request.upTo { return .ready(.empty) }
+        if buffer.isEmpty { return read(request) }
+        let result = includingBuffer { read(request) }
+        guard case .ready(.bytes(let found)) = result else { return result }
+        return .ready(.bytes(withoutBuffer(found)))
+    }
+
+    private func read(_ request: ReadRequest) -> LogQueryResult<LogReadOutcome> {
         do throws(ReadFailure) {
             if isTruncating { throw .needsDisk }
             return .ready(try segments.read(request, .cached))
@@ -192,11 +199,13 @@ extension Log {
     }
 
     func consult<Value>(_ query: @escaping LogJob<Value>.Query) -> LogQueryResult<Value> {
-        do throws(ReadFailure) {
-            if isTruncating { throw .needsDisk }
-            return .ready(try query(&segments, .cached))
-        } catch {
-            return deferred(error, query)
+        includingBuffer {
+            do throws(ReadFailure) {
+                if isTruncating { throw .needsDisk }
+                return .ready(try query(&segments, .cached))
+            } catch {
+                return deferred(error, query)
+            }
         }
     }
 

@@ -3,7 +3,7 @@ import BugInjection
 /// How far a log is written and synced, what may be acknowledged, and when a sync is due. It does no I/O, and knows
 /// nothing of segments.
 ///
-/// `recoveryPoint` ≤ `syncedOffset` ≤ `writtenOffset`. At most one sync is in flight.
+/// `recoveryPoint` ≤ `syncedOffset` ≤ `durableOffset` ≤ `writtenOffset`. At most one sync is in flight.
 @usableFromInline
 struct SyncState {
     /// What the next sync has to make durable besides batches.
@@ -17,10 +17,13 @@ struct SyncState {
     }
 
     @usableFromInline private(set) var writtenOffset: Int64
+    /// Everything below is synced in its segment, or in the write-ahead log.
+    @usableFromInline private(set) var durableOffset: Int64
     @usableFromInline private(set) var syncedOffset: Int64
     private(set) var recoveryPoint: Int64
     private(set) var isSyncInFlight = false
     var dirty = DirtyFiles()
+    var writeAhead = WriteAheadState()
     /// Whether the names of all segments were synced.
     var areNamesDurable = true
     /// When the oldest write that is not synced yet was completed, in milliseconds since 1970.
@@ -28,32 +31,48 @@ struct SyncState {
 
     init(_ recovered: RecoveredLog) {
         writtenOffset = recovered.logEndOffset
+        durableOffset = recovered.syncedOffset
         syncedOffset = recovered.syncedOffset
         recoveryPoint = recovered.syncedOffset
         checkOffsets()
     }
 
     /// The end of the batches that are as durable as `flush.messages` demands.
-    func acknowledgeableOffset(flushMessages: Int64) -> Int64 {
+    ///
+    /// - Parameter bufferedOffset: the first offset that the kernel does not have, if there is one.
+    func acknowledgeableOffset(flushMessages: Int64, bufferedOffset: Int64?) -> Int64 {
         if PlantedBug.acknowledgedBeforeSync.isOn { return writtenOffset }
-        return flushMessages <= 1 ? syncedOffset : writtenOffset
+        return flushMessages <= 1 ? durableOffset : max(durableOffset, bufferedOffset ?? writtenOffset)
     }
 
-    /// Whether `flush.messages` or `flush.ms` demands a sync of all that is written.
+    /// Whether `flush.messages`, `flush.ms` or the write-ahead log demands a sync of all that is written.
     func isFlushDue(flushMessages: Int64, flushMs: Int64, now: Int64) -> Bool {
-        let unsynced = writtenOffset - syncedOffset
-        if unsynced >= max(flushMessages, 1) { return true }
+        let unsynced = writtenOffset - writeAhead.loggedEnd(from: durableOffset)
+        if unsynced >= max(flushMessages, 1) || writeAhead.syncTarget > syncedOffset { return true }
         guard let oldest = oldestUnsyncedWrite else { return false }
         return unsynced > 0 && now - oldest >= flushMs
     }
 
     // MARK: Writes
 
-    mutating func writeCompleted(upTo offset: Int64, now: Int64) {
+    /// - Parameter loggedBytes: the size of the write if the write-ahead log was given it.
+    mutating func writeCompleted(upTo offset: Int64, loggedBytes: Int64?, now: Int64) {
         precondition(offset >= writtenOffset, "only a truncation lowers the written offset")
+        if let loggedBytes {
+            writeAhead.logged(writtenOffset..<offset, bytes: loggedBytes)
+        } else {
+            writeAhead.needsDirectSync = false
+        }
         writtenOffset = offset
         if PlantedBug.recoveryPointAheadOfSync.isOn { recoveryPoint = writtenOffset }
         if oldestUnsyncedWrite == nil { oldestUnsyncedWrite = now }
+    }
+
+    mutating func writeConfirmed(_ offsets: Range<Int64>) {
+        writeAhead.confirmed(offsets)
+        if offsets.contains(durableOffset) { durableOffset = offsets.upperBound }
+        durableOffset = writeAhead.confirmedEnd(from: durableOffset)
+        checkOffsets()
     }
 
     mutating func segmentCreated() {
@@ -63,7 +82,12 @@ struct SyncState {
 
     mutating func truncate(to offset: Int64) {
         precondition(!isSyncInFlight, "a sync in flight would report truncated offsets as durable")
+        precondition(
+            writeAhead.isEmpty || PlantedBug.truncationBeforeRelease.isOn, "a replay would bring truncated batches back"
+        )
+        writeAhead = WriteAheadState()
         writtenOffset = offset
+        durableOffset = min(durableOffset, offset)
         syncedOffset = min(syncedOffset, offset)
         if !PlantedBug.truncationKeepsRecoveryPoint.isOn { recoveryPoint = min(recoveryPoint, offset) }
         checkOffsets()
@@ -77,7 +101,10 @@ struct SyncState {
     mutating func beginSync(includingActive: Bool) -> DirtyFiles {
         precondition(!isSyncInFlight, "a log has at most one sync in flight")
         isSyncInFlight = true
-        if includingActive { oldestUnsyncedWrite = nil }
+        if includingActive {
+            oldestUnsyncedWrite = nil
+            writeAhead.syncBegan()
+        }
         defer { dirty = DirtyFiles() }
         return dirty
     }
@@ -87,6 +114,7 @@ struct SyncState {
         precondition(isSyncInFlight, "no sync is under way")
         isSyncInFlight = false
         syncedOffset = max(syncedOffset, offset)
+        durableOffset = writeAhead.confirmedEnd(from: max(durableOffset, syncedOffset))
         if remainder == .none { recoveryPoint = syncedOffset }
         if remainder.hasLeaderEpochs { dirty.leaderEpochs = true }
         if includedDirectory { areNamesDurable = !dirty.directory }
@@ -96,7 +124,8 @@ struct SyncState {
     mutating func syncFailed() { isSyncInFlight = false }
 
     private func checkOffsets() {
-        precondition(syncedOffset <= writtenOffset, "nothing is synced that was not written")
+        precondition(
+            syncedOffset <= durableOffset && durableOffset <= writtenOffset, "nothing is durable that was not written")
         // A simulation has to find these planted bugs by the data that they lose.
         if PlantedBug.recoveryPointAheadOfSync.isOn || PlantedBug.truncationKeepsRecoveryPoint.isOn { return }
         precondition(recoveryPoint <= syncedOffset, "recovery skips only what is synced")

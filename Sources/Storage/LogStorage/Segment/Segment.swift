@@ -8,10 +8,12 @@ struct Segment: Sendable {
     var nextOffset: Int64
     /// Bytes of all batches, staged ones included.
     var size: Int64 = 0
-    /// Bytes of `size` that are in the file.
+    /// Bytes of `size` that are in the file, or in the log's `WriteBuffer`.
     var writtenSize: Int64 = 0
-    /// Space that was reserved on the disk.
+    /// Space that was requested on the disk.
     var allocatedSize: Int64 = 0
+    /// The part of `allocatedSize` that is known to be granted.
+    var reservedSize: Int64 = 0
     /// Milliseconds since 1970; the rolling age of a segment without timestamps counts from here.
     var createdAt: Int64
     /// The timestamp of the first batch.

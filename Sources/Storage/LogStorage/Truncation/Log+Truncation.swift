@@ -3,9 +3,12 @@ import Files
 
 /// Cutting a log that stays open, for a follower whose leader has other records, or none as old as its own.
 extension Log {
-    /// Whether nothing is staged, and no write, sync or compaction is under way: a truncation may begin.
+    /// Whether nothing is staged, no write, sync or compaction is under way, and all logged writes are released: a truncation may begin.
     public var isIdle: Bool {
         staged.isEmpty && !isWriteInFlight && !syncState.isSyncInFlight && !isCompacting && !isTruncating
+            && (!hasLoggedWrites
+                || PlantedBug.truncationBeforeRelease.isOn && syncedOffset == writtenOffset
+                    && !syncState.writeAhead.isReleaseInFlight)
     }
 
     /// Finds the place at which the log has to be cut so that no record from `offset` on remains.

@@ -27,10 +27,12 @@ public struct SegmentRepair: Sendable {
         guard let offsets = log.corruptOffsets.first else { return nil }
         let segment = log.segments.segments[log.segments.index(containing: offsets.lowerBound)]
         guard let damage = segment.damage.first(where: { $0.offsets.overlaps(offsets) }) else { return nil }
+        // The file does not have the damaged batches' neighbours yet.
+        guard damage.positions.upperBound <= log.storedSize(of: segment) else { return nil }
         self.damage = damage
         (place, epochs, generation) = (log.place, log.epochs, log.generation)
         mayHaveGaps = log.isCompacted
-        (baseOffset, knownSize) = (segment.baseOffset, segment.writtenSize)
+        (baseOffset, knownSize) = (segment.baseOffset, log.storedSize(of: segment))
         (position, nextOffset) = (damage.positions.lowerBound, offsets.lowerBound)
     }
 

@@ -154,7 +154,7 @@ final class Compactor {
         resources.environment.compaction.slots.giveBack(directory.rawValue)
         if let hosted = topics.hosted(compaction.key.topicID, compaction.key.partition) {
             hosted.log.endCompaction(try? outcome.get())
-            resources.outcomes.moved[hosted.id] = hosted
+            resources.outcomes.noteMoved(hosted)
             report(hosted, outcome, compaction.duration)
             note(outcome, directory, compaction.duration)
             hosted.retention.logIsFree()

@@ -52,6 +52,46 @@ public struct BrokerDirectory: Sendable {
         return try fileSystem.list(directory.path(of: id)).contains { $0.hasSuffix(".log") }
     }
 
+    /// Puts what the last run has left in the write-ahead log into the segments. `finishReplay` must follow before a log is opened. Blocks.
+    ///
+    /// - Parameter topicID: that of a topic's name, for a partition's directory that does not say whose it is.
+    /// - Throws: if a file cannot be read, written or synced.
+    public func replay(_ fileSystem: any FileSystem, topicID: (String) -> UUID?) throws(FileError) -> WriteAheadReplay?
+    {
+        let found = partitions.map {
+            PartitionDirectory(
+                partition: $0.key, path: directory.path(of: $0.key), topicID: $0.value ?? topicID($0.key.topic))
+        }
+        guard let replay = try WriteAheadReplay(in: path, partitions: found, recoveryPoints: recoveryPoints, fileSystem)
+        else { return nil }
+        try replay.perform()
+        Logger(label: "log").info(
+            "replayed the write-ahead log",
+            metadata: [
+                "directory": "\(path)", "segments": .init(replay.segmentCount), "bytes": .init(replay.byteCount),
+            ])
+        return replay
+    }
+
+    /// Removes the write-ahead log that was replayed, and reports what was wrong with it. Blocks.
+    ///
+    /// - Throws: if it cannot be renamed or removed.
+    public func finishReplay(_ replay: WriteAheadReplay) throws(FileError) {
+        guard let kept = try replay.finish() else { return }
+        guard !replay.damagedFrames.isEmpty else {
+            return Logger(label: "log").info(
+                "the last write to the write-ahead log was interrupted: nothing in it was acknowledged",
+                metadata: ["kept-as": "\(kept)"])
+        }
+        Logger(label: "log").error(
+            "the write-ahead log is damaged: any partition in this directory may lack records that were acknowledged in the last minutes before the crash; other replicas lead them, where there are any",
+            metadata: [
+                "directory": "\(path)",
+                "frames": .init(replay.damagedFrames.reduce(0) { $0 &+ Int(clamping: $1.upperBound - $1.lowerBound) }),
+                "kept-as": "\(kept)",
+            ])
+    }
+
     /// nil if there is no such checkpoint, or it cannot be read, which an operator has to know.
     private static func read(
         _ checkpoint: OffsetCheckpoint, in path: String, _ fileSystem: any FileSystem

@@ -16,16 +16,16 @@ public struct PartitionEnvironment: Sendable {
     /// Moves between log directories (`replica.alter.log.dirs.io.max.bytes.per.second`).
     public let movePace = ReplicationPace()
     public let replicationPaces = ReplicationPaces()
-    /// Log directories in the order of the configuration; `syncThreads` has one for each.
+    /// Log directories in the order of the configuration; `diskThreads` has one for each.
     public let directories: [BrokerDirectory]
-    public let syncThreads: [SyncThread]
+    public let diskThreads: [DiskThreads]
     /// How many files the logs of all shards may have open.
     public let openFileLimit: Int
     public let progress: OpeningProgress
 
     public init(
         nodeID: NodeID, incarnationID: UUID, shardCount: Int, fileSystem: any FileSystem, pool: BlockingPool,
-        compactors: BlockingPool, directories: [BrokerDirectory], syncThreads: [SyncThread], openFileLimit: Int,
+        compactors: BlockingPool, directories: [BrokerDirectory], diskThreads: [DiskThreads], openFileLimit: Int,
         progress: OpeningProgress
     ) {
         self.nodeID = nodeID
@@ -35,7 +35,7 @@ public struct PartitionEnvironment: Sendable {
         self.pool = pool
         compaction = CompactionShare(pool: compactors)
         self.directories = directories
-        self.syncThreads = syncThreads
+        self.diskThreads = diskThreads
         self.openFileLimit = openFileLimit
         self.progress = progress
     }

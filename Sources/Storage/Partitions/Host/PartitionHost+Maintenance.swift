@@ -82,7 +82,7 @@ extension PartitionHost {
         let isWhole =
             hosted.allSatisfy { $0.log.failure == nil } && roster.all.values.allSatisfy { $0.state != .offline }
         resources.disk.close(hosted) { [self] areSynced in
-            for partition in hosted { resources.outcomes.moved[partition.id] = partition }
+            for partition in hosted { resources.outcomes.noteMoved(partition) }
             resources.reportCheckpoints()
             done(areSynced && isWhole)
         }

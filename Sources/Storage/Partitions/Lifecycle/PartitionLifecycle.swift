@@ -29,6 +29,8 @@ final class PartitionLifecycle {
     let isNew: Bool
     /// Whether it is to be removed, because its topic is gone or another broker has it now.
     private(set) var isDeleted = false
+    /// How often its opening has waited for the write-ahead log to release a former log of this partition.
+    var releaseWaits = 0
     private var whenSettled: [() -> Void] = []
     private var whenGone: [() -> Void] = []
 

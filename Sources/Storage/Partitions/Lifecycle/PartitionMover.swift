@@ -135,7 +135,8 @@ final class PartitionMover {
     private func closeWhenAtRest(_ move: PartitionMove) {
         guard isUnderWay(move) else { return abandon(move) }
         guard move.source.log.isAtRest else {
-            resources.disk.requestSync(move.source)
+            resources.disk.requestRelease(move.source)
+            if !move.source.log.hasLoggedWrites { resources.disk.requestSync(move.source) }
             resources.loop.schedule(after: PartitionMover.restInterval) { [weak self] in self?.closeWhenAtRest(move) }
             return
         }
@@ -166,7 +167,9 @@ final class PartitionMover {
     /// The name must be free in the target, where a deleted topic may have had it.
     private func claimName(of move: PartitionMove, for partition: PartitionLifecycle) {
         let reply = resources.loop.expect { [self] (isFree: Bool) in
-            guard isFree else { return reopen(move, because: FileError("rename", "\(move.id)", code: 17)) }
+            guard isFree, !resources.disk.hasLoggedWrites(of: move.source.logID, in: move.target) else {
+                return reopen(move, because: FileError("rename", "\(move.id)", code: 17))
+            }
             storeCheckpoint(move)
         }
         resources.directoryManager(of: move.target).mailbox.post(.claimNow(partition.name, reply: reply))
@@ -231,7 +234,7 @@ final class PartitionMover {
         opener.open(opening) { [self] in
             moves[move.key] = nil
             guard let hosted = topics.hosted(move.key.topicID, move.key.partition) else { return }
-            resources.outcomes.moved[move.id] = hosted
+            resources.outcomes.noteMoved(hosted)
             guard directory == move.target else { return }
             resources.log.info(
                 "moved partition",

@@ -6,6 +6,7 @@ import MartletConfiguration
 import MartletLogging
 import Replication
 import Runtime
+import WriteAheadLog
 
 /// Opens the logs of the partitions that are assigned to this shard: some at a time, on the blocking pool.
 final class PartitionOpener {
@@ -14,6 +15,7 @@ final class PartitionOpener {
     private static let jobSize = 32
     /// After this time a log that could not be opened for lack of disk space or descriptors is tried again.
     private static let retryInterval = Interval.seconds(5)
+    private static let (releaseInterval, mostReleaseWaits) = (Interval.milliseconds(20), 50)
 
     private let resources: PartitionResources
     private let topics: TopicTable
@@ -116,11 +118,32 @@ final class PartitionOpener {
 
     private func beginOpening(_ partition: PartitionLifecycle) -> LogOpening? {
         guard let entry = topics[partition.topicID] else { return nil }
+        guard
+            !resources.disk.hasLoggedWrites(
+                of: LogID(topicID: entry.id, partition: partition.id.partition), in: partition.directory)
+        else {
+            awaitRelease(partition)
+            return nil
+        }
         partition.enter(.opening)
         let rules = PartitionRules(entry.configuration, logs: resources.configuration.atStart.logs)
         return LogOpening(
             key: partition.key, id: partition.id, directory: partition.directory, configuration: rules.log,
             knowledge: partition.isNew ? .nothing : .fromStart)
+    }
+
+    /// The replica has come back, and a replay would put batches of its old log into the new one. The release takes longer than a
+    /// moment only on a disk that is full or has failed.
+    private func awaitRelease(_ partition: PartitionLifecycle) {
+        partition.releaseWaits += 1
+        guard partition.releaseWaits <= PartitionOpener.mostReleaseWaits else {
+            partition.enter(.opening)
+            return failed(partition, FileError("release the write-ahead log's entries of", "\(partition.id)", code: 28))
+        }
+        resources.loop.schedule(after: PartitionOpener.releaseInterval) { [weak self] in
+            self?.queue.append(partition)
+            self?.openMore()
+        }
     }
 
     private func open(_ openings: [LogOpening]) {

@@ -8,6 +8,7 @@ import MartletConfiguration
 import MartletLogging
 public import Replication
 import Runtime
+public import WriteAheadLog
 
 /// A partition whose log is open on this shard: its replica, its rules, and its place in the disk work of the shard.
 public final class HostedPartition {
@@ -52,6 +53,7 @@ public final class HostedPartition {
         rules = PartitionRules(configuration, logs: resources.configuration.atStart.logs)
         log.configure(rules.log)
         replica.minimumInSyncReplicas = rules.minimumInSyncReplicas
+        if rules.log.flushMessages < before.flushMessages { resources.disk.requestSync(self) }
         if rules.log.keepsLess(than: before) { retention.enforce() }
     }
 
@@ -92,7 +94,6 @@ public final class HostedPartition {
         following.failAll()
         tail.clear()
         resources.descriptors.remove(log)
-        resources.outcomes.moved[id] = nil
     }
 
     /// KIP-320: nil where the epoch that a client knows is the current one, or the client knows none.
@@ -131,6 +132,8 @@ extension HostedPartition: DiskClient {
     /// the response is cheaper than a call of its own.
     public static let fileThreshold = 32 << 10
 
+    public var logID: LogID { LogID(topicID: topicID, partition: id.partition) }
+
     public var keepsWrites: Bool { tail.isWanted && log.nextWriteBytes < HostedPartition.fileThreshold }
 
     public func diskWritten(_ offsets: Range<Int64>, in buffers: [Buffer]?) {
@@ -150,7 +153,7 @@ extension HostedPartition: DiskClient {
         replica.advance(into: &resources.outcomes.acknowledgements)
         retention.followLeaderStart()
         following.stored(upTo: log.followedOffset)
-        if !replica.isClosed { resources.outcomes.moved[id] = self }
+        resources.outcomes.noteMoved(self)
     }
 
     public func diskFull(_ error: FileError) {

@@ -3,6 +3,7 @@ import DiskScheduler
 import Files
 import KafkaProtocol
 import LogStorage
+import MartletConfiguration
 import MartletLogging
 import Records
 import Replication
@@ -33,8 +34,12 @@ final class PartitionResources {
         self.environment = environment
         self.configuration = configuration
         self.directoryManagers = directoryManagers
-        disk = DiskScheduler(shard: loop, pool: environment.pool, syncThreads: environment.syncThreads)
         descriptors = LogDescriptors(limit: max(environment.openFileLimit / environment.shardCount, 16))
+        let logs = configuration.atStart.logs
+        let limits = WriteBehindLimits(
+            bufferBytes: logs.writeBufferBytes / environment.shardCount, fewestLogs: logs.fewestBufferedPartitions,
+            openLogs: descriptors.limit / 2)
+        disk = DiskScheduler(shard: loop, pool: environment.pool, threads: environment.diskThreads, limits: limits)
         health = DirectoryHealth(count: environment.directories.count)
         members = ClusterMembers(node: environment.nodeID, incarnationID: environment.incarnationID)
     }
@@ -54,10 +59,7 @@ final class PartitionResources {
 
     /// Sends the directory managers the offsets of every log that has changed since the last report.
     func reportCheckpoints() {
-        let moved = outcomes.moved
-        guard !moved.isEmpty else { return }
-        outcomes.moved.removeAll(keepingCapacity: true)
-        for (directory, partitions) in Dictionary(grouping: moved.values, by: \.directory) {
+        for (directory, partitions) in Dictionary(grouping: outcomes.takeMoved(), by: \.directory) {
             directoryManager(of: directory).mailbox.post(.note(partitions.map(\.checkpoint)))
         }
     }
@@ -89,11 +91,24 @@ struct TickOutcomes {
     /// An empty list that reuses the memory of the one that was delivered last.
     private var spareAcknowledgements: [Acknowledgement] = []
     /// Partitions whose offsets have changed since the last report to the managers of their directories.
-    var moved: [TopicPartition: HostedPartition] = [:]
+    private var moved: [HostedPartition] = []
     /// Leaders whose in-sync replicas may have to change.
     var changing: [HostedPartition] = []
     /// Memory of batches that do not lie in a frame, until they are written.
     private var memory: [UnsafeMutableRawBufferPointer] = []
+
+    mutating func noteMoved(_ hosted: HostedPartition) {
+        guard !hosted.status.hasMoved else { return }
+        hosted.status.hasMoved = true
+        moved.append(hosted)
+    }
+
+    /// Those of the partitions that are still open.
+    mutating func takeMoved() -> [HostedPartition] {
+        defer { moved.removeAll(keepingCapacity: true) }
+        for hosted in moved { hosted.status.hasMoved = false }
+        return moved.filter { !$0.replica.isClosed }
+    }
 
     /// Memory that is valid until the end of the tick.
     mutating func allocate(_ count: Int) -> UnsafeMutableRawBufferPointer {

@@ -36,9 +36,12 @@ public struct PartitionRetention {
         guard !resources.disk.isClosed else { return }
         if log.postponesRetention { return hosted.beginning.postpone(scope) }
         let (now, replica) = (resources.loop.expiryClockMs, hosted.replica)
-        guard let deletion = log.enforceRetention(now: now, highWatermark: replica.highWatermark, scope: scope) else {
-            return
+        let deletion = log.enforceRetention(now: now, highWatermark: replica.highWatermark, scope: scope)
+        if log.awaitsSync {
+            hosted.beginning.postpone(scope)
+            resources.disk.requestSync(hosted)
         }
+        guard let deletion else { return }
         for segment in deletion.segments {
             resources.log.info(
                 "deleting segment",
@@ -47,7 +50,7 @@ public struct PartitionRetention {
                     "base": .init(segment.baseOffset), "bytes": .init(segment.size), "reason": "\(segment.reason)",
                 ])
         }
-        resources.outcomes.moved[hosted.id] = hosted
+        resources.outcomes.noteMoved(hosted)
         hosted.replica.logStartMoved()
         if hosted.beginning.add(deletion) { renameNext() }
     }
@@ -74,7 +77,7 @@ public struct PartitionRetention {
         }
         hosted.beginning.endFirst(isRenamed: error == nil)
         resources.host.keptStartMoved(hosted)
-        resources.outcomes.moved[hosted.id] = hosted
+        resources.outcomes.noteMoved(hosted)
         resources.directoryManager(of: hosted.directory).mailbox.post(
             .removeLater(.milliseconds(deletion.delayMs)) { deletion.removed() })
         renameNext()

@@ -1,5 +1,7 @@
 /// The operations that temporarily interrupt a partition's normal work.
 struct PartitionStatus {
+    /// Whether its offsets have changed since they were last reported for the checkpoint files.
+    var hasMoved = false
     var move = MovePhase.none
     var repair = RepairPhase.none
     /// Whether this leader has no contact with etcd or any other in-sync replica. Another broker may lead by now.

@@ -8,7 +8,7 @@ import Runtime
 
 /// One truncation of an open partition's log.
 ///
-/// Its steps: *waiting* until nothing else uses the files; *preparing*, from when on the log has its new offsets;
+/// Its steps: *waiting* until nothing else uses the files, and a replay would not write to them; *preparing*, from when on the log has its new offsets;
 /// *storing* them in the checkpoints; *cutting* the files. A step that fails on a full disk is retried until there is
 /// space.
 final class PartitionTruncation {
@@ -52,7 +52,9 @@ final class PartitionTruncation {
         // The broker may lead now, and have taken records that must not be cut.
         guard hosted.replica.leaderEpoch == leaderEpoch || !dropsRecords else { return then(true) }
         if log.isCompacting { return resources.host.endCompaction(hosted) { [self] in begin() } }
+        if case .end(let offset) = target, offset >= log.logEndOffset, log.hasLoggedWrites { return then(true) }
         guard log.isIdle, hosted.beginning.deletions.isEmpty else {
+            resources.disk.requestRelease(hosted)
             resources.loop.schedule(after: PartitionTruncation.restInterval) { [self] in begin() }
             return
         }
@@ -159,7 +161,7 @@ final class PartitionTruncation {
         log.endTruncation(recovered)
         resources.disk.release(hosted)
         guard isPossible else { return finish(false) }
-        resources.outcomes.moved[hosted.id] = hosted
+        resources.outcomes.noteMoved(hosted)
         guard dropsRecords else {
             hosted.diskSynced()
             return finish(true)

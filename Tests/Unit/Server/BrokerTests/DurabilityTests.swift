@@ -1,27 +1,31 @@
 import Broker
+import Bytes
 import Files
 import KafkaProtocol
+import LogStorage
 import MartletConfiguration
 import SimulatedDisk
 import Testing
 
 @Suite struct DurabilityTests {
+    private static let directSyncs = ["martlet.wal.max.bytes": "0"]
+
     private func start(
-        on recording: RecordingFileSystem, in directory: String, settings: [String: String] = [:]
+        on fileSystem: any FileSystem, in directory: String, settings: [String: String] = [:]
     ) throws -> BrokerServer {
         var input = ConfigurationInput()
         input.arguments = [
             .init(key: "listeners", value: "PLAINTEXT://127.0.0.1:0"), .init(key: "log.dirs", value: directory),
         ]
         input.arguments += settings.map { .init(key: $0.key, value: $0.value) }
-        return try BrokerServer.start(BrokerConfiguration(input), fileSystem: recording)
+        return try BrokerServer.start(BrokerConfiguration(input), fileSystem: fileSystem)
     }
 
     /// A `kill -9` keeps the page cache, so it proves nothing about syncs. The recorded file system calls do.
     @Test(arguments: [Int16(-1), 1]) func noAcknowledgementLeavesBeforeItsSync(acks: Int16) throws {
         let directory = try TemporaryDirectory()
         let recording = RecordingFileSystem(RealFileSystem())
-        let server = try start(on: recording, in: directory.path)
+        let server = try start(on: recording, in: directory.path, settings: DurabilityTests.directSyncs)
         defer { server.stop() }
         let client = try WireClient(port: try #require(server.endpoints.first).port)
         try client.createTopic("t")
@@ -37,7 +41,29 @@ import Testing
         }
     }
 
-    /// The same check with topics that are not synced before the acknowledgement. It must find records that are not
+    @Test(arguments: [Int16(-1), 1]) func whatTheWriteAheadLogHasAcknowledgedSurvivesAPowerLoss(acks: Int16) throws {
+        let disk = SimulatedFileSystem()
+        let server = try start(
+            on: disk, in: "/data",
+            settings: ["martlet.wal.buffer.min.partitions": "1", "martlet.wal.max.bytes": "262144"])
+        let client = try WireClient(port: try #require(server.endpoints.first).port)
+        try client.createTopic("t")
+        var bytes = 0
+        repeat {
+            let response = try client.produce(Array("record".utf8), to: "t", acks: acks)
+            try #require(response.error == .none && response.baseOffset < 10_000)
+            bytes += response.batchSize
+        } while try WriteAheadReplay(in: "/data", disk)?.byteCount ?? 0 < 500
+        var generator = SeededGenerator(seed: 1)
+        let crashed = disk.crash(using: &generator, isJournaled: false)
+        server.stop()
+        let restarted = try start(on: crashed, in: "/data")
+        defer { restarted.stop() }
+        let consumer = try WireClient(port: try #require(restarted.endpoints.first).port)
+        #expect(try consumer.fetch("t", from: 0, maximumWait: 10_000).records.count == bytes)
+    }
+
+    /// The first check with topics that are not synced before the acknowledgement. It must find records that are not
     /// durable, which shows that the check works.
     @Test func thePageCacheClassDoesNotWaitForTheSync() throws {
         let directory = try TemporaryDirectory()
@@ -57,7 +83,7 @@ import Testing
     @Test func nothingIsFetchedBeforeItsSync() throws {
         let directory = try TemporaryDirectory()
         let recording = RecordingFileSystem(RealFileSystem())
-        let server = try start(on: recording, in: directory.path)
+        let server = try start(on: recording, in: directory.path, settings: DurabilityTests.directSyncs)
         defer { server.stop() }
         let port = try #require(server.endpoints.first).port
         let (producer, consumer) = (try WireClient(port: port), try WireClient(port: port))

@@ -10,13 +10,17 @@ import Testing
 @Suite struct FailedDiskTests {
     private let disk = SimulatedFileSystem()
 
-    private func start(shards: Int) throws -> BrokerServer {
+    /// Without a write-ahead log by default, so that the next produce meets the failed sync of a segment.
+    private func start(shards: Int, writeAheadBytes: Int = 0, on disk: SimulatedFileSystem? = nil) throws
+        -> BrokerServer
+    {
         var input = ConfigurationInput()
         input.arguments = [
             .init(key: "listeners", value: "PLAINTEXT://127.0.0.1:0"), .init(key: "log.dirs", value: "/data"),
             .init(key: "martlet.shards", value: "\(shards)"),
+            .init(key: "martlet.wal.max.bytes", value: "\(writeAheadBytes)"),
         ]
-        return try BrokerServer.start(BrokerConfiguration(input), fileSystem: disk)
+        return try BrokerServer.start(BrokerConfiguration(input), fileSystem: disk ?? self.disk)
     }
 
     /// An error in a directory concerns all shards that use it, also those that had requested no sync at that time.
@@ -35,6 +39,32 @@ import Testing
             let fetched = try client.fetch("t", partition: partition, from: 0)
             #expect(fetched.error == .none)
             #expect(fetched.highWatermark == 1)
+        }
+    }
+
+    /// The sync of a segment fails in a checkpoint, long after its records were acknowledged: no file may be recycled then.
+    @Test(arguments: [".wal", ".log"]) func aFailedSyncWithAWriteAheadLogLosesNothing(suffix: String) throws {
+        let server = try start(shards: 1, writeAheadBytes: 128 << 10)
+        let client = try WireClient(port: try #require(server.endpoints.first).port)
+        try client.createTopic("t", partitions: 2)
+        var acknowledged: Int64 = 0
+        func produceRound() throws -> Bool {
+            try #require(acknowledged < 10_000)
+            guard try produce(client, partitions: 2) == [.none, .none] else { return false }
+            acknowledged += 1
+            return true
+        }
+        while (try? disk.list("/data/write-ahead-log").count) != 8 { try #require(try produceRound()) }
+        disk.withFaults { $0.script(.sync, on: suffix, .broken, skipping: 5) }
+        while try produceRound() {}
+        #expect(try produce(client, partitions: 2) == [.kafkaStorageError, .kafkaStorageError])
+        server.stop()
+        var generator = SeededGenerator(seed: 1)
+        let restarted = try start(shards: 1, on: disk.crash(using: &generator, isJournaled: false))
+        defer { restarted.stop() }
+        let consumer = try WireClient(port: try #require(restarted.endpoints.first).port)
+        for partition in Int32(0)..<2 {
+            #expect(try consumer.fetch("t", partition: partition, from: 0).highWatermark >= acknowledged)
         }
     }
 

@@ -89,7 +89,8 @@ import Testing
         defer { server.stop() }
         let client = try client(server)
         try client.createTopic("t")
-        for value in UInt8(0)..<5 { _ = try client.produce([value], to: "t") }
+        // Writes of this size are synced in their segment, which moves the recovery point.
+        for value in UInt8(0)..<5 { _ = try client.produce(Array(repeating: value, count: 128 << 10), to: "t") }
         try until { try lines(of: "t", on: disk).contains { $0.hasPrefix("t 0 5") } }
         fill(disk, on: "-checkpoint.tmp")
         try delete("t", client)

@@ -74,6 +74,7 @@ struct LogDirectoryTests {
 
     @Test func theMarkerOfACleanStopCountsOnce() throws {
         let first = try open()
+        try first.takeOver()
         try first.markCleanShutdown(brokerEpoch: 5)
         #expect(try text(".kafka_cleanshutdown") == #"{"version":0,"brokerEpoch":5}"#)
         first.release()

@@ -19,7 +19,7 @@ final class HostThread {
     private let mailbox: Mailbox<@Sendable (PartitionHost) -> Void>
     private let handle: EventLoopHandle
     private let directoryManager: LogDirectoryManager
-    private let syncThread: SyncThread
+    private let diskThreads: DiskThreads
 
     init() throws {
         let disk = RealFileSystem()
@@ -28,7 +28,8 @@ final class HostThread {
         try directory.takeOver()
         let place = try BrokerDirectory(directory, disk)
         let pool = try BlockingPool(name: "pool")
-        let syncThread = try SyncThread(directory: 0, on: disk.volume(of: path))
+        let diskThreads = try DiskThreads(
+            0, of: directory, on: disk.volume(of: path), writeAheadBytes: 1 << 20, pool: pool)
         let directoryManager = try LogDirectoryManager(0, of: place, disk, pool: pool)
         directoryManager.hold([:])
         var input = ConfigurationInput()
@@ -37,7 +38,7 @@ final class HostThread {
         let environment = PartitionEnvironment(
             nodeID: 1, incarnationID: UUID(high: 4, low: 4), shardCount: 1, fileSystem: disk, pool: pool,
             compactors: try BlockingPool(name: "compactor"),
-            directories: [place], syncThreads: [syncThread], openFileLimit: 100, progress: OpeningProgress())
+            directories: [place], diskThreads: [diskThreads], openFileLimit: 100, progress: OpeningProgress())
         let change = try ClusterDelta(base: .empty, snapshot: HostThread.metadata(replicas: [2, 1]))
         (handle, mailbox) = try EventLoop.start(
             name: "shard", receiving: (@Sendable (PartitionHost) -> Void).self
@@ -57,14 +58,14 @@ final class HostThread {
             host.apply(change) { inbox.open { $0(host) } }
         }
         self.directoryManager = directoryManager
-        self.syncThread = syncThread
+        self.diskThreads = diskThreads
     }
 
     deinit {
         handle.stop()
         handle.join()
         directoryManager.stop()
-        syncThread.stop()
+        diskThreads.stop()
         try? RealFileSystem().removeDirectory(path)
     }
 

@@ -37,11 +37,7 @@ extension DirectoryFacts {
         return path
     }
 
-    private static func resolved(_ path: String) -> String {
-        guard let real = realpath(path, nil) else { return path }
-        defer { free(real) }
-        return String(cString: real)
-    }
+    private static func resolved(_ path: String) -> String { resolvedPath(path) ?? path }
 
     private mutating func readFileSystem(_ place: String) {
         var status = statvfs()

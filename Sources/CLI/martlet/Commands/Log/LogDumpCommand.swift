@@ -14,7 +14,8 @@ struct LogDumpCommand: ParsableCommand {
             discussion: """
                 Prints a line for each batch: its offsets, its position and size in bytes, the number of records, the \
                 time of its newest record, codec, leader epoch and producer. With --records a line for each record \
-                follows. The command ends with status 1 if a checksum is wrong or a batch is incomplete.
+                follows. Batches that are only in the write-ahead log so far are shown at their places. \
+                The command ends with status 1 if a checksum is wrong or a batch is incomplete.
                 """,
             examples: [
                 Example("the batches of a partition", "martlet log dump ./data/orders-0"),
@@ -39,8 +40,9 @@ struct LogDumpCommand: ParsableCommand {
                 let isDirectory = try fileSystem.status(path)?.isDirectory == true
                 let logs = isDirectory ? try LogVerifier(fileSystem).logFiles(in: path) : [path]
                 if logs.isEmpty { terminal.writeError("there are no log files in \(path)\n") }
+                let replay = try WriteAheadReplay.covering(resolvedPath(path) ?? path, fileSystem)
                 for log in logs {
-                    if try !dump(log, fileSystem, terminal) { isDamaged = true }
+                    if try !dump(log, after: replay, terminal) { isDamaged = true }
                 }
             }
         } catch OutputError.closed {
@@ -50,9 +52,10 @@ struct LogDumpCommand: ParsableCommand {
     }
 
     /// Prints the batches of a file. Returns false if the file is damaged.
-    private func dump(_ path: String, _ fileSystem: RealFileSystem, _ terminal: Terminal) throws -> Bool {
+    private func dump(_ path: String, after replay: WriteAheadReplay?, _ terminal: Terminal) throws -> Bool {
         var isWhole = true
-        var reader = try LogFileReader(path, fileSystem)
+        var reader = try LogFileReader(
+            replay == nil ? path : resolvedPath(path) ?? path, RealFileSystem(), after: replay)
         var output = Array("\(path)\n".utf8)
         let scratch = CodecScratch()
         var position = reader.position

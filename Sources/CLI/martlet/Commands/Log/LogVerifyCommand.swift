@@ -11,7 +11,7 @@ struct LogVerifyCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "verify", abstract: "Check the checksums, offsets and indexes of partitions",
             discussion: """
-                Reads the whole logs and changes nothing. A running broker changes files, so a partition that looks \
+                Reads the whole logs and the write-ahead log, and changes nothing. A running broker changes files, so a partition that looks \
                 damaged is checked a second time before it is reported. The command ends with status 1 if there is \
                 damage. At its start, a broker rebuilds damaged indexes. It never serves damaged batches, but serves \
                 the rest of the log.
@@ -44,7 +44,12 @@ struct LogVerifyCommand: ParsableCommand {
                 throw ExitCode.failure
             }
             partitionCount += partitions.count
-            for partition in partitions { found.add(try verify(partition, verifier)) }
+            let replay = try LogVerifyCommand.replay(covering: directory)
+            for partition in partitions { found.add(try verify(partition, after: replay, verifier)) }
+            if replay?.damagedFrames.isEmpty == false {
+                usleep(LogVerifyCommand.pause)
+                found.add(try LogVerifyCommand.replay(covering: directory)?.verification ?? LogVerification())
+            }
         }
         do throws(OutputError) {
             try terminal.write(LogVerifyCommand.report(found, partitionCount))
@@ -65,12 +70,18 @@ struct LogVerifyCommand: ParsableCommand {
         return text + (found.damage.isEmpty ? "no damage\n" : "\(counted(found.damage.count, "damaged place"))\n")
     }
 
-    private func verify(_ partition: String, _ verifier: LogVerifier) throws -> LogVerification {
+    private static func replay(covering path: String) throws(FileError) -> WriteAheadReplay? {
+        try WriteAheadReplay.covering(resolvedPath(path) ?? path, RealFileSystem())
+    }
+
+    private func verify(_ partition: String, after replay: WriteAheadReplay?, _ verifier: LogVerifier) throws
+        -> LogVerification
+    {
         do throws(FileError) {
-            let first = try verifier.verify(partition: partition)
+            let first = try verifier.verify(partition: partition, after: replay)
             if first.damage.isEmpty { return first }
             usleep(LogVerifyCommand.pause)
-            return try verifier.verify(partition: partition)
+            return try verifier.verify(partition: partition, after: LogVerifyCommand.replay(covering: partition))
         } catch {
             // The topic was deleted during the check.
             if error.isMissing, try RealFileSystem().status(partition) == nil { return LogVerification() }

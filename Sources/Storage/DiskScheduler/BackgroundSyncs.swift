@@ -1,0 +1,72 @@
+import LogStorage
+import MartletCollections
+import Runtime
+
+/// The syncs of one shard's logs in one directory that no acknowledgement waits for, because their writes are in the write-ahead log.
+/// They go a few at a time, so that frames get their turn on the disk in between.
+struct BackgroundSyncs {
+    /// A log is synced when it has logged so many bytes. A frame that meets that sync on the disk waits half a millisecond.
+    private static let syncBytes: Int64 = 256 << 10
+    /// The most logs in one sync round, which ends with the one that brings it to `syncBytes`.
+    private static let groupSize = 4
+    /// A round is so many times larger when the write-ahead log is running out of space.
+    private static let urgency = 16
+    /// The time from one round to the next, unless it is urgent. Under a heavy load logs have to wait, so their syncs get larger and
+    /// cost the disk less.
+    static let interval = Interval.milliseconds(5)
+
+    private var queue = Deque<any DiskClient>()
+    /// Those whose syncs were requested.
+    private var active: [any DiskClient] = []
+    /// How many at the front of `queue` belong to the checkpoint; nil if there is none.
+    private var checkpointCount: Int?
+    private var isUrgent = false
+    /// Whether `interval` has not passed since the last group was taken. The owner ends the pause.
+    var isPaused = false
+
+    /// The client's next write is about to be logged.
+    mutating func willLog(_ client: any DiskClient, _ log: Log) {
+        let missing = BackgroundSyncs.syncBytes - log.unsyncedLoggedBytes
+        if missing > 0, missing <= log.nextWriteBytes { queue.append(client) }
+    }
+
+    /// - Parameter clients: all that have logged writes.
+    mutating func beginCheckpoint(of clients: some Sequence<any DiskClient>) {
+        precondition(checkpointCount == nil, "there is one checkpoint at a time")
+        queue.removeAll()
+        for client in clients { queue.append(client) }
+        checkpointCount = queue.count
+    }
+
+    mutating func hurry() { isUrgent = checkpointCount != nil }
+
+    /// Requests the syncs of the next logs once those before are done. Returns the clients whose syncs are requested.
+    ///
+    /// - Parameter pause: is called when a pause begins.
+    mutating func takeGroup(pause: () -> Void) -> [any DiskClient] {
+        active.removeAll { !$0.log.awaitsSync }
+        guard active.isEmpty, isUrgent || !isPaused else { return active }
+        let factor = isUrgent ? BackgroundSyncs.urgency : 1
+        var bytesLeft = BackgroundSyncs.syncBytes * Int64(factor)
+        while active.count < BackgroundSyncs.groupSize * factor, bytesLeft > 0, checkpointCount != 0,
+            let client = queue.popFirst()
+        {
+            checkpointCount? -= 1
+            bytesLeft -= client.log.unsyncedLoggedBytes
+            client.log.requestSyncOfLoggedWrites()
+            if client.log.awaitsSync { active.append(client) }
+        }
+        if !active.isEmpty, !isPaused {
+            isPaused = true
+            pause()
+        }
+        return active
+    }
+
+    /// True once for each checkpoint, when all of its logs are synced.
+    mutating func endCheckpointIfDone() -> Bool {
+        guard checkpointCount == 0, !active.contains(where: \.log.awaitsSync) else { return false }
+        (checkpointCount, isUrgent) = (nil, false)
+        return true
+    }
+}

@@ -1,0 +1,52 @@
+import LogStorage
+import MartletCollections
+import Runtime
+
+/// Limits the memory and the age of the buffers of one shard's logs in one directory.
+///
+/// Buffered batches are not copied: they lie in the entries that were made for the write-ahead log, one piece of memory for many logs.
+/// The oldest piece is free once the logs are flushed whose buffers begin in it.
+struct BufferedLogs {
+    /// Other programs find a batch in its segment after this time.
+    static let longestAge = Interval.seconds(1)
+
+    private struct Piece {
+        let time: MonotonicTime
+        let byteCount: Int
+        /// The logs whose buffers began in this piece, and at which offset.
+        var logs: [(client: any DiskClient, offset: Int64)]
+    }
+
+    private let budget: Int
+    private var pieces = Deque<Piece>()
+    private var byteCount = 0
+    private var addedBytes = 0
+
+    /// - Parameter budget: bytes.
+    init(budget: Int) { self.budget = budget }
+
+    var hasSpace: Bool { byteCount < budget }
+    /// When `next` has something to do, if nothing is added.
+    var deadline: MonotonicTime? { pieces.first.map { $0.time + BufferedLogs.longestAge } }
+
+    mutating func add(byteCount: Int, beginning logs: [(client: any DiskClient, offset: Int64)], now: MonotonicTime) {
+        pieces.append(Piece(time: now, byteCount: byteCount, logs: logs))
+        self.byteCount += byteCount
+        addedBytes += byteCount
+    }
+
+    /// Bytes that were added since the last call.
+    mutating func takeAddedBytes() -> Int { exchange(&addedBytes, with: 0) }
+
+    /// The log that should be flushed now. It is the same one until that is done.
+    mutating func next(now: MonotonicTime) -> (any DiskClient)? {
+        while let deadline, deadline <= now || byteCount > budget / 8 * 7 {
+            while let (client, offset) = pieces[0].logs.last {
+                if client.log.bufferedOffset == offset, client.log.failure == nil { return client }
+                pieces[0].logs.removeLast()
+            }
+            byteCount -= pieces.popFirst()?.byteCount ?? 0
+        }
+        return nil
+    }
+}

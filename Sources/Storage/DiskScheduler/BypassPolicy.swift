@@ -1,0 +1,27 @@
+import LogStorage
+import Runtime
+
+/// Decides which writes are synced in their segments rather than logged, so that the disk gets their bytes once: large ones, and those
+/// of medium size while only one or two logs are written. With more logs, a round of direct syncs would take too long.
+struct BypassPolicy {
+    /// Bytes.
+    private static let (large, medium, small): (Int64, Int64, Int64) = (128 << 10, 32 << 10, 8 << 10)
+    /// How long it is remembered that more logs were written.
+    private static let memory = Interval.milliseconds(100)
+
+    /// The two logs that were written last.
+    private var recent: (ObjectIdentifier?, ObjectIdentifier?)
+    private var areManyUntil: MonotonicTime?
+
+    /// Is called for each write that could be logged.
+    mutating func isSyncedDirectly(_ log: Log, now: MonotonicTime) -> Bool {
+        let (id, bytes) = (ObjectIdentifier(log), log.nextWriteBytes)
+        if id != recent.0 {
+            if id != recent.1, recent.1 != nil { areManyUntil = now + BypassPolicy.memory }
+            recent = (id, recent.0)
+        }
+        if let areManyUntil, now < areManyUntil { return bytes >= BypassPolicy.large }
+        // A write behind one that waits for a direct sync gains little in the write-ahead log.
+        return bytes >= BypassPolicy.medium || bytes >= BypassPolicy.small && log.hasUnloggedWrites
+    }
+}

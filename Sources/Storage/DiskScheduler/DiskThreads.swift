@@ -1,0 +1,36 @@
+public import Files
+public import LogStorage
+public import Runtime
+
+/// The threads that make the writes to one log directory durable. They are two, so that no frame waits for the sync of a segment.
+public struct DiskThreads: Sendable {
+    let sync: SyncThread
+    let writeAhead: WriteAheadThread?
+
+    /// Starts the threads. No write-ahead log of an earlier start may be left when the first batch is appended.
+    ///
+    /// - Parameters:
+    ///   - volume: the file system that holds the directory. It must have been opened before the first write.
+    ///   - writeAheadBytes: the most that the write-ahead log may take on the disk; 0 for none.
+    /// - Throws: if a thread or its event loop cannot be created.
+    public init(
+        _ index: Int, of directory: LogDirectory, on volume: any Volume, writeAheadBytes: Int, pool: BlockingPool
+    ) throws(SystemError) {
+        let sync = try SyncThread(directory: index, on: volume)
+        self.sync = sync
+        do throws(SystemError) {
+            writeAhead =
+                writeAheadBytes > 0
+                ? try WriteAheadThread(directory: index, directory, limit: writeAheadBytes, pool: pool) : nil
+        } catch {
+            sync.stop()
+            throw error
+        }
+    }
+
+    /// Ends the threads after their current work. Blocks until then.
+    public func stop() {
+        writeAhead?.stop()
+        sync.stop()
+    }
+}

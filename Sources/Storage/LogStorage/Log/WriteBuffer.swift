@@ -1,0 +1,55 @@
+import Bytes
+import Files
+
+/// The newest written batches of a log, where they are only in memory and in the write-ahead log. They go to the segment's file in one
+/// larger write.
+struct WriteBuffer {
+    /// A full buffer has so many bytes, or so many writes.
+    private static let (byteLimit, writeLimit): (Int64, Int) = (512 << 10, 512)
+
+    /// The base offset of the segment.
+    private(set) var segment: Int64 = 0
+    /// One for each write, without gaps.
+    private(set) var patches: [PatchedFile.Patch] = []
+    /// The first offset; only of use while the buffer is not empty.
+    private(set) var startOffset: Int64 = 0
+    private(set) var isFlushInFlight = false
+    /// Whether the last flush has failed.
+    private(set) var hasFailed = false
+
+    var isEmpty: Bool { patches.isEmpty }
+    var byteCount: Int { Int((patches.last?.end ?? 0) - (patches.first?.position ?? 0)) }
+
+    /// Whether a write that ends at this position of the segment may be added.
+    func hasSpace(upTo end: Int64, in segment: Int64) -> Bool {
+        guard let start = patches.first?.position else { return true }
+        return segment == self.segment && end - start <= WriteBuffer.byteLimit && patches.count < WriteBuffer.writeLimit
+            && !hasFailed && !isFlushInFlight
+    }
+
+    mutating func add(_ batches: Slice, at position: Int64, in segment: Int64, offset: Int64) {
+        precondition(patches.last?.end ?? position == position, "a buffer has no gap")
+        if isEmpty { (self.segment, startOffset) = (segment, offset) }
+        patches.append(PatchedFile.Patch(position: position, bytes: batches))
+    }
+
+    mutating func beginFlush() {
+        precondition(!isEmpty && !isFlushInFlight, "a buffer is flushed once at a time")
+        isFlushInFlight = true
+    }
+
+    mutating func endFlush(isWritten: Bool) {
+        precondition(isFlushInFlight, "no flush is under way")
+        (isFlushInFlight, hasFailed) = (false, !isWritten)
+        if isWritten { patches = [] }
+    }
+}
+
+/// The write of a log's buffer to its segment, for the shard or the blocking pool. It can be repeated.
+public struct BufferFlush: Sendable {
+    let file: any File
+    let patches: [PatchedFile.Patch]
+
+    /// - Throws: if the write fails.
+    public func perform() throws(FileError) { try file.writeAll(patches) }
+}

@@ -1,0 +1,93 @@
+public import Bytes
+
+/// The log of a partition, as the write-ahead log names it.
+public struct LogID: Sendable, Hashable {
+    public let topicID: UUID
+    public let partition: Int32
+
+    @inlinable
+    public init(topicID: UUID, partition: Int32) {
+        self.topicID = topicID
+        self.partition = partition
+    }
+}
+
+/// One entry of a frame. All numbers are big-endian.
+///
+///     write    1 | topic id 16 | partition 4 | end offset 8 | segment 8 | position 4 | length 4 | batches
+///     release  2 | topic id 16 | partition 4 | end offset 8
+public enum WriteAheadEntry: Sendable {
+    /// Batches that a replay puts into a segment.
+    case write(LogID, SegmentWrite)
+    /// A replay leaves out the earlier writes of this log that end at or before the offset.
+    case release(LogID, endOffset: Int64)
+
+    /// Bytes of a write without its batches.
+    public static let writeHeaderSize = 45
+    private static let (writeKind, releaseKind): (UInt8, UInt8) = (1, 2)
+
+    /// Encodes a write up to its batches, of which `length` bytes have to follow.
+    ///
+    /// - Parameters:
+    ///   - endOffset: the offset after the last record.
+    ///   - segment: the base offset of the segment.
+    ///   - position: where the batches begin in the segment's file; below 2³¹.
+    public static func beginWrite(
+        _ log: LogID, endOffset: Int64, segment: Int64, position: Int64, length: Int, into writer: inout ByteWriter
+    ) {
+        begin(writeKind, log, endOffset: endOffset, into: &writer)
+        writer.write(segment)
+        writer.write(Int32(position))
+        writer.write(Int32(length))
+    }
+
+    public static func writeRelease(_ log: LogID, endOffset: Int64, into writer: inout ByteWriter) {
+        begin(releaseKind, log, endOffset: endOffset, into: &writer)
+    }
+
+    private static func begin(_ kind: UInt8, _ log: LogID, endOffset: Int64, into writer: inout ByteWriter) {
+        writer.write(kind)
+        writer.write(log.topicID)
+        writer.write(log.partition)
+        writer.write(endOffset)
+    }
+
+    /// The entries in the payload of a frame; nil if it has anything else.
+    static func decode(_ payload: Slice) -> [WriteAheadEntry]? {
+        try? payload.withUnsafeBytes { (bytes) throws(DecodeError) -> [WriteAheadEntry]? in
+            var (cursor, entries) = (ByteCursor(bytes), [WriteAheadEntry]())
+            while cursor.remaining > 0 {
+                guard let entry = try decode(&cursor, in: payload) else { return nil }
+                entries.append(entry)
+            }
+            return entries
+        }
+    }
+
+    private static func decode(_ cursor: inout ByteCursor, in payload: Slice) throws(DecodeError) -> WriteAheadEntry? {
+        let kind = try cursor.uint8()
+        let log = LogID(topicID: try cursor.uuid(), partition: try cursor.int32())
+        let endOffset = try cursor.int64()
+        if kind == releaseKind { return .release(log, endOffset: endOffset) }
+        let (segment, position, length) = (try cursor.int64(), try cursor.int32(), Int(try cursor.int32()))
+        guard kind == writeKind, segment >= 0, position >= 0, length > 0 else { return nil }
+        let start = payload.offset + payload.count - cursor.remaining
+        try cursor.skip(length)
+        let batches = Slice(buffer: payload.buffer, offset: start, count: length)
+        return .write(
+            log, SegmentWrite(endOffset: endOffset, segment: segment, position: Int64(position), batches: batches))
+    }
+}
+
+/// Whole batches, and their place in a log's files.
+public struct SegmentWrite: Sendable {
+    /// The offset after the last record.
+    public let endOffset: Int64
+    /// The base offset of the segment.
+    public let segment: Int64
+    /// Where the batches begin in the segment's file.
+    public let position: Int64
+    public let batches: Slice
+    /// Whether a later frame is damaged, which may have released this write.
+    public internal(set) var mayBeReleased = false
+}

@@ -1,0 +1,118 @@
+import BugInjection
+public import Bytes
+public import Files
+import Records
+
+/// Appends frames to the write-ahead log of one log directory. Calls block.
+///
+///     if writer.hasSpace(payload: size) { try writer.append(entries) }
+///     if let order = writer.wantedFile { writer.add(try files.create(order), for: order) }
+///     if writer.isCheckpointDue { writer.beginCheckpoint() }   // and `endCheckpoint` when the segments are synced
+public struct WriteAheadWriter {
+    private static let padding = Buffer([UInt8](repeating: 0, count: FrameHeader.blockSize))
+
+    private let salt: UInt64
+    private var ring: FileRing
+    private var files: [any File] = []
+    /// Whether a write has failed, which may have left a whole frame. It is overwritten before any other frame gets its number.
+    private var hasFailedFrame = false
+    /// Whether entries have found no space since the last frame.
+    private var hasRefused = false
+    /// Whether no write was ever attempted, so that a replay would find nothing.
+    public private(set) var isUnused = true
+
+    /// - Parameters:
+    ///   - limit: the most bytes that all files may have.
+    ///   - salt: random, and secret.
+    public init(limit: Int, salt: UInt64) {
+        ring = FileRing(limit: limit)
+        self.salt = salt
+    }
+
+    /// Bytes of all files.
+    public var capacity: Int { ring.capacity }
+
+    // MARK: Frames
+
+    /// Whether a frame with so many bytes of entries can be appended now.
+    public func hasSpace(payload: Int) -> Bool { !hasFailedFrame && ring.hasSpace(payload: payload) }
+
+    /// Notes that entries have found no space.
+    public mutating func refused() { hasRefused = true }
+
+    /// Writes and syncs one frame, for which there must be space.
+    ///
+    /// - Returns: false if the disk is full, as it can be for an overwrite on btrfs and ZFS. A replay may find the entries all the same.
+    /// - Throws: if the write or the sync fails otherwise. The writer must not be used any more.
+    public mutating func append(_ entries: [Buffer]) throws(FileError) -> Bool {
+        let payload = entries.map { buffer in buffer.withUnsafeBytes { $0 } }
+        let length = payload.reduce(0) { $0 + $1.count }
+        let place = ring.place(payload: length)
+        let header = FrameHeader(
+            salt: salt, number: ring.nextFrame, firstNeeded: ring.firstNeeded, place: place, length: length,
+            checksum: payload.reduce(0) { CRC32C.extending($0, with: $1) }
+        ).encode()
+        let zeros = FrameHeader.frameSize(payload: length) - FrameHeader.size - length
+        let padding = WriteAheadWriter.padding.withUnsafeBytes { UnsafeRawBufferPointer(rebasing: $0[..<zeros]) }
+        isUnused = false
+        // The pieces point into these buffers.
+        defer { withExtendedLifetime((header, entries)) {} }
+        do throws(FileError) {
+            let pieces = [header.withUnsafeBytes { $0 }] + payload + [padding]
+            try files[place.file].writeAll(pieces, at: Int64(place.position))
+        } catch {
+            guard error.isOutOfSpace else { throw error }
+            hasFailedFrame = true
+            return false
+        }
+        if !PlantedBug.frameNotSynced.isOn { try files[place.file].sync() }
+        ring.frameSynced(payload: length)
+        (hasFailedFrame, hasRefused) = (false, false)
+        return true
+    }
+
+    /// Writes an empty frame where that gives space: over a frame that has failed, or to recycle files after a checkpoint.
+    ///
+    /// - Throws: as `append`.
+    public mutating func makeSpace() throws(FileError) {
+        if hasFailedFrame || ring.canRecycle { _ = try append([]) }
+    }
+
+    // MARK: Files
+
+    /// The file to create next, so that there is a free one before it is needed.
+    public var wantedFile: FileOrder? {
+        guard hasRefused || !isUnused && !ring.hasFreeFile, let size = ring.nextFileSize else { return nil }
+        return FileOrder(salt: salt, number: ring.fileCount, size: size)
+    }
+
+    public mutating func add(_ file: any File, for order: FileOrder) {
+        precondition(order.number == files.count, "files are created one at a time")
+        files.append(file)
+        ring.addFile(size: order.size)
+        if files.count >= 2 { hasRefused = false }
+    }
+
+    // MARK: Checkpoints
+
+    public var isCheckpointing: Bool { ring.isCheckpointing }
+
+    /// Whether half of the limit is used, or entries have found no space that a checkpoint would give.
+    public var isCheckpointDue: Bool {
+        !isCheckpointing && ring.neededBytes > 0 && (ring.neededBytes >= ring.limit / 2 || isFull)
+    }
+
+    /// Whether the checkpoint should use all of the disk's speed, since the space is running out.
+    public var isCheckpointUrgent: Bool { isCheckpointing && (ring.neededBytes >= ring.limit / 8 * 5 || isFull) }
+
+    private var isFull: Bool { hasRefused && !hasFailedFrame && !ring.canRecycle }
+
+    /// Begins a checkpoint of all frames so far.
+    public mutating func beginCheckpoint() { ring.beginCheckpoint() }
+
+    /// All writes of the checkpoint's frames are durable in their segments. `makeSpace` should follow.
+    public mutating func endCheckpoint() {
+        ring.endCheckpoint()
+        hasRefused = false
+    }
+}

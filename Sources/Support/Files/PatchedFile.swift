@@ -1,0 +1,107 @@
+public import Bytes
+
+/// A file as it will be once some bytes in memory are written to it. For reading only: everything else fails with EBADF.
+public final class PatchedFile: File {
+    public struct Patch: Sendable {
+        public let position: Int64
+        public let bytes: Slice
+
+        @inlinable
+        public init(position: Int64, bytes: Slice) {
+            self.position = position
+            self.bytes = bytes
+        }
+
+        @inlinable public var end: Int64 { position + Int64(bytes.count) }
+    }
+
+    private let base: any File
+    private let patches: [Patch]
+    /// The positions that the last patches cover without a gap.
+    private let covered: Range<Int64>
+    private let end: Int64
+
+    /// - Parameter patches: where they overlap, the later one counts.
+    public init(_ base: any File, _ patches: [Patch]) {
+        self.base = base
+        self.patches = patches
+        let last = patches.last?.end ?? 0
+        var (start, end) = (last, last)
+        for patch in patches.reversed() {
+            if patch.end == start { start = patch.position }
+            end = max(end, patch.end)
+        }
+        (covered, self.end) = (start..<last, end)
+    }
+
+    public var path: String { base.path }
+    public var descriptor: Int32? { nil }
+
+    /// - Throws: if the size of the underlying file cannot be read.
+    public func size() throws(FileError) -> Int64 { max(try base.size(), end) }
+
+    /// - Throws: if the underlying file cannot be read.
+    public func read(into buffer: UnsafeMutableRawBufferPointer, at position: Int64) throws(FileError) -> Int {
+        patch(buffer, at: position, read: covers(buffer, at: position) ? 0 : try base.read(into: buffer, at: position))
+    }
+
+    /// - Throws: if the underlying file cannot be read.
+    public func readCached(into buffer: UnsafeMutableRawBufferPointer, at position: Int64) throws(FileError) -> Int? {
+        if covers(buffer, at: position) { return patch(buffer, at: position, read: 0) }
+        return try base.readCached(into: buffer, at: position).map { patch(buffer, at: position, read: $0) }
+    }
+
+    private func covers(_ buffer: UnsafeMutableRawBufferPointer, at position: Int64) -> Bool {
+        position >= covered.lowerBound && position + Int64(buffer.count) <= covered.upperBound
+    }
+
+    /// Completes a buffer whose first `read` bytes are from the underlying file. Returns how many bytes it has then.
+    private func patch(_ buffer: UnsafeMutableRawBufferPointer, at position: Int64, read: Int) -> Int {
+        let count = max(read, Int(min(end - position, Int64(buffer.count))))
+        UnsafeMutableRawBufferPointer(rebasing: buffer[read..<count]).initializeMemory(as: UInt8.self, repeating: 0)
+        let wanted = position..<(position + Int64(count))
+        for patch in patches where patch.end > wanted.lowerBound && patch.position < wanted.upperBound {
+            let part = wanted.clamped(to: patch.position..<patch.end)
+            patch.bytes.withUnsafeBytes { bytes in
+                let source = bytes.dropFirst(Int(part.lowerBound - patch.position)).prefix(part.count)
+                UnsafeMutableRawBufferPointer(rebasing: buffer[Int(part.lowerBound - position)...])
+                    .copyMemory(from: UnsafeRawBufferPointer(rebasing: source))
+            }
+        }
+        return count
+    }
+
+    /// - Throws: always.
+    public func write(_ pieces: [UnsafeRawBufferPointer], at position: Int64) throws(FileError) -> Int {
+        throw FileError("write", path, code: 9)
+    }
+
+    /// - Throws: always.
+    public func sync() throws(FileError) { throw FileError("sync", path, code: 9) }
+
+    /// - Throws: always.
+    public func truncate(to size: Int64) throws(FileError) { throw FileError("truncate", path, code: 9) }
+
+    /// - Throws: always.
+    public func allocate(at position: Int64, count: Int64) throws(FileError) {
+        throw FileError("allocate", path, code: 9)
+    }
+}
+
+extension File {
+    /// Writes the patches, with one call for those that follow each other without a gap.
+    ///
+    /// - Throws: if a write fails. Some bytes may have been written.
+    public func writeAll(_ patches: [PatchedFile.Patch]) throws(FileError) {
+        var pieces: [UnsafeRawBufferPointer] = []
+        pieces.reserveCapacity(patches.count)
+        // The pieces point into the patches.
+        defer { withExtendedLifetime(patches) {} }
+        for index in patches.indices {
+            pieces.append(patches[index].bytes.withUnsafeBytes { $0 })
+            if index + 1 < patches.count, patches[index + 1].position == patches[index].end { continue }
+            try writeAll(pieces, at: patches[index + 1 - pieces.count].position)
+            pieces.removeAll(keepingCapacity: true)
+        }
+    }
+}

@@ -1,0 +1,132 @@
+"""Producers with keys, whose small batches become durable in the write-ahead log."""
+import re
+import subprocess
+
+import pytest
+from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+
+import clusters
+from brokers import BINARY
+from transactions import wait_until
+
+pytestmark = pytest.mark.martlet
+PARTITIONS = 32
+
+
+def produce_until_logged(address, broker, topic="keyed"):
+    """Produces rounds of a record for each partition, until the newest ten are in the broker's write-ahead log. Returns the number of rounds."""
+    producer = Producer({"bootstrap.servers": address, "acks": "all", "linger.ms": 20})
+    errors, rounds = [], 0
+
+    def is_logged():
+        nonlocal rounds
+        for partition in range(PARTITIONS):
+            producer.produce(topic, f"round {rounds:06}.", partition=partition, on_delivery=lambda error, _: errors.append(error))
+        assert producer.flush(60) == 0 and not any(errors)
+        rounds += 1
+        return rounds > 10 and find(broker, rounds - 10) is not None
+
+    wait_until(is_logged)
+    return rounds
+
+
+def log_command(*arguments):
+    return subprocess.run([BINARY, "log", *arguments], text=True, capture_output=True, timeout=60)
+
+
+def find(broker, number):
+    """A file of the write-ahead log that has a record of this round, and its position there."""
+    for path in (broker.data / "write-ahead-log").glob("*.wal"):
+        if (position := path.read_bytes().find(f"round {number:06}.".encode())) >= 0:
+            return path, position
+    return None
+
+
+def damage(broker, number):
+    path, position = find(broker, number)
+    with path.open("r+b") as file:
+        file.seek(position)
+        file.write(b"R")
+
+
+def check_rounds(address, rounds, topic="keyed"):
+    consumer = Consumer({"bootstrap.servers": address, "group.id": "unused", "enable.auto.commit": False})
+    consumer.assign([TopicPartition(topic, partition, 0) for partition in range(PARTITIONS)])
+    found = {partition: [] for partition in range(PARTITIONS)}
+    for _ in range(rounds * PARTITIONS):
+        record = consumer.poll(60)
+        assert record is not None and record.error() is None
+        found[record.partition()].append(record.value().decode())
+    consumer.close()
+    assert list(found.values()) == [[f"round {number:06}." for number in range(rounds)]] * PARTITIONS
+
+
+def test_records_that_only_the_write_ahead_log_has_are_shown_and_replayed(broker):
+    clusters.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
+    rounds = produce_until_logged(broker.address, broker)
+    check_rounds(broker.address, rounds)
+    broker.kill()
+    # As after a power loss.
+    segment = broker.data / "keyed-0" / "00000000000000000000.log"
+    content = segment.read_bytes()
+    segment.write_bytes(content.partition(f"round {rounds - 5:06}.".encode())[0])
+    assert f"round {rounds - 1:06}." in log_command("dump", "--records", segment).stdout
+    assert "no damage" in log_command("verify", broker.data).stdout
+    broker.start()
+    assert re.search(r"replayed the write-ahead log .*segments=[1-9]", broker.log_text())
+    check_rounds(broker.address, rounds)
+
+
+def test_a_clean_stop_leaves_only_kafkas_files(broker):
+    clusters.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
+    rounds = produce_until_logged(broker.address, broker)
+    assert broker.stop() == 0
+    assert not list(broker.data.glob("write-ahead-log*"))
+    assert "version=1\n" in (broker.data / "meta.properties").read_text()
+    check_rounds(broker.start().address, rounds)
+
+
+def test_a_topic_that_begins_to_sync_does_not_wait_for_a_checkpoint(broker):
+    clusters.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
+    produce_until_logged(broker.address, broker)
+    admin = AdminClient({"bootstrap.servers": broker.address})
+    producer = Producer({"bootstrap.servers": broker.address, "linger.ms": 0})
+    for messages in ("1000", "1"):
+        entry = ConfigEntry("flush.messages", messages, incremental_operation=AlterConfigOpType.SET)
+        for change in admin.incremental_alter_configs([ConfigResource("topic", "keyed", incremental_configs=[entry])]).values():
+            change.result(30)
+        producer.produce("keyed", "record", partition=0)
+        assert producer.flush(30) == 0
+
+
+def test_damage_is_named_and_kept(broker):
+    clusters.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
+    rounds = produce_until_logged(broker.address, broker)
+    broker.kill()
+    damage(broker, rounds - 5)
+    verified = log_command("verify", broker.data)
+    assert verified.returncode == 1 and re.search(r"write-ahead-log: frames \d+ to \d+ are damaged", verified.stdout)
+    broker.start()
+    assert "the write-ahead log is damaged" in broker.log_text()
+    assert list(broker.data.glob("write-ahead-log.*-damaged/*.wal"))
+
+
+@pytest.mark.nightly
+def test_a_broker_with_a_damaged_one_does_not_lead_before_it_has_caught_up(tmp_path):
+    with clusters.Cluster(tmp_path) as cluster:
+        cluster.call("topic", "create", "keyed", "--partitions", str(PARTITIONS))
+        damaged, *others = cluster.brokers
+        rounds = produce_until_logged(cluster.address, damaged)
+        for broker in cluster.brokers:
+            broker.suspend()
+        for broker in cluster.brokers:
+            broker.kill()
+        damage(damaged, rounds - 5)
+        for segment in damaged.data.glob("keyed-*/*.log"):
+            segment.write_bytes(segment.read_bytes().partition(f"round {rounds - 5:06}.".encode())[0])
+        damaged.start()
+        for broker in others:
+            broker.start()
+        cluster.heal()
+        check_rounds(cluster.address, rounds)
