@@ -420,7 +420,7 @@ let testTargets: [Target] = [
             "Admin", "Broker", "BrokerCore", "BugInjection", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore",
             "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "Records", "Replication", "Runtime",
-            "SchemaRegistry", "SimulatedDisk", "TransactionCoordinator",
+            "SchemaRegistry", "SimulatedDisk", "TransactionCoordinator", "WriteAheadLog",
         ], exclude: ["README.md"]),
     .testTarget(name: "TidyTests", swiftSettings: strict),
 ]

@@ -5,6 +5,7 @@ package enum Model: String, CaseIterable {
     case log
     case partitions
     case compaction
+    case writeAhead
     case metadata
     case metadataLog
     case etcdLog
@@ -25,6 +26,7 @@ package enum Model: String, CaseIterable {
         case .log: try outcome(in: LogModelRun(seed: seed))
         case .partitions: try outcome(in: PartitionModelRun(seed: seed))
         case .compaction: try outcome(in: CompactionModelRun(seed: seed))
+        case .writeAhead: try outcome(in: WriteAheadModelRun(seed: seed))
         case .metadata: try outcome(in: StoreModelRun(seed: seed))
         case .metadataLog: try outcome(in: MetadataLogModelRun(seed: seed))
         case .etcdLog: try outcome(in: EtcdLogModelRun(seed: seed))

@@ -47,12 +47,12 @@ extension PlantedBug {
             [.log]
         case .cleanedSegmentNotSynced, .compactionForgetsProducers: [.compaction]
         case .highWatermarkAheadOfSync, .failedRoundForgotten, .manyFilesNotSynced: [.partitions]
-        case .frameNotSynced, .writeAheadNamesNotSynced, .refusedWriteConfirmed, .confirmedAcrossGap,
-            .releasedBeforeSync,
-            .checkpointCoversLaterFrames, .tornFrameReplayed, .replayNotSynced:
+        case .frameNotSynced, .writeAheadNamesNotSynced, .refusedWriteConfirmed, .releasedBeforeSync,
+            .checkpointCoversLaterFrames, .replayNotSynced:
             [.broker]
-        case .truncationBeforeRelease, .releasedWritesReplayed, .staleFramesReplayed: [.cluster]
-        case .compactionBeforeRelease: [.transactions]
+        case .confirmedAcrossGap, .truncationBeforeRelease, .compactionBeforeRelease, .tornFrameReplayed,
+            .staleFramesReplayed, .releasedWritesReplayed:
+            [.writeAhead]
         case .journalNotSynced, .journalTailTrustedUnchecked, .metadataSnapshotNotSynced, .metadataNamesNotSynced,
             .controllerEpochNotStored:
             [.metadata]

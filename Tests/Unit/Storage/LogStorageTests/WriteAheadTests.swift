@@ -3,6 +3,7 @@ import Files
 import LogStorage
 import SimulatedDisk
 import Simulator
+import TestSupport
 import Testing
 import WriteAheadLog
 
@@ -78,6 +79,11 @@ private final class LoggedHarness {
 }
 
 @Suite struct WriteAheadTests {
+    @Test(arguments: TestSettings.cases(0..<8, quick: 2)) func theLogIsWhatTheModelSays(part: Int) throws {
+        let failure = try Model.writeAhead.failure(of: TestSettings.seed &+ UInt64(part))
+        #expect(failure?.description == nil, "\(failure?.trace.joined(separator: "\n") ?? "")")
+    }
+
     @Test func aBufferedBatchIsReadAtOnceAndAcknowledgedWhenConfirmed() throws {
         let logged = try LoggedHarness()
         let offsets = try logged.buffer(Batch(count: 3, timestamp: 1_700_000_100_000))
