@@ -33,6 +33,9 @@ final class FetchContext {
     private var dirty = Deque<FetchInterest>()
     /// The fetch that waits until this context has enough for a response.
     weak var parked: (any ParkedFetch)?
+    /// Bytes that have arrived since a fetch began to read. While it waits for other shards or the disk it is not parked, and the
+    /// partitions that get them need not be among those it reads.
+    var arrivedBytes = 0
 
     init(id: Int32, usesTopicIDs: Bool, isPrivileged: Bool, now: Int64) {
         self.id = id
@@ -65,6 +68,13 @@ final class FetchContext {
                 markDirty(partition)
             }
         }
+    }
+
+    /// - Parameter bytes: `Int.max` if their number is not known.
+    func arrived(bytes: Int, in partition: FetchInterest) {
+        markDirty(partition)
+        arrivedBytes += min(bytes, Int.max - arrivedBytes)
+        parked?.arrived(bytes: bytes)
     }
 
     func markDirty(_ partition: FetchInterest) {

@@ -35,14 +35,12 @@ final class FetchInterest: PartitionSubscriber {
 
     func partitionMoved(bytes: Int) {
         guard !isWithdrawn else { return }
-        context.markDirty(self)
-        context.parked?.arrived(bytes: bytes)
+        context.arrived(bytes: bytes, in: self)
     }
 
     func partitionClosed() {
         publisher = nil
         guard !isWithdrawn else { return }
-        context.markDirty(self)
-        context.parked?.arrived(bytes: Int.max)
+        context.arrived(bytes: .max, in: self)
     }
 }

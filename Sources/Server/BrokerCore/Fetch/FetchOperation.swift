@@ -53,6 +53,7 @@ final class FetchOperation: ParkedFetch {
     private func read() {
         if state == .parked { session.usage.run() }
         state = .reading
+        context.arrivedBytes = 0
         reads = (request.isFull ? context.partitions.all : context.takeDirty()).map { PartitionRead($0) }
         var budget = request.limits.maximumBytes
         var hasRecords = false
@@ -165,7 +166,7 @@ final class FetchOperation: ParkedFetch {
         if deadline == nil {
             deadline = manager.loop.schedule(after: request.limits.maximumWait) { [weak self] in self?.timeIsUp() }
         }
-        if hasMissedSomething { wake() }
+        if hasMissedSomething { wake() } else { arrived(bytes: context.arrivedBytes) }
     }
 
     /// Subscribes to what changes in the partition after this read. Returns false if it has changed already or is
