@@ -20,4 +20,4 @@ def test_a_follower_is_woken_by_records_that_arrive_while_its_fetch_reads_other_
             for partition in chance.sample(range(12), 6):
                 producer.produce("busy", "record", partition=partition)
                 producer.poll(chance.random() / 2000)
-            assert producer.flush(30) == 0
+            assert producer.flush(20) == 0
