@@ -48,8 +48,10 @@ def test_10_000_who_join_and_never_come_back(make_broker):
 
     async def story():
         connection = await connect(broker)
-        joins = [join_frame("g", session=3_000)] * 10_000
-        assert await errors(connection, "JoinGroup", 5, joins) == {MEMBER_ID_REQUIRED: 2_000, FULL: 8_000}
+        patient = [join_frame("patient", session=300_000)] * 10_000
+        assert await errors(connection, "JoinGroup", 5, patient) == {MEMBER_ID_REQUIRED: 2_000, FULL: 8_000}
+        joins = [join_frame("g", session=3_000)] * 2_000
+        assert await errors(connection, "JoinGroup", 5, joins) == {MEMBER_ID_REQUIRED: 2_000}
         deadline = time.monotonic() + 30
         while await errors(connection, "JoinGroup", 5, joins[:1]) != {MEMBER_ID_REQUIRED: 1}:
             assert time.monotonic() < deadline, "they are remembered"

@@ -19,6 +19,7 @@ public final class DiskScheduler {
     /// When more bytes than this are staged they are written before the tick ends, while they are still in the
     /// processor's cache.
     private static let earlyWriteBytes = 256 << 10
+    private static let writesBetweenClockReads = 32
 
     let shard: EventLoop
     let pool: BlockingPool
@@ -131,10 +132,29 @@ public final class DiskScheduler {
         stagedBytes = 0
         for client in clients { client.isStaged = false }
         buffer(clients)
-        for client in clients { write(client) }
+        writeInTime(clients)
         for index in directories.indices { directories[index].writeAhead?.submit() }
         clients.removeAll(keepingCapacity: true)
         spareList = clients
+    }
+
+    /// Leaves logs to the next tick once this one has taken too long, as when it creates the first segments of a thousand partitions.
+    private func writeInTime(_ clients: [any DiskClient]) {
+        var (writes, isLate) = (0, false)
+        for client in clients where client.log.nextWriteBytes > 0 {
+            guard !isLate else {
+                keepStaged(client)
+                if !client.isStaged { staged.append(client) }
+                client.isStaged = true
+                continue
+            }
+            write(client)
+            writes += 1
+            if writes.isMultiple(of: DiskScheduler.writesBetweenClockReads) {
+                isLate = MonotonicTime.current() - shard.now > EventLoop.timeSlice
+            }
+        }
+        if isLate { shard.requestTick() }
     }
 
     /// Writes the client's staged batches on this thread, or has the pool write them if the directory is slow.

@@ -13,7 +13,7 @@ enum DescribeUserScramCredentialsHandler {
     private typealias Response = DescribeUserScramCredentialsResponse
 
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(DescribeUserScramCredentialsRequest.self, maximumElements: RequestLimits.settings)
+        let body = try context.decode(DescribeUserScramCredentialsRequest.self, maximumElements: RequestLimits.users)
         let named = (body.users ?? []).map { Name($0.name) }
         if let denial = context.denial(.describe, .cluster) {
             return context.respond(Response(denial) { $0.results = named.map { _ in .init(denial) } })
@@ -47,4 +47,9 @@ enum DescribeUserScramCredentialsHandler {
     {
         .init(ControllerError(error, message)) { $0.user = user.text }
     }
+}
+
+extension RequestLimits {
+    /// For requests that name users.
+    static let users = 6_000
 }

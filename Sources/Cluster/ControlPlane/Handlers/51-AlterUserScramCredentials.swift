@@ -9,7 +9,7 @@ import Metadata
 /// AlterUserScramCredentials, version 0.
 enum AlterUserScramCredentialsHandler {
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(AlterUserScramCredentialsRequest.self, maximumElements: RequestLimits.settings)
+        let body = try context.decode(AlterUserScramCredentialsRequest.self, maximumElements: RequestLimits.users)
         if let denial = context.denial(.alter, .cluster) {
             let users = Set(body.deletions.map { Name($0.name) } + body.upsertions.map { Name($0.name) })
             var response = AlterUserScramCredentialsResponse()
