@@ -110,7 +110,8 @@ extension RecordHistory {
             guard outcomes[record.transaction] == .committed, let offset = record.offset, let found = last[record.key],
                 found.offset < offset, !records[found.number].isTombstone
             else { continue }
-            throw ModelFailure("deletions: \(place) serves \(describe(found.number)), but not \(describe(number))")
+            // A compaction between two fetches may have removed both. Only a failure that lasts counts.
+            throw NotYet("deletions: \(place) serves \(describe(found.number)), but not \(describe(number))")
         }
     }
 }

@@ -48,8 +48,3 @@ enum DescribeUserScramCredentialsHandler {
         .init(ControllerError(error, message)) { $0.user = user.text }
     }
 }
-
-extension RequestLimits {
-    /// For requests that name users.
-    static let users = 6_000
-}

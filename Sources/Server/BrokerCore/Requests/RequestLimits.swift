@@ -36,8 +36,11 @@ package struct RequestLimits {
     /// is a much lower limit.
     package static let newTopics = 100_000
 
-    /// For requests about settings, quotas, features or users.
+    /// For requests about settings, quotas or features.
     package static let settings = 20_000
+
+    /// For requests that name users.
+    package static let users = 6_000
 
     /// How many settings one response may describe.
     package static let describedSettings = 35_000

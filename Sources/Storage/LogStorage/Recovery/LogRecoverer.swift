@@ -146,11 +146,11 @@ struct LogRecoverer {
         return start
     }
 
-    /// Whether the first batch begins at `offset`. A follower that has replicated a compacted log has its first epoch there, however
-    /// far before it the log starts.
+    /// Whether no batch begins before `offset`. A follower that has replicated a compacted log has its first epoch where its first
+    /// batch was, however far before it the log starts.
     private mutating func hasOnlyGap(before offset: Int64) throws(ReadFailure) -> Bool {
         guard let first = segments.firstIndex(where: { !$0.isEmpty }) else { return false }
-        return try firstHeader(first)?.baseOffset == offset
+        return try firstHeader(first)?.baseOffset ?? -1 >= offset
     }
 }
 

@@ -44,6 +44,14 @@ import Testing
     }
 
     /// A consumer at offset 0 would be told that it is out of range.
+    @Test func aGapThatThisReplicaHasWidenedIsNoDeletionEither() throws {
+        for offset in Int64(7)..<40 { _ = try follow(try batch(Batch(valueSize: 200), at: offset, epoch: 1)) }
+        _ = try harness.compact()
+        try #require(try harness.offsets().first?.lowerBound ?? 0 > 7)
+        try harness.reopen(cleanly: false, recoveryPoint: 40, isStartKnown: false)
+        #expect(harness.log.logStartOffset == 0)
+    }
+
     @Test(arguments: [true, false]) func aGapBeforeTheFirstBatchIsNoDeletion(cleanly: Bool) throws {
         #expect(try follow(try batch(Batch(count: 2), at: 7, epoch: 1)).baseOffset == 7)
         try harness.reopen()
