@@ -146,7 +146,7 @@ let storageTargets: [Target] = [
         "Storage/Partitions",
         [
             "BugInjection", "Bytes", "DiskScheduler", "Files", "KafkaProtocol", "LogStorage", "MartletCollections",
-            "MartletConfiguration", "MartletLogging", "Metadata", "Records", "Replication", "Runtime", "WriteAheadLog",
+            "MartletConfiguration", "MartletLogging", "Metadata", "Records", "Replication", "Runtime",
         ]),
     tests(
         "Storage/Partitions",

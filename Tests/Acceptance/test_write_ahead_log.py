@@ -14,7 +14,7 @@ pytestmark = pytest.mark.martlet
 PARTITIONS = 32
 
 
-def produce_until_logged(address, broker, topic="keyed"):
+def produce_until_logged(address, broker):
     """Produces rounds of a record for each partition, until the newest ten are in the broker's write-ahead log. Returns the number of rounds."""
     producer = Producer({"bootstrap.servers": address, "acks": "all", "linger.ms": 20})
     errors, rounds = [], 0
@@ -22,7 +22,7 @@ def produce_until_logged(address, broker, topic="keyed"):
     def is_logged():
         nonlocal rounds
         for partition in range(PARTITIONS):
-            producer.produce(topic, f"round {rounds:06}.", partition=partition, on_delivery=lambda error, _: errors.append(error))
+            producer.produce("keyed", f"round {rounds:06}.", partition=partition, on_delivery=lambda error, _: errors.append(error))
         assert producer.flush(60) == 0 and not any(errors)
         rounds += 1
         return rounds > 10 and find(broker, rounds - 10) is not None
@@ -50,9 +50,9 @@ def damage(broker, number):
         file.write(b"R")
 
 
-def check_rounds(address, rounds, topic="keyed"):
+def check_rounds(address, rounds):
     consumer = Consumer({"bootstrap.servers": address, "group.id": "unused", "enable.auto.commit": False})
-    consumer.assign([TopicPartition(topic, partition, 0) for partition in range(PARTITIONS)])
+    consumer.assign([TopicPartition("keyed", partition, 0) for partition in range(PARTITIONS)])
     found = {partition: [] for partition in range(PARTITIONS)}
     for _ in range(rounds * PARTITIONS):
         record = consumer.poll(60)

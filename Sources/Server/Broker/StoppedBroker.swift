@@ -62,8 +62,10 @@ package struct StoppedBroker {
     private func logs(in directory: LogDirectory) throws -> [ReplicaLog] {
         let recoveryPoints = try OffsetCheckpoint.recoveryPoint.read(in: directory.path, fileSystem)
         let starts = try OffsetCheckpoint.logStartOffset.read(in: directory.path, fileSystem)
-        let replay = try WriteAheadReplay(in: directory.path, fileSystem)
-        return try directory.partitions().partitions.map { found in
+        let partitions = try directory.partitions().partitions
+        let replay = try WriteAheadReplay(
+            in: directory.path, partitions: partitions, recoveryPoints: recoveryPoints ?? [:], fileSystem)
+        return try partitions.map { found in
             let end = try LogEnd(
                 of: found.path, recoveryPoint: recoveryPoints?[found.partition], fileSystem, after: replay)
             return ReplicaLog(

@@ -3,7 +3,6 @@ import Files
 import LogStorage
 public import MartletMetrics
 public import Runtime
-public import WriteAheadLog
 
 /// Runs the disk work of one shard's logs. At the end of each tick, every log with staged batches is written, and then
 /// every directory in which a sync is due gets one sync round. Small writes become durable in the directory's write-ahead log instead,
@@ -83,12 +82,15 @@ public final class DiskScheduler {
     ///
     /// - Parameter bytes: the size of the newly staged batch.
     public func stage(_ client: any DiskClient, bytes: Int) {
-        if !client.isStaged {
-            client.isStaged = true
-            staged.append(client)
-        }
+        addToStaged(client)
         stagedBytes += bytes
         if stagedBytes >= DiskScheduler.earlyWriteBytes { writeStaged() } else { shard.requestTick() }
+    }
+
+    private func addToStaged(_ client: any DiskClient) {
+        guard !client.isStaged else { return }
+        client.isStaged = true
+        staged.append(client)
     }
 
     /// Checks again whether a sync of the client's log is due.
@@ -107,7 +109,7 @@ public final class DiskScheduler {
     }
 
     /// Whether a replay might write to a log of this id in the directory. No new log may get that id there until this is false.
-    public func hasLoggedWrites(of id: LogID, in directory: DirectoryIndex) -> Bool {
+    public func hasLoggedWrites(of id: PartitionKey, in directory: DirectoryIndex) -> Bool {
         directories[directory.rawValue].writeAhead?.hasWrites(of: id) ?? false
     }
 
@@ -144,8 +146,7 @@ public final class DiskScheduler {
         for client in clients where client.log.nextWriteBytes > 0 {
             guard !isLate else {
                 keepStaged(client)
-                if !client.isStaged { staged.append(client) }
-                client.isStaged = true
+                addToStaged(client)
                 continue
             }
             write(client)

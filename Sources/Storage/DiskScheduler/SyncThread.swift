@@ -1,6 +1,6 @@
-public import Files
-public import LogStorage
-public import Runtime
+import Files
+import LogStorage
+import Runtime
 
 /// The messages to a sync thread.
 enum SyncMessage: Sendable {
@@ -10,24 +10,24 @@ enum SyncMessage: Sendable {
 }
 
 /// The syncs that one shard requests, for one round.
-public struct SyncRequest: Sendable {
+struct SyncRequest: Sendable {
     /// The shard's own number for this round.
-    public var round: UInt64
-    public var syncs: [LogSync]
+    var round: UInt64
+    var syncs: [LogSync]
     /// How many of them no acknowledgement waits for.
-    public var inBackground: Int
+    var inBackground: Int
     /// Receives the outcome.
-    public var reply: Mailbox<SyncOutcome>
+    var reply: Mailbox<SyncOutcome>
 }
 
 /// The outcome of a `SyncRequest`.
-public struct SyncOutcome: Sendable {
-    public var round: UInt64
-    public var directory: Int
+struct SyncOutcome: Sendable {
+    var round: UInt64
+    var directory: Int
     /// On success everything in the round is durable, except what the remainder of each sync names.
-    public var result: Result<[SyncRemainder], FileError>
+    var result: Result<[SyncRemainder], FileError>
     /// How long the round took on the disk.
-    public var duration: Interval
+    var duration: Interval
 }
 
 /// Syncs the logs of one log directory, one round at a time: what arrives during a round joins the next (group commit).

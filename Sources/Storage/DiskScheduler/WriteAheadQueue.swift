@@ -37,7 +37,7 @@ final class WriteAheadQueue {
     private var bytesInFlight = 0
     private var releasable: [any DiskClient] = []
     /// The clients whose logs have logged writes.
-    private var clients: [LogID: any DiskClient] = [:]
+    private var clients: [PartitionKey: any DiskClient] = [:]
     private var hasFailed = false
     private var bypass = BypassPolicy()
     private var background = BackgroundSyncs()
@@ -50,7 +50,7 @@ final class WriteAheadQueue {
     /// When the oldest request was sent that has no outcome yet.
     var oldestRequest: MonotonicTime? { inFlight.first?.start }
 
-    func hasWrites(of id: LogID) -> Bool { clients[id] != nil }
+    func hasWrites(of id: PartitionKey) -> Bool { clients[id] != nil }
 
     func fail(_ error: FileError) {
         hasFailed = true
@@ -66,7 +66,7 @@ final class WriteAheadQueue {
         else { return false }
         if log.hasLoggedWrites { return true }
         guard clients.count < mostLogs else { return false }
-        clients[client.logID] = client
+        clients[client.key] = client
         return true
     }
 
@@ -77,7 +77,7 @@ final class WriteAheadQueue {
         for client in admitted {
             let log = client.log
             background.willLog(client, log)
-            next.writes.append((client, log.encodeNextWrite(as: client.logID, into: &writer)))
+            next.writes.append((client, log.encodeNextWrite(as: client.key, into: &writer)))
         }
         next.byteCount += size
         let buffer = writer.finish()
@@ -119,7 +119,7 @@ final class WriteAheadQueue {
             var writer = ByteWriter()
             while request.releases.count < WriteAheadQueue.releasesInRequest, let client = releasable.popLast() {
                 guard let offset = client.log.beginRelease() else { continue }
-                WriteAheadEntry.writeRelease(client.logID, endOffset: offset, into: &writer)
+                WriteAheadEntry.writeRelease(client.key, endOffset: offset, into: &writer)
                 request.releases.append((client, offset))
             }
             request.byteCount = writer.count
@@ -172,7 +172,7 @@ final class WriteAheadQueue {
         }
         for (client, offset) in request.releases {
             client.log.endRelease(upTo: offset, isDurable: true)
-            if !client.log.hasLoggedWrites { clients[client.logID] = nil }
+            if !client.log.hasLoggedWrites { clients[client.key] = nil }
             // The log may have been synced further, or retired, meanwhile.
             releaseSoon(client)
         }

@@ -1,26 +1,14 @@
 public import Bytes
 
-/// The log of a partition, as the write-ahead log names it.
-public struct LogID: Sendable, Hashable {
-    public let topicID: UUID
-    public let partition: Int32
-
-    @inlinable
-    public init(topicID: UUID, partition: Int32) {
-        self.topicID = topicID
-        self.partition = partition
-    }
-}
-
 /// One entry of a frame. All numbers are big-endian.
 ///
 ///     write    1 | topic id 16 | partition 4 | end offset 8 | segment 8 | position 4 | length 4 | batches
 ///     release  2 | topic id 16 | partition 4 | end offset 8
 public enum WriteAheadEntry: Sendable {
     /// Batches that a replay puts into a segment.
-    case write(LogID, SegmentWrite)
+    case write(PartitionKey, SegmentWrite)
     /// A replay leaves out the earlier writes of this log that end at or before the offset.
-    case release(LogID, endOffset: Int64)
+    case release(PartitionKey, endOffset: Int64)
 
     /// Bytes of a write without its batches.
     public static let writeHeaderSize = 45
@@ -33,7 +21,8 @@ public enum WriteAheadEntry: Sendable {
     ///   - segment: the base offset of the segment.
     ///   - position: where the batches begin in the segment's file; below 2³¹.
     public static func beginWrite(
-        _ log: LogID, endOffset: Int64, segment: Int64, position: Int64, length: Int, into writer: inout ByteWriter
+        _ log: PartitionKey, endOffset: Int64, segment: Int64, position: Int64, length: Int,
+        into writer: inout ByteWriter
     ) {
         begin(writeKind, log, endOffset: endOffset, into: &writer)
         writer.write(segment)
@@ -41,11 +30,11 @@ public enum WriteAheadEntry: Sendable {
         writer.write(Int32(length))
     }
 
-    public static func writeRelease(_ log: LogID, endOffset: Int64, into writer: inout ByteWriter) {
+    public static func writeRelease(_ log: PartitionKey, endOffset: Int64, into writer: inout ByteWriter) {
         begin(releaseKind, log, endOffset: endOffset, into: &writer)
     }
 
-    private static func begin(_ kind: UInt8, _ log: LogID, endOffset: Int64, into writer: inout ByteWriter) {
+    private static func begin(_ kind: UInt8, _ log: PartitionKey, endOffset: Int64, into writer: inout ByteWriter) {
         writer.write(kind)
         writer.write(log.topicID)
         writer.write(log.partition)
@@ -66,7 +55,7 @@ public enum WriteAheadEntry: Sendable {
 
     private static func decode(_ cursor: inout ByteCursor, in payload: Slice) throws(DecodeError) -> WriteAheadEntry? {
         let kind = try cursor.uint8()
-        let log = LogID(topicID: try cursor.uuid(), partition: try cursor.int32())
+        let log = PartitionKey(topicID: try cursor.uuid(), partition: try cursor.int32())
         let endOffset = try cursor.int64()
         if kind == releaseKind { return .release(log, endOffset: endOffset) }
         let (segment, position, length) = (try cursor.int64(), try cursor.int32(), Int(try cursor.int32()))

@@ -29,9 +29,6 @@ public struct WriteAheadWriter {
         self.salt = salt
     }
 
-    /// Bytes of all files.
-    public var capacity: Int { ring.capacity }
-
     // MARK: Frames
 
     /// Whether a frame with so many bytes of entries can be appended now.

@@ -6,18 +6,13 @@ import Replication
 /// Checks that every replica which the metadata would let lead has synced all records that any replica has committed. Unlike
 /// `ReplicaAudit` it allows logs that do not start at 0, have gaps, or belong to a topic that was made anew.
 struct DurabilityAudit: Sendable {
-    private struct Key: Hashable {
-        let topicID: UUID
-        let partition: Int32
-    }
-
-    private var committed: [Key: Int64] = [:]
-    private var synced: [Key: [NodeID: Int64]] = [:]
+    private var committed: [PartitionKey: Int64] = [:]
+    private var synced: [PartitionKey: [NodeID: Int64]] = [:]
     /// Whether `check` may find something new.
     var hasChanges = false
 
     mutating func observe(_ replica: Partition) {
-        let key = Key(topicID: replica.topicID, partition: replica.id.partition)
+        let key = PartitionKey(topicID: replica.topicID, partition: replica.id.partition)
         let before = synced[key, default: [:]].updateValue(replica.log.durableOffset, forKey: replica.node)
         if before ?? 0 > replica.log.durableOffset { hasChanges = true }
         // An empty log has its high watermark wherever it was told to begin.
@@ -30,7 +25,7 @@ struct DurabilityAudit: Sendable {
         hasChanges = false
         for topic in image.topics.all {
             for (index, state) in topic.partitions.enumerated() {
-                let key = Key(topicID: topic.id, partition: Int32(index))
+                let key = PartitionKey(topicID: topic.id, partition: Int32(index))
                 for node in state.inSyncReplicas + state.eligibleLeaderReplicas {
                     let (has, needed) = (synced[key]?[node] ?? 0, committed[key] ?? 0)
                     guard has < needed else { continue }

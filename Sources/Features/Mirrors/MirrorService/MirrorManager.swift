@@ -63,13 +63,13 @@ package final class MirrorManager: ShardService {
         resigned(hosted)
         let mirrors = view.image.mirrors
         guard hosted.isReadOnly, let topic = mirrors.topics[hosted.topicID] else { return }
-        partitions[PartitionKey(hosted)] = MirroredPartition(
+        partitions[hosted.key] = MirroredPartition(
             hosted, topic, mirrors.notes(of: hosted.topicID, hosted.id.partition))
         regroupSoon()
     }
 
     package func resigned(_ hosted: HostedPartition) {
-        guard !partitions.isEmpty, let partition = partitions.removeValue(forKey: PartitionKey(hosted)) else { return }
+        guard !partitions.isEmpty, let partition = partitions.removeValue(forKey: hosted.key) else { return }
         partition.hasEnded = true
         regroupSoon()
     }

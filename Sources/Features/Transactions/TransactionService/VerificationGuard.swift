@@ -14,7 +14,7 @@ struct PartitionProducer: Hashable {
     private let producer: ProducerIDAndEpoch
 
     init(_ hosted: HostedPartition, _ producer: ProducerIDAndEpoch) {
-        (partition, self.producer) = (PartitionKey(hosted), producer)
+        (partition, self.producer) = (hosted.key, producer)
     }
 }
 

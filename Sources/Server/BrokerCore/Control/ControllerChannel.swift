@@ -1,3 +1,4 @@
+import Bytes
 import Controller
 import KafkaProtocol
 import MartletLogging

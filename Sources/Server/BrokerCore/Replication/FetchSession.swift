@@ -1,3 +1,4 @@
+import Bytes
 import Partitions
 
 /// The follower's side of a fetch session (KIP-227): the leader remembers the partitions, and requests name only what changed.

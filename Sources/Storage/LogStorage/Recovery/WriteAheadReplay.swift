@@ -35,7 +35,7 @@ public struct WriteAheadReplay {
         (self.directory, self.fileSystem, self.contents) = (directory, fileSystem, contents)
         for found in partitions {
             guard let topicID = found.topicID,
-                let writes = contents.writes[LogID(topicID: topicID, partition: found.partition.partition)]
+                let writes = contents.writes[PartitionKey(topicID: topicID, partition: found.partition.partition)]
             else { continue }
             for (segment, writes) in Dictionary(grouping: writes, by: \.segment) {
                 let path = LogFiles.path(found.path, segment, .log)

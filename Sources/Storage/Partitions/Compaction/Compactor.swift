@@ -78,7 +78,7 @@ final class Compactor {
         for hosted in topics.hosted
         where hosted.directory == directory && hosted.rules.log.cleanupPolicy.contains(.compact)
             && hosted.status.move == .none && !hosted.log.isTruncating
-            && !uncleanable.contains(PartitionKey(hosted))
+            && !uncleanable.contains(hosted.key)
         {
             let need = hosted.log.compactionNeed(
                 lastStableOffset: hosted.replica.lastStableOffset, now: resources.loop.expiryClockMs)
@@ -106,7 +106,7 @@ final class Compactor {
         guard let compaction = begun else { return false }
         let options = options(for: hosted, now: now)
         let running = RunningCompaction(
-            PartitionKey(hosted), home: home.sender(home.index),
+            hosted.key, home: home.sender(home.index),
             bytesPerSecond: settings.bytesPerSecond.map { $0 / Double(settings.threads) })
         let directory = hosted.directory
         do {
@@ -178,7 +178,7 @@ final class Compactor {
     }
 
     /// Whether compaction leaves the partition alone, since it met damage in it.
-    func isUncleanable(_ hosted: HostedPartition) -> Bool { uncleanable.contains(PartitionKey(hosted)) }
+    func isUncleanable(_ hosted: HostedPartition) -> Bool { uncleanable.contains(hosted.key) }
 
     /// The compaction statistics, for the metrics.
     func report() -> CompactionReport {
@@ -208,7 +208,7 @@ final class Compactor {
             metadata["error"] = "\(error)"
             resources.log.warning("a log was not compacted: it will be tried again", metadata: metadata)
         case .failure(let error):
-            uncleanable.insert(PartitionKey(hosted))
+            uncleanable.insert(hosted.key)
             metadata["error"] = "\(error)"
             resources.log.error(
                 "a log cannot be compacted: it is left as it is until it is repaired, or the next start",

@@ -63,9 +63,9 @@ extension PartitionHost {
 
     /// Opens partitions of this shard. One that was moved away a moment ago is opened when its old files are out of use.
     private func assign(_ partitions: [NameClaim], _ rest: Countdown) {
-        opener.assign(partitions.filter { roster[PartitionKey($0)] == nil })
+        opener.assign(partitions.filter { roster[$0.key] == nil })
         for partition in partitions {
-            let present = roster[PartitionKey(partition)]
+            let present = roster[partition.key]
             if let present, present.isDeleted {
                 rest.wait(for: { done in present.gone { [self] in comeBack(partition, then: done) } })
             } else {
@@ -75,7 +75,7 @@ extension PartitionHost {
     }
 
     private func comeBack(_ partition: NameClaim, then done: @escaping () -> Void) {
-        let key = PartitionKey(partition)
+        let key = partition.key
         let isWanted = topics[key.topicID]?.route(key.partition)?.state.replicas.contains(environment.nodeID) ?? false
         if isWanted, roster[key] == nil { opener.assign([partition]) }
         if let present = roster[key] { present.settled(done) } else { done() }

@@ -44,7 +44,7 @@ public final class PartitionHost {
         remover = PartitionRemover(resources, roster, mover, compactor)
         roles = ReplicaRoles(resources, topics)
         opener.opened = roles.assign
-        resources.host.endCompaction = { [unowned self] in compactor.end(PartitionKey($0), then: $1) }
+        resources.host.endCompaction = { [unowned self] in compactor.end($0.key, then: $1) }
         resources.host.move = { [unowned self] in mover.move($0, to: $1) }
         resources.host.keptStartMoved = { [unowned self] in events?.logStartMoved($0) }
         resources.host.foundDamage = { [unowned self] in events?.foundDamage(in: $0) }

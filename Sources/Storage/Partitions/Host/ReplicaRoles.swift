@@ -80,7 +80,7 @@ public final class ReplicaRoles {
 
     /// A log is recovered after its repair, which may take long: meanwhile others lead, and do not wait for this replica.
     func repairChanged(_ hosted: HostedPartition) {
-        if hosted.status.repair == .replacing { events?.leave([PartitionKey(hosted)]) }
+        if hosted.status.repair == .replacing { events?.leave([hosted.key]) }
         if !hosted.replica.isLeader { follow(hosted) }
     }
 

@@ -40,7 +40,7 @@ final class PartitionMover {
         let directories = resources.environment.directories
         guard let place = directories.firstIndex(where: { $0.path == path }) else { return .logDirNotFound }
         let target = DirectoryIndex(place)
-        let key = PartitionKey(topicID: source.topicID, partition: source.id.partition)
+        let key = source.key
         let present = moves[key]
         if present?.target == target { return .none }
         if present?.state == .exchanging { return .reassignmentInProgress }
@@ -167,7 +167,7 @@ final class PartitionMover {
     /// The name must be free in the target, where a deleted topic may have had it.
     private func claimName(of move: PartitionMove, for partition: PartitionLifecycle) {
         let reply = resources.loop.expect { [self] (isFree: Bool) in
-            guard isFree, !resources.disk.hasLoggedWrites(of: move.source.logID, in: move.target) else {
+            guard isFree, !resources.disk.hasLoggedWrites(of: move.key, in: move.target) else {
                 return reopen(move, because: FileError("rename", "\(move.id)", code: 17))
             }
             storeCheckpoint(move)

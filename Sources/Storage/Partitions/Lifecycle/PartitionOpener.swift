@@ -6,7 +6,6 @@ import MartletConfiguration
 import MartletLogging
 import Replication
 import Runtime
-import WriteAheadLog
 
 /// Opens the logs of the partitions that are assigned to this shard: some at a time, on the blocking pool.
 final class PartitionOpener {
@@ -43,7 +42,7 @@ final class PartitionOpener {
         for name in partitions {
             resources.environment.progress.found()
             let known =
-                roster.movedAway.contains(PartitionKey(name))
+                roster.movedAway.contains(name.key)
                 ? nil : resources.environment.directory(of: name.id, topicID: name.topicID)
             let partition = PartitionLifecycle(
                 name.id, topicID: name.topicID, directory: known ?? chooseDirectory(for: name), isNew: known == nil)
@@ -61,7 +60,7 @@ final class PartitionOpener {
     }
 
     private func chooseDirectory(for name: NameClaim) -> DirectoryIndex {
-        guard let preferred = roster.preferredDirectories.removeValue(forKey: PartitionKey(name)), isOpen(preferred),
+        guard let preferred = roster.preferredDirectories.removeValue(forKey: name.key), isOpen(preferred),
             !resources.disk.isFailed(preferred)
         else { return roster.leastUsed(where: isOpen) }
         return preferred
@@ -86,13 +85,13 @@ final class PartitionOpener {
     }
 
     private func granted(_ name: NameClaim) {
-        guard let partition = roster[PartitionKey(name)] else { return }
+        guard let partition = roster[name.key] else { return }
         if partition.state == .offline { resources.environment.progress.failed(-1) }
         enqueue(partition)
     }
 
     private func delayed(_ name: NameClaim) {
-        guard let partition = roster[PartitionKey(name)], partition.state == .claiming else { return }
+        guard let partition = roster[name.key], partition.state == .claiming else { return }
         resources.log.error(
             "a partition cannot be opened until the checkpoint files have forgotten a deleted one of its name",
             metadata: ["topic": "\(partition.id.topic)", "partition": .init(partition.id.partition)])
@@ -118,10 +117,7 @@ final class PartitionOpener {
 
     private func beginOpening(_ partition: PartitionLifecycle) -> LogOpening? {
         guard let entry = topics[partition.topicID] else { return nil }
-        guard
-            !resources.disk.hasLoggedWrites(
-                of: LogID(topicID: entry.id, partition: partition.id.partition), in: partition.directory)
-        else {
+        guard !resources.disk.hasLoggedWrites(of: partition.key, in: partition.directory) else {
             awaitRelease(partition)
             return nil
         }

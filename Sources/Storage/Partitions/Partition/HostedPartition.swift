@@ -8,7 +8,6 @@ import MartletConfiguration
 import MartletLogging
 public import Replication
 import Runtime
-public import WriteAheadLog
 
 /// A partition whose log is open on this shard: its replica, its rules, and its place in the disk work of the shard.
 public final class HostedPartition {
@@ -132,7 +131,7 @@ extension HostedPartition: DiskClient {
     /// the response is cheaper than a call of its own.
     public static let fileThreshold = 32 << 10
 
-    public var logID: LogID { LogID(topicID: topicID, partition: id.partition) }
+    public var key: PartitionKey { PartitionKey(topicID: topicID, partition: id.partition) }
 
     public var keepsWrites: Bool { tail.isWanted && log.nextWriteBytes < HostedPartition.fileThreshold }
 

@@ -32,7 +32,7 @@ final class OpenTransactionWatch {
             guard let producer = hosted.log.oldestOpenTransaction, let start = producer.transactionStart else {
                 continue
             }
-            let key = PartitionKey(hosted)
+            let key = hosted.key
             let since = before[key].flatMap { $0.firstOffset == start ? $0.since : nil } ?? loop.nowMs
             seen[key] = (start, since)
             if hosted.replica.isLeader {
