@@ -13,9 +13,6 @@ import Simulator
 ///     PlantedBugs BUG SEED     shows what a run with the bug did before it failed
 ///     PlantedBugs list         prints the names of the bugs
 @main struct PlantedBugs {
-    /// Seconds of the processor for each bug.
-    private static let limit = 300.0
-
     static func main() throws {
         guard isPlantable else {
             print("This was built without bugs: see `make planted`")
@@ -23,19 +20,25 @@ import Simulator
         }
         let arguments = CommandLine.arguments.dropFirst()
         if arguments == ["list"] { return print(PlantedBug.allCases.map { "\($0)" }.joined(separator: "\n")) }
+        if arguments.count == 4, arguments[1] == Search.childCommand, let model = Model(rawValue: arguments[3]),
+            let first = UInt64(arguments[4])
+        {
+            LogSystem.shared.setLevel(.critical)
+            return try Search(bug: bugs(named: arguments[2])[0], model: model, firstSeed: first).runInChild()
+        }
         let wanted = arguments.first.map(bugs) ?? PlantedBug.allCases
         if arguments.count == 2, let seed = UInt64(arguments[2]) { return try show(wanted[0], seed) }
         LogSystem.shared.setLevel(.critical)
         let first = getenv("MARTLET_SEED").flatMap { UInt64(String(cString: $0)) } ?? 1
-        let searches = wanted.flatMap { bug in bug.models.map { (bug, $0) } }
+        let searches = wanted.flatMap { bug in bug.models.map { Search(bug: bug, model: $0, firstSeed: first) } }
         var failed = 0
-        print("| planted bug | model | seed | runs | lives in the last | seconds | what was noticed |")
-        print("|---|---|---|---|---|---|---|")
-        for (bug, model) in searches {
-            let found = try row(of: bug, with: model, from: first)
+        print("| planted bug | model | seed | runs | seconds | what was noticed |")
+        print("|---|---|---|---|---|---|")
+        for search in searches {
+            let found = try row(of: search)
             if found == nil { failed += 1 }
             defer { fflush(nil) }
-            print(found ?? "| \(bug) | \(model) | not found | | | \(limit) | |")
+            print(found ?? "| \(search.bug) | \(search.model) | not found | | \(search.limit) | |")
         }
         print("\n\(searches.count - failed) of \(searches.count) were found, from seed \(first) on.")
         exit(failed == 0 ? 0 : 1)
@@ -50,16 +53,14 @@ import Simulator
     }
 
     /// nil where the bug was not found, or where its seed fails without it as well.
-    private static func row(of bug: PlantedBug, with model: Model, from first: UInt64) throws -> String? {
-        guard let found = try search(bug, with: model, from: first, limit: limit) else { return nil }
-        if let failure = try model.failure(of: found.seed) {
-            print("seed \(found.seed) fails without \(bug): \(failure.description)")
+    private static func row(of search: Search) throws -> String? {
+        guard let found = try search.run() else { return nil }
+        if let failure = try search.model.failure(of: found.seed) {
+            print("seed \(found.seed) fails without \(search.bug): \(failure.description)")
             return nil
         }
-        let seconds = (found.time * 100).rounded() / 100
-        let noticed = found.failure.description.prefix(90).replacing("|", with: "/")
-        let figures = "\(found.seed) | \(found.runs) | \(found.failure.lives) | \(seconds)"
-        return "| \(bug) | \(model) | \(figures) | \(noticed) |"
+        let figures = "\(found.seed) | \(found.seed &- search.firstSeed + 1) | \((found.seconds * 100).rounded() / 100)"
+        return "| \(search.bug) | \(search.model) | \(figures) | \(found.noticed.prefix(90).replacing("|", with: "/")) |"
     }
 
     private static func bugs(named name: String) -> [PlantedBug] {

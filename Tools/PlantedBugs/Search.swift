@@ -1,37 +1,70 @@
 import BugInjection
-import Files
-import Glibc
+import Foundation
 import Simulator
 
-/// Where a bug was met first.
-struct Finding {
-    var seed: UInt64
-    var runs: Int
-    /// Of the processor, in seconds.
-    var time: Double
-    var failure: Model.Failure
-}
+/// Runs seed after seed of a model with a bug planted, until the model fails or the time is up.
+///
+/// The seeds run in a child process, because a failed assertion, which ends the process, is one way of noticing a bug.
+struct Search {
+    /// Where a bug was met first.
+    struct Finding {
+        let seed: UInt64
+        /// Of the processor.
+        let seconds: Double
+        let noticed: String
+    }
 
-/// Runs seed after seed with a bug planted, until the model fails or the time is up.
-func search(_ bug: PlantedBug, with model: Model, from first: UInt64, limit: Double) throws -> Finding? {
-    #if PLANTED_BUGS
-    PlantedBug.plant(bug)
-    defer { PlantedBug.plant(nil) }
-    #endif
-    let start = processorTime()
-    var runs = 0
-    while processorTime() - start < limit {
-        let seed = first &+ UInt64(runs)
-        runs += 1
-        if let failure = try model.failure(of: seed) {
-            return Finding(seed: seed, runs: runs, time: processorTime() - start, failure: failure)
+    /// The first argument of the child process; the bug, the model and the first seed follow.
+    static let childCommand = "search"
+
+    let bug: PlantedBug
+    let model: Model
+    let firstSeed: UInt64
+
+    /// Seconds of the processor. A seed of `combined` takes about twenty.
+    var limit: Double { model == .combined ? 600 : 300 }
+
+    /// - Returns: nil if the time is up.
+    /// - Throws: if the child process cannot be started.
+    func run() throws -> Finding? {
+        let (child, output, before) = (Process(), Pipe(), Search.secondsOfChildren)
+        child.executableURL = URL(filePath: "/proc/self/exe").resolvingSymlinksInPath()
+        child.arguments = [Search.childCommand, "\(bug)", model.rawValue, "\(firstSeed)"]
+        child.environment = ProcessInfo.processInfo.environment.merging(["SWIFT_BACKTRACE": "enable=no"]) { $1 }
+        child.standardOutput = output
+        try child.run()
+        let lines = String(decoding: try output.fileHandleForReading.readToEnd() ?? Data(), as: UTF8.self)
+            .split(separator: "\n")
+        child.waitUntilExit()
+        guard let last = lines.lastIndex(where: { UInt64($0) != nil }), let seed = UInt64(lines[last]) else {
+            return nil
+        }
+        let hasTrapped =
+            child.terminationReason == .uncaughtSignal && [SIGILL, SIGTRAP].contains(child.terminationStatus)
+        guard let noticed = hasTrapped ? "an assertion fails" : lines[last...].dropFirst().first else { return nil }
+        return Finding(seed: seed, seconds: Search.secondsOfChildren - before, noticed: String(noticed))
+    }
+
+    /// Prints each seed before it runs, and after the last one what has failed, if anything has.
+    func runInChild() throws {
+        #if PLANTED_BUGS
+        PlantedBug.plant(bug)
+        #endif
+        var seed = firstSeed
+        while Double(clock()) / 1_000_000 < limit {
+            print(seed)
+            fflush(nil)
+            if let failure = try model.failure(of: seed) { return print(failure.description) }
+            seed &+= 1
         }
     }
-    return nil
-}
 
-/// Seconds that this process has had of the processor.
-private func processorTime() -> Double { Double(clock()) / 1_000_000 }
+    private static var secondsOfChildren: Double {
+        var usage = rusage()
+        getrusage(RUSAGE_CHILDREN.rawValue, &usage)
+        return [usage.ru_utime, usage.ru_stime].reduce(0) { $0 + Double($1.tv_sec) + Double($1.tv_usec) / 1_000_000 }
+    }
+}
 
 extension PlantedBug {
     /// The models that are to find it, each by itself.

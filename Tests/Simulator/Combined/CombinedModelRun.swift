@@ -167,11 +167,14 @@ extension CombinedModelRun {
         case deleteRecords, changeSetting, limitRetention
         case throttleMirror, pauseMirror
         case addToCatalog, removeFromCatalog
+
+        var isAboutMirror: Bool { [.lowerMinimum, .throttleMirror, .pauseMirror].contains(self) }
     }
 
     /// A request may fail because of the faults that are there. That is noted, and the run goes on.
     private func perform(_ operation: Operation) throws {
-        let index = Int.random(in: sites.indices, using: &generator)
+        let targets = sites.indices.filter { index in mirrors.contains { $0.target === sites[index] } }
+        let index = any(operation.isAboutMirror ? targets : Array(sites.indices))
         let (site, member) = (sites[index], any(sites[index].members))
         driver.note("\(operation): \(site.name), broker \(member.id)")
         do {
@@ -240,13 +243,21 @@ extension CombinedModelRun {
     }
 
     private func lowerMinimum(in site: Site, leaving member: ClusterMember) throws {
+        try setMinimum(2, in: site)
         for other in site.members where other !== member {
             try site.stop(other)
             try passSome()
         }
-        let value = any(["1", "1", "2"])
-        try site.client.set("min.insync.replicas", value, of: .topic(site.topics.retained))
-        try alterMirror(in: site, ["topic.min.insync.replicas": value])
+        // The last broker has to become the controller first, and then the mirror has to apply its settings.
+        try driver.pass(.seconds(2))
+        try setMinimum(1, in: site)
+        try driver.pass(.seconds(4))
+    }
+
+    /// Of one of the site's own topics, and of all mirrored ones.
+    private func setMinimum(_ replicas: Int, in site: Site) throws {
+        try site.client.set("min.insync.replicas", "\(replicas)", of: .topic(site.topics.retained))
+        try alterMirror(in: site, ["topic.min.insync.replicas": "\(replicas)"])
     }
 
     private func deleteRecords(in site: Site) throws {
@@ -279,11 +290,15 @@ extension CombinedModelRun {
         try site.client.set(name, value, of: .topic(topic))
     }
 
-    /// Lasts until the mirror's fetches are further apart than the source keeps its markers.
+    /// Puts the mirror's fetches further apart than the source keeps its markers. A mirror that is far behind sees no open
+    /// transactions, so it catches up between the throttled periods. The last one lasts.
     private func throttleMirror(in site: Site) throws {
-        guard mirrors.contains(where: { $0.target === site }) else { return }
-        try alterMirror(in: site, ["bytes.per.second": any(["500", "2000", "5000"])])
-        try driver.pass(.seconds(Int64.random(in: 4...16, using: &generator)))
+        for _ in 0..<Int.random(in: 1...4, using: &generator) {
+            try alterMirror(in: site, ["bytes.per.second": nil, "state": "running"])
+            try driver.pass(.seconds(2))
+            try alterMirror(in: site, ["bytes.per.second": any(["300", "600", "1200"])])
+            try driver.pass(.seconds(Int64.random(in: 5...8, using: &generator)))
+        }
     }
 
     private func alterMirror(in site: Site, _ settings: [String: String?]) throws {

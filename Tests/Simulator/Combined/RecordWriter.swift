@@ -13,6 +13,8 @@ final class RecordWriter {
     private var generator: SeededGenerator
     /// nil before the first one is initialized, and after an error that a producer does not recover from.
     private var producer: Producer?
+    /// Whether the current transaction is going to be aborted.
+    private var willAbort = false
 
     init(
         _ links: SiteClient.Links, _ history: Shared<RecordHistory>, to partitions: [TopicPartition],
@@ -31,6 +33,7 @@ final class RecordWriter {
             history.change { $0.busyWriters += 1 }
             withProducer { [self] producer in
                 let transaction = transactionalID.map { _ in history.change { $0.beginTransaction() } }
+                willAbort = transaction != nil && generator.chance(0.4)
                 write(Int.random(in: 1...4, using: &generator), in: transaction, producer)
             }
         }
@@ -69,8 +72,7 @@ final class RecordWriter {
 
     private func send(in transaction: Int?, _ producer: Producer) {
         let partition = partitions[Int.random(in: partitions.indices, using: &generator)]
-        // Some keys change all the time, and others stay as they are for long.
-        let key = "k\(Int.random(in: 0..<(generator.chance(0.7) ? 5 : 200), using: &generator))"
+        let key = anyKey()
         let size = generator.chance(0.3) ? nil : 1 << Int.random(in: 0...10, using: &generator)
         let (number, outcome) = history.change { history in
             let outcome = transaction ?? history.beginTransaction()
@@ -91,9 +93,16 @@ final class RecordWriter {
         }
     }
 
+    /// Some keys change all the time, and others stay as they are for long. Half of the aborted records have a key that is not
+    /// written again, so that compaction does not hide one which a replica takes for committed.
+    private func anyKey() -> String {
+        if willAbort, generator.chance(0.5) { return "once\(generator.next())" }
+        return "k\(Int.random(in: 0..<(generator.chance(0.7) ? 5 : 200), using: &generator))"
+    }
+
     private func end(_ transaction: Int?, _ producer: Producer) {
         guard let transaction else { return finish(isProducerUsable: true) }
-        guard generator.chance(0.6) else { return abort(transaction, producer) }
+        if willAbort { return abort(transaction, producer) }
         producer.commitTransaction { [self] result in
             switch result {
             case .success:
