@@ -30,7 +30,7 @@ package struct CheckList {
         checkLogins()
         checkSettings()
         checkTransactions()
-        for (question, ofSource, error) in facts.failedQueries { note(question, ofSource: ofSource, error) }
+        for (query, ofSource, error) in facts.failedQueries { note(query, ofSource: ofSource, error) }
     }
 
     /// Lines below the first one of a finding's fix.
@@ -272,9 +272,9 @@ package struct CheckList {
 
     // MARK: What is not known
 
-    private mutating func note(_ question: ImportFacts.Question, ofSource: Bool, _ error: ClientError) {
+    private mutating func note(_ query: ImportFacts.Query, ofSource: Bool, _ error: ClientError) {
         let byHand =
-            switch question {
+            switch query {
             case .topics: "no mirror can work without them"
             case .sizes: "compare the size of the source's log.dirs with the free space here"
             case .settings, .groupSettings: "compare the settings by hand"
@@ -291,10 +291,10 @@ package struct CheckList {
         let isTooOld = error.code == .unsupportedVersion
         let remedy = ofSource ? "use a login with more rights in --from-config" : "use a login with more rights"
         // The import needs the same right as its dry run.
-        let isFatal = question == .topics || question == .dryRun && error.code == .broker(.clusterAuthorizationFailed)
+        let isFatal = query == .topics || query == .dryRun && error.code == .broker(.clusterAuthorizationFailed)
         diagnosis.find(
             isFatal ? .error : .warning, "unanswered",
-            "\(ofSource ? "the source" : "this cluster") does not report \(question.rawValue)",
+            "\(ofSource ? "the source" : "this cluster") does not report \(query.rawValue)",
             why: isTooOld ? "Its version of Kafka does not have that request." : "\(error).".printable,
             fix: isTooOld ? byHand : "\(error.isRetriable ? "try again" : remedy); else \(byHand)")
     }

@@ -61,7 +61,7 @@ package final class ImportExamination {
 
     /// Returns a completion that keeps the response, or why there is none, and goes on.
     private func note<Value>(
-        _ question: ImportFacts.Question, of side: Side = \.source, _ next: @escaping () -> Void,
+        _ query: ImportFacts.Query, of side: Side = \.source, _ next: @escaping () -> Void,
         _ keep: @escaping (Value) -> Void
     ) -> (Result<Value, ClientError>) -> Void {
         { [self] result in
@@ -69,8 +69,8 @@ package final class ImportExamination {
             case .success(let value): keep(value)
             case .failure(let error):
                 let ofSource = side == \.source
-                if !facts.failedQueries.contains(where: { $0.question == question && $0.ofSource == ofSource }) {
-                    facts.failedQueries.append((question, ofSource, error))
+                if !facts.failedQueries.contains(where: { $0.query == query && $0.ofSource == ofSource }) {
+                    facts.failedQueries.append((query, ofSource, error))
                 }
             }
             next()

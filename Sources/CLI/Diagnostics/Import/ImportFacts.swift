@@ -42,7 +42,7 @@ package struct ImportFacts {
         }
     }
 
-    enum Question: String {
+    enum Query: String {
         case topics = "the settings of the topics"
         case sizes = "the sizes of the partitions"
         case settings = "the settings of the brokers"
@@ -80,7 +80,7 @@ package struct ImportFacts {
     var tokens: [Token] = []
     /// How many bytes a second the source sent to this command.
     var measuredRate: Int64?
-    var failedQueries: [(question: Question, ofSource: Bool, error: ClientError)] = []
+    var failedQueries: [(query: Query, ofSource: Bool, error: ClientError)] = []
 
     func targetName(of topic: SourceTopic) -> String { mirror.settings.topics.targetName(of: topic.name) }
 

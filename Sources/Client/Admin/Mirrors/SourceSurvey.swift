@@ -109,7 +109,7 @@ public struct SourceSurvey {
                 Result<(quotas: [ClientQuotaEntity: [String: Double]], origins: [MirroredRule: Origins]), ClientError>
             ) -> Void
     ) {
-        client.admin.quotas.describe(of: [:], asksForOrigins: true) { result in
+        client.admin.quotas.describe(of: [:], includesOrigins: true) { result in
             completion(
                 result.map { all in
                     var quotas: [ClientQuotaEntity: [String: Double]] = [:]

@@ -28,11 +28,11 @@ public struct QuotaAdmin {
 
     /// Describes the quotas of all entities that have the parts of `entity`, and perhaps others; of all, when it has none.
     public func describe(
-        of entity: QuotaEntity, asksForOrigins: Bool = false,
+        of entity: QuotaEntity, includesOrigins: Bool = false,
         completion: @escaping (Result<[DescribedQuotas], ClientError>) -> Void
     ) {
         var request = DescribeClientQuotasRequest()
-        request.asksForOrigins = asksForOrigins
+        request.asksForOrigins = includesOrigins
         request.components = entity.map { kind, name in
             var component = DescribeClientQuotasRequest.ComponentData()
             component.entityType = kind.rawValue

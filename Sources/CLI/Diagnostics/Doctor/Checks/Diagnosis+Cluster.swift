@@ -8,11 +8,11 @@ import Runtime
 /// Checks of a running cluster.
 extension Diagnosis {
     package mutating func examine(_ cluster: ClusterFacts) {
-        let asked = cluster.bootstrap.map(\.description).joined(separator: ",")
+        let bootstrap = cluster.bootstrap.map(\.description).joined(separator: ",")
         if let failure = cluster.failure {
-            observe("cluster", "\(asked): no response")
+            observe("cluster", "\(bootstrap): no response")
             find(
-                .error, "cluster.unreachable", "\(failure)", why: "No client can connect through \(asked).",
+                .error, "cluster.unreachable", "\(failure)", why: "No client can connect through \(bootstrap).",
                 fix: failure.code == .refused
                     ? "give the settings of TLS and of the login by --command-config FILE"
                     : """

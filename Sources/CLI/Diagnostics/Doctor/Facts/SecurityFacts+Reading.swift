@@ -38,8 +38,8 @@ extension SecurityFacts {
         var responds = false
         try? EventLoop.run(name: "etcd") { eventLoop in
             guard let client = try? HTTPClient(on: eventLoop) else { return eventLoop.stop() }
-            let question = EtcdTransaction([.read(.under(address.prefix), limit: 1, namesOnly: true)])
-            EtcdGateway(client, settings: settings).run(question) { result in
+            let request = EtcdTransaction([.read(.under(address.prefix), limit: 1, namesOnly: true)])
+            EtcdGateway(client, settings: settings).run(request) { result in
                 if case .success = result { responds = true }
                 eventLoop.stop()
             }
