@@ -72,7 +72,7 @@ package struct RegistryClient {
 
     /// - Parameter path: its segments, which are escaped here.
     @discardableResult
-    package func send(_ method: String, _ path: [String], _ query: [String: String] = [:], body: JSON? = nil) throws
+    func send(_ method: String, _ path: [String], _ query: [String: String] = [:], body: JSON? = nil) throws
         -> JSON
     {
         let parameters = query.map { "\($0.key)=\($0.value.percentEncoded)" }.sorted().joined(separator: "&")
@@ -97,7 +97,7 @@ package struct RegistryClient {
     }
 
     /// A whole list, asked for in parts: Confluent's registry responds with at most 1,000 schemas.
-    package func list(_ path: [String], _ query: [String: String]) throws -> [JSON] {
+    func list(_ path: [String], _ query: [String: String]) throws -> [JSON] {
         var (items, limit) = ([JSON](), 1_000)
         while true {
             do {
@@ -174,7 +174,7 @@ package struct RegistryClient {
 
 extension RegistryClient {
     /// The version of the subject that is this schema; nil if there is none.
-    package func find(_ schema: JSON, in subject: String, _ query: [String: String] = [:]) throws
+    func find(_ schema: JSON, in subject: String, _ query: [String: String] = [:]) throws
         -> RegisteredSchema?
     {
         do {

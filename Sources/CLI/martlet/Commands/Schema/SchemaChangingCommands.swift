@@ -2,7 +2,6 @@ import ArgumentParsing
 import CommandSession
 import SchemaClient
 import SchemaRegistry
-import TextFormats
 
 struct SchemaRegisterCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -28,14 +27,11 @@ struct SchemaRegisterCommand: ParsableCommand {
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
-        let (body, query) = (try file.read(path), ["normalize": "\(normalize)"])
-        let client = try registry.client(connection)
-        if let known = try client.find(body, in: subject, query) {
-            throw Terminal.current().show("the schema is \(known.title) already\n")
+        let schema = try file.read(path)
+        switch try registry.client(connection).register(schema, in: subject, normalize: normalize) {
+        case .alreadyRegistered(let known): throw Terminal.current().show("the schema is \(known.title) already\n")
+        case .registered(let added): throw Terminal.current().show("registered \(added?.title ?? subject)\n")
         }
-        try client.send("POST", ["subjects", subject, "versions"], query, body: body)
-        // Older registries respond to a registration with the id alone.
-        throw Terminal.current().show("registered \(try client.find(body, in: subject, query)?.title ?? subject)\n")
     }
 }
 
@@ -63,26 +59,16 @@ struct SchemaCheckCommand: ParsableCommand {
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
-        let body = try file.read(path)
-        let client = try registry.client(connection)
-        if let known = try client.find(body, in: subject) {
-            throw Terminal.current().show("the schema is \(known.title) already\n")
+        func place(_ level: String) -> String { "\(subject), whose compatibility is \(level)" }
+        let schema = try file.read(path)
+        switch try registry.client(connection).check(schema, in: subject, allowsNewSubject: allowNew) {
+        case .alreadyRegistered(let known): throw Terminal.current().show("the schema is \(known.title) already\n")
+        case .unknownSubject(let failure):
+            throw SchemaFailure("\(failure)\nFor the first schema of a subject add --allow-new.")
+        case .compatible(let level): throw Terminal.current().show("the schema can be registered for \(place(level))\n")
+        case .incompatible(let level, let reasons):
+            throw SchemaFailure(lines: ["the schema cannot be registered for \(place(level)):"] + reasons)
         }
-        do {
-            try client.send("GET", ["subjects", subject, "versions"])
-        } catch let failure as SchemaFailure where failure.code == .subjectNotFound {
-            guard allowNew else {
-                throw SchemaFailure("\(failure)\nFor the first schema of a subject add --allow-new.")
-            }
-        }
-        let response = try client.send(
-            "POST", ["compatibility", "subjects", subject, "versions"], ["verbose": "true"], body: body)
-        let place = "\(subject), whose compatibility is \(try client.compatibility(of: subject))"
-        guard response["is_compatible"] == .bool(true) else {
-            let reasons = (response["messages"]?.elements ?? []).compactMap(\.stringValue)
-            throw SchemaFailure(lines: ["the schema cannot be registered for \(place):"] + reasons)
-        }
-        throw Terminal.current().show("the schema can be registered for \(place)\n")
     }
 }
 
@@ -111,11 +97,8 @@ struct SchemaCompatibilityCommand: ParsableCommand {
 
     func run() throws {
         let client = try registry.client(connection)
-        if let set {
-            let body = JSON(members: ["compatibility": .string(set.rawValue)])
-            try client.send("PUT", ["config", subject].compactMap(\.self), body: body)
-        }
-        if let subject, (try? client.send("GET", ["subjects", subject, "versions"])) == nil {
+        if let set { try client.setCompatibility(set, of: subject) }
+        if let subject, (try? client.versions(of: subject)) == nil {
             Terminal.current().writeError("\(subject) has no schema yet; 'martlet schema list' shows the subjects.\n")
         }
         throw Terminal.current().show(try client.compatibility(of: subject) + "\n")
@@ -160,15 +143,9 @@ struct SchemaDeleteCommand: ParsableCommand {
             try confirmation.confirmDeletion(of: "\(target.argumentText) permanently", at: place)
         }
         let client = try registry.client(connection)
-        let path = ["subjects", target.subject] + (target.number == nil ? [] : ["versions", target.version])
-        do {
-            try client.send("DELETE", path)
-        } catch let failure as SchemaFailure where [.subjectSoftDeleted, .versionSoftDeleted].contains(failure.code) {
-            guard permanent else {
-                throw SchemaFailure("\(target.argumentText) is deleted already; --permanent forgets it")
-            }
+        guard try client.delete(target.subject, version: target.number, permanently: permanent) else {
+            throw SchemaFailure("\(target.argumentText) is deleted already; --permanent forgets it")
         }
-        if permanent { try client.send("DELETE", path, ["permanent": "true"]) }
         throw Terminal.current().show("deleted \(target.argumentText)\(permanent ? " permanently" : "")\n")
     }
 }

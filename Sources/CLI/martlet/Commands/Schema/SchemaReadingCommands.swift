@@ -26,11 +26,7 @@ struct SchemaListCommand: ParsableCommand {
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
-        let client = try registry.client(connection)
-        let query = ["subjectPrefix": subject ?? ":*:", "latestOnly": "\(subject == nil)", "deleted": "\(deleted)"]
-        let schemas = try client.list(["schemas"], query).map(RegisteredSchema.init)
-            .filter { schema in subject.map { SubjectName($0) == SubjectName(schema.subject) } ?? true }
-        if let subject, schemas.isEmpty { throw SchemaFailure("Subject '\(subject)' not found.") }
+        let schemas = try registry.client(connection).schemas(of: subject, includingDeleted: deleted)
         let terminal = Terminal.current()
         if json { throw terminal.show(schemas.map { "\($0.json)\n" }.joined()) }
         guard !schemas.isEmpty else {
@@ -119,11 +115,11 @@ struct SchemaDiffCommand: ParsableCommand {
     private func bothSides(_ client: RegistryClient) throws -> [String] {
         if sides.count == 2 { return sides }
         if let only = sides.first { return Int32(only) == nil ? ["latest", only] : [only, "latest"] }
-        let versions = try client.send("GET", ["subjects", subject, "versions"]).elements ?? []
+        let versions = try client.versions(of: subject)
         guard versions.count > 1 else {
             throw SchemaFailure("\(subject) has only one version; name a file to compare it with")
         }
-        return versions.suffix(2).map(\.description)
+        return versions.suffix(2)
     }
 
     private func load(_ side: String, _ client: RegistryClient) throws -> (title: String, schema: any ParsedSchema) {

@@ -1,0 +1,79 @@
+import SchemaCore
+import SchemaRegistry
+import TextFormats
+
+/// What has come of registering a schema.
+package enum SchemaRegistration {
+    case alreadyRegistered(RegisteredSchema)
+    /// Nil if the registry does not find the new version.
+    case registered(RegisteredSchema?)
+}
+
+/// Whether a schema could be registered. `level` is the subject's compatibility.
+package enum SchemaCheck {
+    case alreadyRegistered(RegisteredSchema)
+    case unknownSubject(SchemaFailure)
+    case compatible(level: String)
+    case incompatible(level: String, reasons: [String])
+}
+
+/// These calls throw `SchemaFailure` if the registry refuses or does not respond.
+extension RegistryClient {
+    /// All versions of a subject; with nil, the latest version of each subject.
+    package func schemas(of subject: String?, includingDeleted: Bool) throws -> [RegisteredSchema] {
+        let query = [
+            "subjectPrefix": subject ?? ":*:", "latestOnly": "\(subject == nil)", "deleted": "\(includingDeleted)",
+        ]
+        let schemas = try list(["schemas"], query).map(RegisteredSchema.init)
+            .filter { schema in subject.map { SubjectName($0) == SubjectName(schema.subject) } ?? true }
+        if let subject, schemas.isEmpty { throw SchemaFailure("Subject '\(subject)' not found.") }
+        return schemas
+    }
+
+    /// The numbers of a subject's versions, oldest first.
+    package func versions(of subject: String) throws -> [String] {
+        try send("GET", ["subjects", subject, "versions"]).elements?.map(\.description) ?? []
+    }
+
+    package func register(_ schema: JSON, in subject: String, normalize: Bool) throws -> SchemaRegistration {
+        let query = ["normalize": "\(normalize)"]
+        if let known = try find(schema, in: subject, query) { return .alreadyRegistered(known) }
+        try send("POST", ["subjects", subject, "versions"], query, body: schema)
+        // Older registries respond to a registration with the id alone.
+        return .registered(try find(schema, in: subject, query))
+    }
+
+    package func check(_ schema: JSON, in subject: String, allowsNewSubject: Bool) throws -> SchemaCheck {
+        if let known = try find(schema, in: subject) { return .alreadyRegistered(known) }
+        do {
+            _ = try versions(of: subject)
+        } catch let failure as SchemaFailure where failure.code == .subjectNotFound {
+            guard allowsNewSubject else { return .unknownSubject(failure) }
+        }
+        let response = try send(
+            "POST", ["compatibility", "subjects", subject, "versions"], ["verbose": "true"], body: schema)
+        let level = try compatibility(of: subject)
+        if response["is_compatible"] == .bool(true) { return .compatible(level: level) }
+        return .incompatible(level: level, reasons: (response["messages"]?.elements ?? []).compactMap(\.stringValue))
+    }
+
+    /// - Parameter subject: nil for the level of the whole registry.
+    package func setCompatibility(_ level: CompatibilityLevel, of subject: String?) throws {
+        let body = JSON(members: ["compatibility": .string(level.rawValue)])
+        try send("PUT", ["config", subject].compactMap(\.self), body: body)
+    }
+
+    /// Deletes one version, or with nil the whole subject.
+    ///
+    /// - Returns: false if it is deleted already, and not to be deleted permanently.
+    package func delete(_ subject: String, version: Int32?, permanently: Bool) throws -> Bool {
+        let path = ["subjects", subject] + (version.map { ["versions", "\($0)"] } ?? [])
+        do {
+            try send("DELETE", path)
+        } catch let failure as SchemaFailure where [.subjectSoftDeleted, .versionSoftDeleted].contains(failure.code) {
+            guard permanently else { return false }
+        }
+        if permanently { try send("DELETE", path, ["permanent": "true"]) }
+        return true
+    }
+}
