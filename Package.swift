@@ -321,7 +321,8 @@ let clientTargets: [Target] = [
     library(
         "Client/Admin",
         [
-            "Authorization", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "Authorization", "Bytes", "Cryptography", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
+            "KafkaProtocol",
             "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Runtime", "SASL", "TextFormats",
         ]),
     library(
@@ -360,7 +361,7 @@ let cliTargets: [Target] = [
     library(
         "CLI/OfflineTools",
         [
-            "Authorization", "Broker", "Bytes", "Cryptography", "EtcdGateway", "EtcdStore", "Files",
+            "Authorization", "Broker", "Bytes", "Cryptography", "EtcdGateway", "EtcdStore", "Files", "LogStorage",
             "MartletCollections", "MartletConfiguration", "Metadata", "PlainText", "Runtime", "SASL", "TLS",
         ]),
     library(
@@ -375,10 +376,10 @@ let cliTargets: [Target] = [
         "Sources/CLI/martlet",
         [
             "Admin", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "BrokerCore", "Bytes", "CProgram",
-            "CommandSession", "Cryptography", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "KafkaClientCore",
+            "CommandSession", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "KafkaClientCore",
             "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration",
             "MartletLogging", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "RecordStreams",
-            "Records", "RegularExpressions", "Runtime", "SASL", "SchemaClient", "SchemaCore", "SchemaRegistry", "TLS",
+            "Records", "RegularExpressions", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TLS",
             "TextFormats",
         ] + (variant == "thread" ? ["CThreadSanitizer"] : []), exclude: ["README.md"]),
     tests(

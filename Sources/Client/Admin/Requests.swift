@@ -17,6 +17,16 @@ extension Client {
             }
         }
     }
+
+    /// Makes a change for one item after another. The first error ends it.
+    func changeEach<Item>(
+        _ items: [Item], completion: @escaping AdminCompletion<Void>,
+        _ change: @escaping (Item, @escaping AdminCompletion<Void>) -> Void
+    ) {
+        collect(items[...], each: { item, next in change(item) { next($0.map { [$0] }) } }) {
+            completion($0.map { _ in })
+        }
+    }
 }
 
 extension Result {

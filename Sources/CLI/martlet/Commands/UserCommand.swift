@@ -1,13 +1,9 @@
 import Admin
 import ArgumentParsing
 import CommandSession
-import Cryptography
 import Glibc
-import KafkaClientCore
 import KafkaConnections
-import KafkaProtocol
 import PlainText
-import SASL
 
 struct UserCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -37,10 +33,9 @@ struct UserAddCommand: ParsableCommand {
     func run() throws {
         let password = try readPassword()
         try ClusterSession.run(connection) { session in
-            session.change(ScramMechanism.allCases[...], saying: "the user \(user.printable) has the password now") {
-                mechanism, then in
-                let salting = ScramSalting(randomBytes: .secureRandom(count: 17))
-                session.admin.users.setPassword(password, of: user, for: mechanism, salting, completion: then)
+            session.call({ session.admin.users.setPassword(password, of: user, completion: $0) }) {
+                session.write("the user \(user.printable) has the password now\n")
+                session.finish()
             }
         }
     }
@@ -115,30 +110,10 @@ struct UserDeleteCommand: ParsableCommand {
     func run() throws {
         try confirmOwnDeletion()
         try ClusterSession.run(connection) { session in
-            session.admin.users.describe(
-                completion: session.orFail { users in
-                    guard let mechanisms = users[user] else {
-                        return session.fail(
-                            ClientError(.broker(.resourceNotFound), "there is no user \(user.printable)"))
-                    }
-                    session.change(mechanisms[...], saying: "deleted the user \(user.printable)") {
-                        session.admin.users.deletePassword(of: user, for: $0, completion: $1)
-                    }
-                })
+            session.call({ session.admin.users.delete(user, completion: $0) }) {
+                session.write("deleted the user \(user.printable)\n")
+                session.finish()
+            }
         }
-    }
-}
-
-extension ClusterSession {
-    /// Makes a change for one mechanism after the other, and ends the command.
-    fileprivate func change(
-        _ mechanisms: ArraySlice<ScramMechanism>, saying success: String,
-        _ one: @escaping (ScramMechanism, @escaping (Result<Void, ClientError>) -> Void) -> Void
-    ) {
-        guard let mechanism = mechanisms.first else {
-            write(success + "\n")
-            return finish()
-        }
-        one(mechanism, orFail { self.change(mechanisms.dropFirst(), saying: success, one) })
     }
 }

@@ -9,12 +9,8 @@ extension ClusterSession {
     /// that the cluster does not keep, so this is no error.
     func noteIfUnknown(_ principal: Principal, then: @escaping () -> Void) {
         let name = principal.name.text
-        // A name with = is the subject of a certificate.
-        guard principal.type == "User", principal != .everybody, principal != .anonymous, !name.contains("=") else {
-            return then()
-        }
-        client.admin.users.describe { [self] result in
-            if case .success(let users) = result, users[name] == nil {
+        admin.users.lacksPassword(principal) { [self] isUnknown in
+            if isUnknown {
                 terminal.writeError(
                     """
                     note: there is no user \(name.printable) with a password here. Unless that name logs in by other means, \

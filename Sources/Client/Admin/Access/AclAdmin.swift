@@ -44,6 +44,17 @@ public struct AclAdmin {
         }
     }
 
+    /// Adds any number of rules, in several requests.
+    ///
+    /// - Parameter report: gets the rules of each request that has succeeded.
+    package func create(
+        _ rules: [AclBinding], report: @escaping ([AclBinding]) -> Void, completion: @escaping AdminCompletion<Void>
+    ) {
+        client.changeEach(rules.chunks(ofCount: 1_000), completion: completion) { part, next in
+            create(part) { next($0.map { report(part) }) }
+        }
+    }
+
     /// Removes rules, and gives those of them that existed.
     public func delete(_ rules: [AclBinding], completion: @escaping (Result<[AclBinding], ClientError>) -> Void) {
         var request = DeleteAclsRequest()

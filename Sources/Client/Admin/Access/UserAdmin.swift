@@ -1,5 +1,10 @@
+import Bytes
+import Cryptography
 import KafkaClientCore
 import KafkaMessages
+import KafkaProtocol
+import Metadata
+import PlainText
 import SASL
 import TextFormats
 
@@ -39,28 +44,49 @@ public struct UserAdmin {
         }
     }
 
-    /// Sets a user's password for one mechanism, which is all that Kafka takes in a request. Salting it takes milliseconds.
-    public func setPassword(
-        _ password: String, of user: String, for mechanism: ScramMechanism, _ salting: ScramSalting,
-        completion: @escaping (Result<Void, ClientError>) -> Void
-    ) {
-        var row = AlterUserScramCredentialsRequest.ScramCredentialUpsertion()
-        (row.name, row.mechanism, row.iterations) = (user, mechanism.rawValue, salting.iterations)
-        (row.salt, row.saltedPassword) = (salting.salt, salting.salted(password, for: mechanism))
-        var request = AlterUserScramCredentialsRequest()
-        request.upsertions = [row]
-        alter(user, request, doing: "setting the password of \(user)", completion)
+    /// Finds out whether a principal names a user who has no password here. False for those who cannot have one, and if the
+    /// users cannot be read.
+    package func lacksPassword(_ principal: Principal, completion: @escaping (Bool) -> Void) {
+        let name = principal.name.text
+        // A name with = is the subject of a certificate.
+        guard principal.type == "User", principal != .everybody, principal != .anonymous, !name.contains("=") else {
+            return completion(false)
+        }
+        describe { completion((try? $0.get()).map { $0[name] == nil } ?? false) }
     }
 
-    /// Deletes a user's password for one mechanism. Fails with RESOURCE_NOT_FOUND if there is none.
-    public func deletePassword(
-        of user: String, for mechanism: ScramMechanism, completion: @escaping (Result<Void, ClientError>) -> Void
+    /// Adds a user, or replaces the password. Kafka takes one mechanism in a request, so after a failure some mechanisms may have
+    /// the new password. Salting it takes milliseconds.
+    public func setPassword(
+        _ password: String, of user: String, completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
-        var row = AlterUserScramCredentialsRequest.ScramCredentialDeletion()
-        (row.name, row.mechanism) = (user, mechanism.rawValue)
-        var request = AlterUserScramCredentialsRequest()
-        request.deletions = [row]
-        alter(user, request, doing: "deleting the user \(user)", completion)
+        client.changeEach(ScramMechanism.allCases, completion: completion) { mechanism, next in
+            let salting = ScramSalting(randomBytes: .secureRandom(count: 17))
+            var row = AlterUserScramCredentialsRequest.ScramCredentialUpsertion()
+            (row.name, row.mechanism, row.iterations) = (user, mechanism.rawValue, salting.iterations)
+            (row.salt, row.saltedPassword) = (salting.salt, salting.salted(password, for: mechanism))
+            var request = AlterUserScramCredentialsRequest()
+            request.upsertions = [row]
+            alter(user, request, doing: "setting the password of \(user)", next)
+        }
+    }
+
+    /// Deletes a user's password for one mechanism after another. Fails with RESOURCE_NOT_FOUND if there is none.
+    public func delete(_ user: String, completion: @escaping (Result<Void, ClientError>) -> Void) {
+        let described = orFail(completion) { (users: [String: [ScramMechanism]]) in
+            guard let mechanisms = users[user] else {
+                return completion(
+                    .failure(ClientError(.broker(.resourceNotFound), "there is no user \(user.printable)")))
+            }
+            client.changeEach(mechanisms, completion: completion) { mechanism, next in
+                var row = AlterUserScramCredentialsRequest.ScramCredentialDeletion()
+                (row.name, row.mechanism) = (user, mechanism.rawValue)
+                var request = AlterUserScramCredentialsRequest()
+                request.deletions = [row]
+                alter(user, request, doing: "deleting the user \(user)", next)
+            }
+        }
+        describe(completion: described)
     }
 
     private func alter(

@@ -6,6 +6,13 @@ package enum GrowOutcome {
     case alreadyCluster(brokerCount: Int)
 }
 
+/// What has come of removing a broker from its cluster.
+package enum BrokerRemoval {
+    case removed
+    /// Nothing was changed, because the broker has replicas or is about to get some.
+    case hasPartitions(count: Int)
+}
+
 /// What has to happen next to turn a cluster into a single broker.
 package enum ShrinkStep {
     /// The broker that is to stay does not run.
@@ -44,19 +51,27 @@ extension ClusterAdmin {
         client.describeCluster(topics: [], completion: found)
     }
 
+    /// Removes a broker that has been stopped permanently, unless it has partitions.
+    package func remove(broker: Int32, completion: @escaping AdminCompletion<BrokerRemoval>) {
+        let found = orFail(completion) { (layout: ClusterLayout) in
+            let count = layout.partitionCount(of: broker)
+            guard count == 0 else { return completion(.success(.hasPartitions(count: count))) }
+            unregisterBroker(broker) { completion($0.map { .removed }) }
+        }
+        layout(completion: found)
+    }
+
     /// Removes stopped brokers, then has the one that stays move the metadata from etcd into its own log directory.
     ///
     /// - Parameter report: gets each broker that has been removed.
     package func shrink(
-        to broker: Int32, removing others: ArraySlice<Int32>, report: @escaping (Int32) -> Void,
+        to broker: Int32, removing others: [Int32], report: @escaping (Int32) -> Void,
         completion: @escaping AdminCompletion<Void>
     ) {
-        guard let other = others.first else { return leaveEtcd(broker, completion: completion) }
-        let removed = orFail(completion) { (_: Void) in
-            report(other)
-            shrink(to: broker, removing: others.dropFirst(), report: report, completion: completion)
+        let removed = orFail(completion) { (_: Void) in leaveEtcd(broker, completion: completion) }
+        client.changeEach(others, completion: removed) { other, next in
+            unregisterBroker(other) { next($0.map { report(other) }) }
         }
-        unregisterBroker(other, completion: removed)
     }
 
     private func leaveEtcd(_ broker: Int32, completion: @escaping AdminCompletion<Void>) {

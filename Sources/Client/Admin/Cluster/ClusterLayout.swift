@@ -54,7 +54,7 @@ extension ClusterLayout {
     }
 
     /// The number of partitions that have a replica on a broker now, or will have one.
-    package func partitionCount(of broker: Int32) -> Int {
+    func partitionCount(of broker: Int32) -> Int {
         partitions.values.count { $0.replicas.contains(broker) || $0.leaving.contains(broker) }
     }
 

@@ -29,6 +29,8 @@ package struct OffsetBounds: Equatable {
 
 /// Why an offset cannot be moved.
 package enum OffsetPlanError: Error, Equatable, CustomStringConvertible {
+    /// The members would overwrite the new offsets.
+    case groupInUse(GroupDescription)
     case nothingToShift(TopicPartition)
     /// No partitions are named, and the group has no offsets.
     case noOffsets(group: String)
@@ -38,6 +40,7 @@ package enum OffsetPlanError: Error, Equatable, CustomStringConvertible {
 
     package var description: String {
         switch self {
+        case .groupInUse(let group): "group \(group.name) is in use"
         case .nothingToShift(let partition): "the group has no offset in \(partition) that could be shifted"
         case .noOffsets(let group): "group \(group) has no offsets"
         case .emptyList(let group): "the file has no line for group \(group)"
@@ -113,9 +116,46 @@ extension GroupAdmin {
 
     /// Computes new offsets for a group, and changes nothing.
     ///
-    /// - Parameter topics: if empty, all partitions for which the group or the target has an offset.
+    /// - Parameters:
+    ///   - topics: if empty, all partitions for which the group or the target has an offset.
+    ///   - onMissingGroup: is called first if there is no such group. Setting the offsets creates it.
     package func planReset(
         of group: String, in topics: [PartitionSelection], to target: OffsetTarget,
+        onMissingGroup: @escaping () -> Void, completion: @escaping AdminCompletion<OffsetPlan>
+    ) {
+        describe(group) { result in
+            switch result {
+            case .failure(let error) where error.code == .broker(.groupIdNotFound): onMissingGroup()
+            case .failure(let error): return completion(.failure(error))
+            case .success(let found):
+                guard found.members.isEmpty else { return completion(.success(.failure(.groupInUse(found)))) }
+            }
+            plan(group, in: topics, to: target, completion: completion)
+        }
+    }
+
+    /// Sets the offsets that `planReset` has computed.
+    ///
+    /// - Parameter completion: is given the error of each partition whose offset may not be set, in the order of the moves.
+    package func reset(
+        _ group: String, by moves: [OffsetMove], completion: @escaping AdminCompletion<[ClientError]>
+    ) {
+        let offsets = Dictionary(uniqueKeysWithValues: moves.map { ($0.partition, GroupOffset(offset: $0.to)) })
+        let committed = orFail(completion) { (outcomes: [TopicPartition: Result<Void, ClientError>]) in
+            let errors = moves.compactMap { move -> ClientError? in
+                switch outcomes[move.partition] {
+                case .success?: nil
+                case .failure(let error)?: error
+                case nil: .leftOut(move.partition.description)
+                }
+            }
+            completion(.success(errors))
+        }
+        setOffsets(of: group, to: offsets, completion: committed)
+    }
+
+    private func plan(
+        _ group: String, in topics: [PartitionSelection], to target: OffsetTarget,
         completion: @escaping AdminCompletion<OffsetPlan>
     ) {
         let fetched = orFail(completion) { (committed: [TopicPartition: GroupOffset]) in

@@ -55,6 +55,20 @@ public struct SettingOverride: Sendable, Equatable {
 public struct SettingsAdmin {
     package let client: Client
 
+    /// Fails if a resource names a broker that the cluster lacks.
+    package func checkBroker(of resource: SettingsOwner, completion: @escaping AdminCompletion<Void>) {
+        switch resource {
+        case .topic, .group, .brokerDefaults: completion(.success(()))
+        case .broker(let id), .brokerLoggers(let id):
+            let found = orFail(completion) { (cluster: ClusterMetadata) in
+                guard cluster.brokers[id] == nil else { return completion(.success(())) }
+                let known = cluster.brokers.keys.sorted().map { "\($0)" }.joined(separator: ", ")
+                completion(.failure(ClientError(.leaderUnavailable, "there is no broker \(id); there are: \(known)")))
+            }
+            client.describeCluster(topics: [], completion: found)
+        }
+    }
+
     /// Describes settings: those named, or all. Each resource is reported by itself, in the order given; all of them have
     /// to be sent to the same broker (a broker responds for itself, for topics and for groups).
     public func describe(

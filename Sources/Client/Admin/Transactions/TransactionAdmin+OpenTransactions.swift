@@ -23,7 +23,7 @@ extension TransactionAdmin {
     /// could end a later transaction of the producer.
     ///
     /// - Important: only for a transaction that no coordinator knows. Any other may still be committed elsewhere.
-    public func writeAbortMarker(
+    func writeAbortMarker(
         for transaction: OpenTransaction, completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         let partition = transaction.partition

@@ -42,13 +42,6 @@ public struct TransactionAdmin {
         client.retrying(round: { self.queryCoordinators(filter, completion: $0) }, completion: completion)
     }
 
-    /// Fences the producer of a transactional id, which aborts the transaction that it has open.
-    public func fenceProducer(
-        of transaction: TransactionDescription, completion: @escaping (Result<Void, ClientError>) -> Void
-    ) {
-        client.initProducerId(transaction.id, timeoutMs: transaction.timeoutMs) { completion($0.map { _ in }) }
-    }
-
     private func queryCoordinators(
         _ filter: TransactionFilter, completion: @escaping AdminCompletion<[TransactionDescription]>
     ) {

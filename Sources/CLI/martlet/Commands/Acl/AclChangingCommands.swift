@@ -130,12 +130,8 @@ struct AclSuggestCommand: ParsableCommand {
 extension ClusterSession {
     /// Adds rules and prints them, or fails the command.
     fileprivate func add(_ rules: [AclBinding], then: @escaping () -> Void) {
-        guard !rules.isEmpty else { return then() }
-        let part = Array(rules.prefix(1_000))
-        let added = orFail { [self] (_: Void) in
-            for rule in part { write("added: \(rule.text.printable)\n") }
-            add(Array(rules.dropFirst(part.count)), then: then)
-        }
-        client.admin.acls.create(part, completion: added)
+        admin.acls.create(
+            rules, report: { for rule in $0 { self.write("added: \(rule.text.printable)\n") } },
+            completion: orFail(then))
     }
 }

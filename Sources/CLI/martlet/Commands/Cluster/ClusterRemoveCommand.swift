@@ -20,14 +20,13 @@ struct ClusterRemoveCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call(session.admin.cluster.layout) { layout in
-                let count = layout.partitionCount(of: node)
-                guard count == 0 else {
-                    return session.refuse(
+            session.call({ session.admin.cluster.remove(broker: node, completion: $0) }) { removal in
+                switch removal {
+                case .hasPartitions(let count):
+                    session.refuse(
                         "broker \(node) has \(counted(count, "partition"))",
                         "Move them to other brokers first: \(session.hint("martlet cluster drain \(node)"))")
-                }
-                session.call({ session.admin.cluster.unregisterBroker(node, completion: $0) }) {
+                case .removed:
                     session.write("removed broker \(node)\n")
                     session.finish()
                 }

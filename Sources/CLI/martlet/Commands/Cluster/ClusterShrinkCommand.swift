@@ -57,6 +57,6 @@ struct ClusterShrinkCommand: ParsableCommand {
             session.finish()
         }
         session.admin.cluster.shrink(
-            to: to, removing: brokers[...], report: { session.write("removed broker \($0)\n") }, completion: shrunk)
+            to: to, removing: brokers, report: { session.write("removed broker \($0)\n") }, completion: shrunk)
     }
 }

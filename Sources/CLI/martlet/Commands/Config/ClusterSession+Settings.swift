@@ -7,19 +7,7 @@ extension ClusterSession {
     /// Calls `body` if the broker that `resource` names exists, or if it names none. Otherwise ends the command with an
     /// error.
     func reach(_ resource: SettingsOwner, _ body: @escaping () -> Void) {
-        switch resource {
-        case .topic, .group, .brokerDefaults: body()
-        case .broker(let id), .brokerLoggers(let id):
-            client.describeCluster(topics: []) { result in
-                switch result {
-                case .failure(let error): self.fail(error)
-                case .success(let cluster) where cluster.brokers[id] == nil:
-                    let known = cluster.brokers.keys.sorted().map { "\($0)" }.joined(separator: ", ")
-                    self.fail(ClientError(.leaderUnavailable, "there is no broker \(id); there are: \(known)"))
-                case .success: body()
-                }
-            }
-        }
+        admin.settings.checkBroker(of: resource, completion: orFail(body))
     }
 
     /// Changes settings, prints the changes, and ends the command.

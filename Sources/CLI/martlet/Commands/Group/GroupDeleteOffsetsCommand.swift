@@ -43,31 +43,15 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
             session.terminal.writeError("error: group \(group) has no offset in \(selection.argumentText)\n")
             session.finish(.failure)
         case .requested(let partitions, let outcomes):
-            session.finish(outcomes: outcomes, of: partitions) { "deleted the offset of \(group) in \($0)\n" }
-        }
-    }
-}
-
-extension ClusterSession {
-    /// Prints the outcome for each partition, and ends the command.
-    func finish(
-        outcomes: [TopicPartition: Result<Void, ClientError>], of partitions: [TopicPartition],
-        done: (TopicPartition) -> String
-    ) {
-        var hasFailed = false
-        var seen: Set<String> = []
-        for partition in partitions {
-            switch outcomes[partition] {
-            case .success?: write(done(partition))
-            case .failure(let error)?:
-                hasFailed = true
-                if seen.insert(error.message).inserted { report(error) }
-            case nil:
-                hasFailed = true
-                report(ClientError(.malformedResponse, "the response leaves out \(partition)"))
+            var errors: Set<String> = []
+            for partition in partitions {
+                switch outcomes[partition] ?? .failure(.leftOut(partition.description)) {
+                case .success: session.write("deleted the offset of \(group) in \(partition)\n")
+                case .failure(let error): if errors.insert(error.message).inserted { session.report(error) }
+                }
             }
+            session.finish(errors.isEmpty ? .success : .failure)
         }
-        finish(hasFailed ? .failure : .success)
     }
 }
 

@@ -1,8 +1,8 @@
 import Admin
+import ArgumentParsing
 import Bytes
 import CommandSession
 import KafkaClientCore
-import KafkaProtocol
 import PlainText
 
 /// Looks up a group's present and new offsets, shows them, and sets the new ones if `executes` is true.
@@ -34,17 +34,18 @@ final class OffsetReset {
     }
 
     func start() {
-        session.admin.groups.describe(group) { result in
-            switch result {
-            case .failure(let error) where error.code == .broker(.groupIdNotFound):
-                self.session.terminal.writeError(
-                    "there is no group \(self.group): it \(self.executes ? "is" : "would be") created\n")
-                self.plan()
-            case .failure(let error): self.session.fail(error)
-            case .success(let group) where group.members.isEmpty: self.plan()
-            case .success(let group): self.refuse(group)
+        let planned = session.orFail { [self] (plan: GroupAdmin.OffsetPlan) in
+            switch plan {
+            case .success(let moves): show(moves)
+            case .failure(.groupInUse(let group)): refuse(group)
+            case .failure(let error):
+                session.refuse("\(error)", error == .noOffsets(group: group) ? "Name topics with --topic." : nil)
             }
         }
+        let note = "there is no group \(group): it \(executes ? "is" : "would be") created\n"
+        session.admin.groups.planReset(
+            of: group, in: topics, to: target, onMissingGroup: { self.session.terminal.writeError(note) },
+            completion: planned)
     }
 
     private func refuse(_ group: GroupDescription) {
@@ -55,17 +56,6 @@ final class OffsetReset {
             (\(group.stateText)), which would overwrite the new offsets
             """,
             "Stop them first: \(clients.prefix(5).joined(separator: ", "))\(clients.count > 5 ? ", …" : "").")
-    }
-
-    private func plan() {
-        let planned = session.orFail { [self] (plan: GroupAdmin.OffsetPlan) in
-            switch plan {
-            case .success(let moves): show(moves)
-            case .failure(let error):
-                session.refuse("\(error)", error == .noOffsets(group: group) ? "Name topics with --topic." : nil)
-            }
-        }
-        session.admin.groups.planReset(of: group, in: topics, to: target, completion: planned)
     }
 
     private func show(_ moves: [OffsetMove]) {
@@ -108,20 +98,12 @@ final class OffsetReset {
     }
 
     private func set(_ moves: [OffsetMove]) {
-        let offsets = Dictionary(uniqueKeysWithValues: moves.map { ($0.partition, GroupOffset(offset: $0.to)) })
-        session.admin.groups.setOffsets(of: group, to: offsets) { result in
-            switch result {
-            case .failure(let error): self.session.fail(error)
-            case .success(let outcomes):
-                let failed = outcomes.filter { if case .failure = $0.value { true } else { false } }
-                if failed.isEmpty, outcomes.count == moves.count {
-                    self.session.terminal.writeError(
-                        "set \(counted(moves.count, "offset")) of group \(self.group)\n")
-                    return self.session.finish()
-                }
-                let unsure = moves.map(\.partition).filter { failed[$0] != nil || outcomes[$0] == nil }
-                self.session.finish(outcomes: outcomes, of: unsure) { "\($0)\n" }
-            }
+        session.call({ session.admin.groups.reset(group, by: moves, completion: $0) }) { [self] errors in
+            var seen: Set<String> = []
+            for error in errors where seen.insert(error.message).inserted { session.report(error) }
+            guard errors.isEmpty else { return session.finish(.failure) }
+            session.terminal.writeError("set \(counted(moves.count, "offset")) of group \(group)\n")
+            session.finish()
         }
     }
 }

@@ -37,51 +37,44 @@ struct TxnAbortCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            guard let id else { return session.survey(scope) { abortHanging($0, session) } }
-            session.admin.transactions.describe(id, completion: session.orFail { fence($0, session) })
+            let ended = session.orFail { show($0, session) }
+            if let id {
+                session.admin.transactions.abort(id, completion: ended)
+            } else if let topic = scope.topic, let partition = scope.partition, let startOffset {
+                session.admin.transactions.abortHanging(
+                    topic: topic, partition: partition, startOffset: startOffset, completion: ended)
+            }
         }
     }
 
-    private func fence(_ transaction: TransactionDescription, _ session: ClusterSession) {
-        let id = transaction.id.printable
-        guard transaction.isOngoing else {
-            return refuse(
-                "\(id) has no ongoing transaction: its state is \(transaction.state.lowercasedWords.printable)",
-                "If consumers still wait, try '\(session.hint("martlet txn find-hanging"))'.", session)
+    private func show(_ outcome: AbortOutcome, _ session: ClusterSession) {
+        func name(_ open: OpenTransaction) -> String {
+            "the transaction at offset \(open.startOffset) of \(open.partition)"
         }
-        let fenced = session.orFail { (_: Void) in
-            session.write("fenced the producer of \(id), and aborted what it had not committed\n")
+        switch outcome {
+        case .fenced(let transaction):
+            session.write("fenced the producer of \(transaction.id.printable), and aborted what it had not committed\n")
             session.finish()
-        }
-        session.admin.transactions.fenceProducer(of: transaction, completion: fenced)
-    }
-
-    private func abortHanging(_ survey: TransactionSurvey, _ session: ClusterSession) {
-        if let problem = survey.problems.first { return session.fail(problem) }
-        guard let row = survey.rows.first(where: { $0.open.startOffset == startOffset }) else {
-            return refuse(
+        case .notOngoing(let transaction):
+            let state = transaction.state.lowercasedWords.printable
+            session.refuse(
+                "\(transaction.id.printable) has no ongoing transaction: its state is \(state)",
+                "If consumers still wait, try '\(session.hint("martlet txn find-hanging"))'.")
+        case .markerWritten(let open):
+            session.write("aborted \(name(open))\n")
+            session.finish()
+        case .notOpen:
+            session.refuse(
                 "no open transaction of that partition starts at that offset",
-                "'\(session.hint("martlet txn find-hanging"))' shows those that hang.", session)
-        }
-        let name = "the transaction at offset \(row.open.startOffset) of \(row.open.partition)"
-        if !row.isHanging, let owner = row.owner {
+                "'\(session.hint("martlet txn find-hanging"))' shows those that hang.")
+        case .notHanging(let open, let owner):
             let advice = """
                 A marker in one partition would abort only a part of it. To abort all of it:
                   \(session.hint("martlet txn abort \(owner.id.shellWord)"))
                 """
-            return refuse(
-                "\(name) does not hang: it belongs to \(owner.id.printable)",
-                owner.isOngoing ? advice : "Its coordinator is ending it already.", session)
+            session.refuse(
+                "\(name(open)) does not hang: it belongs to \(owner.id.printable)",
+                owner.isOngoing ? advice : "Its coordinator is ending it already.")
         }
-        let written = session.orFail { (_: Void) in
-            session.write("aborted \(name)\n")
-            session.finish()
-        }
-        session.admin.transactions.writeAbortMarker(for: row.open, completion: written)
-    }
-
-    private func refuse(_ reason: String, _ advice: String, _ session: ClusterSession) {
-        session.terminal.writeError("\(session.terminal.errorStyle.red("error")): \(reason)\n\(advice)\n")
-        session.finish(.failure)
     }
 }
