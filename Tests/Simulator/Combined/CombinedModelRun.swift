@@ -244,6 +244,12 @@ extension CombinedModelRun {
 
     private func lowerMinimum(in site: Site, leaving member: ClusterMember) throws {
         try setMinimum(2, in: site)
+        // A topic that is mirrored from a single broker has one replica.
+        let replicas = ([member.node.rawValue] + site.brokers.filter { $0 != member.node.rawValue }).prefix(3)
+        for (source, target) in mirrors where target === site {
+            try site.client.move(any(source.partitions), to: Array(replicas))
+            try driver.pass(.seconds(2))
+        }
         for other in site.members where other !== member {
             try site.stop(other)
             try passSome()
@@ -349,12 +355,13 @@ extension CombinedModelRun {
         guard let status = statuses?.first(where: { $0.index == partition.partition }) else {
             throw NotYet("\(target.name) has no mirror of \(partition)")
         }
+        let bounds = try target.client.bounds(of: partition)
         if status.mirroringState == .halted {
             driver.note("the mirror of \(partition) has halted: \(status.problem ?? "")")
+            try readReplicas(of: partition, bounds, isStable: false, in: target) { _, _, _ in }
             try target.client.send(MirrorCommand(.recopy, source.name, topics: [partition.topic]))
             throw NotYet("the mirror of \(partition) halts: \(status.problem ?? "")")
         }
-        let bounds = try target.client.bounds(of: partition)
         guard bounds.upperBound >= original.upperBound else {
             throw NotYet(
                 "the mirror of \(partition) has \(bounds) of \(original): \(status.problem ?? "\(status.mirroringState)")"
@@ -367,13 +374,14 @@ extension CombinedModelRun {
         }
     }
 
+    /// Throws if a replica serves a record that was aborted or never written, and passes each read to `check`.
     private func readReplicas(
-        of partition: TopicPartition, _ bounds: Range<Int64>, in site: Site,
+        of partition: TopicPartition, _ bounds: Range<Int64>, isStable: Bool = true, in site: Site,
         _ check: (RecordHistory, CommittedRead, _ place: String) throws -> Void
     ) throws {
         guard let state = try site.client.partitions()[partition] else { throw NotYet("\(partition) is not known") }
         for broker in state.isrNodes {
-            let read = try CommittedRead(of: partition, bounds, on: broker, site.client)
+            let read = try CommittedRead(of: partition, bounds, isStable: isStable, on: broker, site.client)
             let place = "\(partition) on broker \(broker)"
             try history.change { history in
                 try history.take(read, of: partition, from: place)

@@ -11,9 +11,13 @@ struct CommittedRead: Sendable {
     private(set) var records: [(offset: Int64, number: Int)] = []
     private(set) var logStartOffset: Int64
 
-    /// - Parameter offsets: the bounds of the leader's log. The replica has to be stable up to their end.
+    /// - Parameters:
+    ///   - offsets: the bounds of the leader's log.
+    ///   - isStable: whether the replica has to be stable up to their end. Otherwise it is read as far as it is.
     /// - Throws: `NotYet` if the replica does not serve them now.
-    init(of partition: TopicPartition, _ offsets: Range<Int64>, on broker: Int32, _ client: SiteClient) throws {
+    init(
+        of partition: TopicPartition, _ offsets: Range<Int64>, isStable: Bool, on broker: Int32, _ client: SiteClient
+    ) throws {
         // Each replica enforces retention for itself, so it may begin after the leader.
         var next = max(offsets.lowerBound, try client.logStartOffset(of: partition, on: broker))
         logStartOffset = next
@@ -23,12 +27,12 @@ struct CommittedRead: Sendable {
             }
             let place = "\(partition) on broker \(broker)"
             guard page.error == .none else { throw NotYet("\(place), from \(next) on: \(page.error)") }
-            guard page.lastStableOffset >= offsets.upperBound else {
+            guard !isStable || page.lastStableOffset >= offsets.upperBound else {
                 throw NotYet("\(place) is stable up to \(page.lastStableOffset) of \(offsets.upperBound)")
             }
             if let problem = page.problem { throw ModelFailure("contents: \(place): \(problem)") }
             logStartOffset = page.logStartOffset
-            if next >= offsets.upperBound { return }
+            if next >= min(offsets.upperBound, page.lastStableOffset) { return }
             guard page.nextOffset > next else { throw NotYet("\(place) has nothing at \(next)") }
             records += page.records.filter { $0.offset >= next }
             next = page.nextOffset
