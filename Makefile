@@ -39,8 +39,9 @@ INSTALLED = $(PREFIX)/bin/martlet $(PREFIX)/libexec/martlet/swift-backtrace $(PR
 	$(BASH_COMPLETIONS)/martlet $(ZSH_COMPLETIONS)/_martlet $(FISH_COMPLETIONS)/martlet.fish
 BINARY ?= .build/release/martlet
 # The release has a folder of its own, because SwiftPM locks it: the tests are built at the same time.
+# No library looks up the program's symbols; exporting them would take 2.6 MB.
 RELEASE := -c release --scratch-path .build/optimized --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked \
-	-Xswiftc -gline-tables-only -Xcxx -gline-tables-only --no-color-diagnostics
+	-Xswiftc -gline-tables-only -Xcxx -gline-tables-only -Xlinker --no-export-dynamic --no-color-diagnostics
 # One build for all simulations: a bug in it does nothing until it is planted. They have one thread, so references are counted without atomics.
 PLANTABLE := -c release --scratch-path .build/planted -Xswiftc -DPLANTED_BUGS -Xswiftc -enforce-exclusivity=unchecked \
 	-Xswiftc -Xfrontend -Xswiftc -assume-single-threaded -Xswiftc -gline-tables-only --no-color-diagnostics
