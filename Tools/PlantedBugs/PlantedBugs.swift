@@ -60,7 +60,8 @@ import Simulator
             return nil
         }
         let figures = "\(found.seed) | \(found.seed &- search.firstSeed + 1) | \((found.seconds * 100).rounded() / 100)"
-        return "| \(search.bug) | \(search.model) | \(figures) | \(found.noticed.prefix(90).replacing("|", with: "/")) |"
+        return
+            "| \(search.bug) | \(search.model) | \(figures) | \(found.noticed.prefix(90).replacing("|", with: "/")) |"
     }
 
     private static func bugs(named name: String) -> [PlantedBug] {

@@ -73,6 +73,7 @@ crc32c_blocks(uint32_t crc, const uint8_t **bytes, size_t *count, size_t piece, 
     size_t left = *count;
     for (; left >= 3 * piece; left -= 3 * piece, next += 3 * piece) {
         uint64_t first = crc, second = 0, third = 0;
+#pragma clang loop unroll_count(8)
         for (size_t at = 0; at < piece; at += 8) {
             first = _mm_crc32_u64(first, load64(next + at));
             second = _mm_crc32_u64(second, load64(next + piece + at));
@@ -90,6 +91,7 @@ ACCELERATED static uint32_t crc32c_hardware(uint32_t crc, const uint8_t *bytes, 
     crc = crc32c_blocks(crc, &bytes, &count, LONG_PIECE, LONG_PIECE_ONCE, LONG_PIECE_TWICE);
     crc = crc32c_blocks(crc, &bytes, &count, SHORT_PIECE, SHORT_PIECE_ONCE, SHORT_PIECE_TWICE);
     uint64_t remainder = crc;
+#pragma clang loop unroll_count(8)
     for (; count >= 8; count -= 8, bytes += 8) remainder = _mm_crc32_u64(remainder, load64(bytes));
     crc = (uint32_t)remainder;
     for (; count > 0; count--, bytes++) crc = _mm_crc32_u8(crc, *bytes);

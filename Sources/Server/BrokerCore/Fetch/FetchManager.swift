@@ -12,6 +12,8 @@ package final class FetchManager {
     var parkedFetches = 0
     var random = ProcessRandomNumberGenerator()
     let relays: PartitionRelays
+    /// The partitions of the last small request. The next one reuses their memory.
+    var lastTargets: [FetchTarget] = []
     /// Fetches for which enough has arrived. They read at the end of the tick.
     private var woken: [any ParkedFetch] = []
     /// When other brokers have fetched last, in milliseconds of the monotonic clock.

@@ -84,7 +84,7 @@ final class FetchOperation: ParkedFetch {
             read.source = .here(hosted)
             // The partition is read even if the byte budget is used up: the response needs its offsets and errors.
             var reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: atLeastOneBatch)
-            if let fetched = reader.redirected(to: rack) ?? reader.read() {
+            if let fetched = rack.flatMap({ reader.redirected(to: $0) }) ?? reader.read() {
                 read.fetched = fetched
             } else {
                 outstanding += 1
@@ -99,7 +99,9 @@ final class FetchOperation: ParkedFetch {
                     switch served {
                     case .success(let hosted):
                         var reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: true)
-                        if let fetched = reader.redirected(to: rack) ?? reader.read() { return reply(fetched) }
+                        if let fetched = rack.flatMap({ reader.redirected(to: $0) }) ?? reader.read() {
+                            return reply(fetched)
+                        }
                         reader.readFromDisk(then: reply)
                     case .failure(let refused): reply(FetchedPartition(index: wanted.index, error: refused.error))
                     }

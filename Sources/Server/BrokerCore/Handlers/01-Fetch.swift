@@ -1,6 +1,7 @@
 import Authorization
 import Bytes
 import KafkaProtocol
+import MartletCollections
 import MartletConfiguration
 import Metadata
 import Partitions
@@ -22,12 +23,12 @@ enum FetchHandler {
                 nameBytes: view.topics.reduce(0) { $0 + $1.name.count * $1.partitions.count }
                     + view.forgottenTopics.reduce(0) { $0 + $1.name.count * $1.partitions.count })
         }
-        guard let targets = targets(view) else {
+        let (manager, parameters) = (context.shard.fetches, view.parameters)
+        guard let targets = targets(view, reusing: &manager.lastTargets) else {
             return refusePartitions(context, view, .unknownServerError, whole: .unknownServerError)
         }
         let isRestricted = context.session.identity.isRestricted
         if isRestricted, !admit(view, context) { return }
-        let (manager, parameters) = (context.shard.fetches, view.parameters)
         let (now, usesTopicIDs) = (manager.loop.wallClockMs, context.version >= 13)
         if parameters.replicaId >= 0, context.view.image.brokers[NodeID(parameters.replicaId)] != nil {
             manager.followers[NodeID(parameters.replicaId)] = manager.loop.nowMs
@@ -114,9 +115,10 @@ enum FetchHandler {
 
     /// The partitions that the request names. nil if an argument is invalid: then every partition gets
     /// UNKNOWN_SERVER_ERROR, as in Kafka.
-    private static func targets(_ view: FetchRequestView) -> [FetchTarget]? {
+    private static func targets(_ view: FetchRequestView, reusing targets: inout [FetchTarget]) -> [FetchTarget]? {
         guard (0...1).contains(view.parameters.isolationLevel) else { return nil }
-        var targets: [FetchTarget] = []
+        targets.clear()
+        defer { if targets.count > FetchInterests.few { targets = [] } }
         for topic in view.topics {
             let name = Name(String(decoding: topic.name, as: UTF8.self))
             for row in topic.partitions {

@@ -235,14 +235,16 @@ final class PendingProduce {
         for place in topics.indices {
             topics[place].begin(in: &writer, &output)
             for _ in 0..<topics[place].partitionCount {
-                let produced = slots[slot].outcome
-                slot += 1
-                if produced.details == nil, hints == nil {
+                defer { slot += 1 }
+                // The outcome is not copied here, because that would count references.
+                if slots[slot].outcome.details == nil, hints == nil {
                     writer.partition(
-                        index: produced.index, errorCode: produced.error, baseOffset: produced.baseOffset,
-                        logAppendTimeMs: produced.logAppendTimeMs, logStartOffset: produced.logStartOffset,
-                        into: &output)
+                        index: slots[slot].outcome.index, errorCode: slots[slot].outcome.error,
+                        baseOffset: slots[slot].outcome.baseOffset,
+                        logAppendTimeMs: slots[slot].outcome.logAppendTimeMs,
+                        logStartOffset: slots[slot].outcome.logStartOffset, into: &output)
                 } else {
+                    let produced = slots[slot].outcome
                     let leader = hints?.leader(of: produced.index, topics[place].entry, because: produced.error)
                     try writer.partition(ProduceResponsePartition(produced, leader), into: &output)
                 }

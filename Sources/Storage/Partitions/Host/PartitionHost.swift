@@ -100,6 +100,7 @@ public final class PartitionHost {
     // MARK: Partitions of other shards
 
     /// Appends the batch on another shard; the outcome is reported to `events`.
+    @inline(never)
     public func append(
         _ records: UnsafeMutableRawBufferPointer, to partition: Int32, of topicID: UUID,
         on shard: ShardIndex,

@@ -69,9 +69,9 @@ public struct PartitionReader {
 
     /// Sends a consumer to a replica in its rack (KIP-392). nil if the consumer has to read here.
     ///
-    /// - Parameter rack: where the consumer is, if this broker is in another rack.
-    public func redirected(to rack: Name?) -> FetchedPartition? {
-        guard let rack, let leadership = hosted.replica.leadership,
+    /// - Parameter rack: where the consumer is. This broker is in another one.
+    public func redirected(to rack: Name) -> FetchedPartition? {
+        guard let leadership = hosted.replica.leadership,
             hosted.checkLeaderEpoch(LeaderEpoch(wanted.currentLeaderEpoch)) == nil,
             let replica = leadership.readReplica(
                 for: wanted.fetchOffset, where: { hosted.resources.members.isActive($0, in: rack) })
