@@ -6,8 +6,10 @@ a table of its requests, which `-s` shows. The limit is meant for the release bi
 import asyncio
 import contextlib
 import gzip
+import random
 import re
 import struct
+import time
 import urllib.request
 
 import lz4.frame
@@ -25,6 +27,7 @@ from hostile import GZIP, LZ4, MIB, SNAPPY, ZSTD, Peer, batch, produce, produce_
 from reserved_ports import reserve_port
 from schemas import count, varint
 from test_bounds import served
+from transactions import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
@@ -60,6 +63,12 @@ class Ticks:
             self.rows.append((longest, what + ("" if response else " (closed)")))
         return response
 
+    @contextlib.contextmanager
+    def during(self, what):
+        before = self.longer_than()
+        yield
+        self.rows.append((self.longest_since(before), what))
+
     def check(self):
         print("\nlongest tick, at most")
         for longest, what in sorted(self.rows, reverse=True):
@@ -87,6 +96,15 @@ def await_coordinators(broker, *names):
         connection.close()
 
     asyncio.run(story())
+
+
+def create_topics(broker, topics, partitions):
+    """Their names."""
+    names = [f"topic-{number:04}" for number in range(topics)]
+    admin = AdminClient({"bootstrap.servers": broker.address})
+    for created in admin.create_topics([NewTopic(name, partitions, 1) for name in names]).values():
+        created.result(120)
+    return names
 
 
 # Arrays
@@ -149,11 +167,7 @@ def test_each_array_as_long_as_is_served(start, has_rights):
 def test_requests_that_ask_for_much(start):
     ticks = start()
     clients.create_topic(ticks.broker, "wide", PARTITIONS)
-    names = [f"topic-{number:04}" for number in range(1_000)]
-    admin = AdminClient({"bootstrap.servers": ticks.broker.address})
-    for created in admin.create_topics([NewTopic(name, 1, 1) for name in names]).values():
-        created.result(120)
-    del admin
+    names = create_topics(ticks.broker, 1_000, partitions=1)
     await_coordinators(ticks.broker, "g", "names", "pattern", "classic")
     with Peer(ticks.broker) as peer:
         peer.send(b"".join(produce("wide", batch(record(b"v"), producer=producer)) for producer in range(1_000)))
@@ -200,6 +214,50 @@ def test_requests_that_ask_for_much(start):
         call(f"{size} MiB of names", "Metadata", 12, topics=[{"name": f"{number:032000}"} for number in range(32 * size)])
     assert ticks.call("DescribeConfigs: 500 small ones sent at once", frame("DescribeConfigs", 4, {
         "resources": resources(4, "1", configurationKeys=["node.id"])[:1]}) * 500, responses=500)
+    ticks.check()
+
+
+# Large groups
+
+LONG_SESSIONS = {"group.consumer.session.timeout.ms": 600_000, "group.consumer.max.session.timeout.ms": 600_000}
+
+
+def heartbeat_of(peer, member, epoch, **values):
+    request = frame("ConsumerGroupHeartbeat", 1, {"groupId": "g", "memberId": f"m{member}", "memberEpoch": epoch, **values})
+    response = groups.parse("ConsumerGroupHeartbeat", 1, peer.call(request))
+    assert response["errorCode"] == 0
+    return response
+
+
+def join(peer, member, **subscription):
+    """The member's epoch."""
+    return heartbeat_of(peer, member, 0, rebalanceTimeoutMs=600_000, topicPartitions=[], **subscription)["memberEpoch"]
+
+
+def test_a_group_of_1_000_members_with_topics_of_their_own(start):
+    ticks = start(**LONG_SESSIONS)
+    names = create_topics(ticks.broker, 1_000, partitions=3)
+    await_coordinators(ticks.broker, "g")
+    with Peer(ticks.broker) as peer, ticks.during("ConsumerGroupHeartbeat: 1,000 members that read 500 of 1,000 topics each"):
+        for member in range(1_000):
+            join(peer, member, subscribedTopicNames=random.Random(member).sample(names, 500))
+        listing = frame("ListGroups", 5, {"statesFilter": ["Reconciling"]})
+        wait_until(lambda: groups.parse("ListGroups", 5, peer.call(listing))["groups"])
+    ticks.check()
+
+
+def test_a_group_of_1_000_patterns(start):
+    ticks = start(**LONG_SESSIONS)
+    names = create_topics(ticks.broker, 1_000, partitions=1)
+    await_coordinators(ticks.broker, "g")
+    with Peer(ticks.broker) as peer:
+        epochs = [join(peer, member, subscribedTopicRegex=f".*{name}|late") for member, name in enumerate(names)]
+        clients.create_topic(ticks.broker, "late")
+        # Patterns are evaluated at most every ten seconds.
+        time.sleep(10)
+        with ticks.during("ConsumerGroupHeartbeat: 1,000 patterns after a topic was created"):
+            for member, epoch in enumerate(epochs):
+                heartbeat_of(peer, member, epoch)
     ticks.check()
 
 

@@ -141,7 +141,8 @@ struct BrokerStartup {
             resolvers: try BlockingPool(name: "resolver", threads: 2),
             searches: try BlockingPool(name: "search", threads: 1),
             logins: try BlockingPool(name: "login", threads: 1 + ProcessSetup.processorCount / 8, queueCapacity: 512),
-            batchWorkers: try BlockingPool(name: "batches", threads: BatchWorkers.threadsPerShard * shardCount))
+            batchWorkers: try BlockingPool(name: "batches", threads: BatchWorkers.threadsPerShard * shardCount),
+            assignors: try BlockingPool(name: "assignor", threads: 2))
     }
 
     /// Marks the broker as running, and logs its start.

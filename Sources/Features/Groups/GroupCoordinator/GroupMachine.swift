@@ -31,10 +31,13 @@ public struct GroupMachine: CoordinatorMachine {
     /// Groups that a revert has changed back, until `reverted` sets their missing deadlines.
     private var restored: Set<Name> = []
 
-    /// - Parameter observer: called with each event of a group as soon as it is decided, before it is stored.
+    /// - Parameters:
+    ///   - offload: runs the job of a large group elsewhere, and later submits its result as `GroupOperation.assigned`.
+    ///     If nil, all targets are computed at once.
+    ///   - observer: called with each event of a group as soon as it is decided, before it is stored.
     public init(
         image: ClusterImage, rules: GroupRules, patterns: any TopicPatternCompiler,
-        observer: ((GroupNotice) -> Void)? = nil
+        offload: ((AssignmentJob) -> Void)? = nil, observer: ((GroupNotice) -> Void)? = nil
     ) {
         store = GroupStore(image: image, rules: rules)
         history = GroupEventRecorder(store: store, observer: observer)
@@ -45,7 +48,7 @@ public struct GroupMachine: CoordinatorMachine {
             store: store, history: history, rebalancer: classicRebalancer, membership: classicMembers)
         let patterns = PatternResolver(store: store, compiler: patterns)
         migration = GroupMigration(store: store, history: history, rebalancer: classicRebalancer)
-        consumerReconciler = ConsumerReconciler(store: store, history: history)
+        consumerReconciler = ConsumerReconciler(store: store, history: history, offload: offload)
         consumerMembers = ConsumerMembership(
             store: store, history: history, patterns: patterns, reconciler: consumerReconciler, migration: migration)
         consumerHeartbeats = ConsumerHeartbeatHandler(
@@ -101,6 +104,7 @@ public struct GroupMachine: CoordinatorMachine {
             store.metadataChanged(to: image, removedTopics)
             offsets.deleteOffsets(of: removedTopics, &effects)
         case .rulesChanged(let rules): store.rules = rules
+        case .assigned(let result): consumerReconciler.assigned(result, &effects)
         }
     }
 
@@ -206,6 +210,7 @@ public struct GroupMachine: CoordinatorMachine {
 
     public mutating func revert(to version: StateVersion) {
         let (restored, displaced) = store.groups.revert(to: version)
+        for name in restored { store.abandonWork(of: name) }
         self.restored.formUnion(restored)
         self.displaced += displaced
         store.offsets.revert(to: version)

@@ -56,6 +56,8 @@ public enum GroupOperation: Sendable {
     /// New metadata, in order. It gets no reply.
     case metadataChanged(ClusterImage, removedTopics: Set<Name>)
     case rulesChanged(GroupRules)
+    /// A job has ended. It gets no reply, and a machine that has not made the job ignores it.
+    case assigned(AssignmentResult)
 }
 
 /// The reply to a command.

@@ -17,6 +17,10 @@ final class GroupStore {
     var topics: TopicMetadataCache
     /// The deadlines by which members of the classic protocol in consumer groups have to join or to sync.
     var awaited: Set<GroupTimer> = []
+    /// By group.
+    var assignments: [Name: RunningAssignment] = [:]
+    /// By group: the patterns that its next heartbeats evaluate.
+    var duePatterns: [Name: ArraySlice<Name>] = [:]
 
     init(image: ClusterImage, rules: GroupRules) {
         self.image = image
@@ -75,6 +79,13 @@ final class GroupStore {
         write(.consumerGroup(name, nil), &effects)
         topics.invalidate(name)
         awaited = awaited.filter { !$0.isOfConsumer(name) }
+        abandonWork(of: name)
+    }
+
+    /// Gives up what was begun for a group that is removed or reverted.
+    func abandonWork(of name: Name) {
+        assignments[name]?.isObsolete = true
+        duePatterns[name] = nil
     }
 
     /// Deletes all records of a member.

@@ -63,13 +63,20 @@ package final class GroupManager: ShardService {
     // MARK: Partitions
 
     package func becameLeader(_ hosted: HostedPartition) {
-        groups.becameLeader(hosted, makeMachine(), count: \.groupCount)
+        groups.becameLeader(hosted, makeMachine(for: hosted.id.partition), count: \.groupCount)
     }
 
-    private func makeMachine() -> GroupMachine {
+    private func makeMachine(for partition: Int32) -> GroupMachine {
         GroupMachine(
             image: view.image, rules: view.groupRules, patterns: Re2Patterns(),
+            offload: { [unowned self] in run($0, for: partition) },
             observer: { [unowned loop, notices] in notices.record($0, at: loop.nowMs) })
+    }
+
+    private func run(_ job: AssignmentJob, for partition: Int32) {
+        loop.run(patientlyOn: view.context.assignors, job: { job.run() }) { [groups] in
+            groups.running[partition]?.send(.assigned($0))
+        }
     }
 
     package func resigned(_ hosted: HostedPartition) { groups.closed(hosted) }

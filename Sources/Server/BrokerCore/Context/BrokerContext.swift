@@ -29,11 +29,14 @@ package final class BrokerContext: Sendable {
     let logins: BlockingPool
     /// Threads that validate, decompress and recompress costly batches.
     let batchWorkers: BlockingPool
+    /// Threads that compute the assignments of large consumer groups, which may take seconds.
+    package let assignors: BlockingPool
 
     package init(
         configuration: BrokerConfiguration, build: BuildInfo, cluster: ClusterSettings?,
         makeEtcdClient: EtcdClientMaker?, status: BrokerStatus, connectionLimit: Int, partitions: PartitionEnvironment,
-        resolvers: BlockingPool, searches: BlockingPool, logins: BlockingPool, batchWorkers: BlockingPool
+        resolvers: BlockingPool, searches: BlockingPool, logins: BlockingPool, batchWorkers: BlockingPool,
+        assignors: BlockingPool
     ) {
         self.makeEtcdClient = makeEtcdClient
         self.configuration = configuration
@@ -47,6 +50,7 @@ package final class BrokerContext: Sendable {
         self.searches = searches
         self.logins = logins
         self.batchWorkers = batchWorkers
+        self.assignors = assignors
     }
 
     package var nodeID: NodeID { NodeID(configuration.nodeId) }

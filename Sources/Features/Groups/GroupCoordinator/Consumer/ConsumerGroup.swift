@@ -76,6 +76,8 @@ struct ConsumerGroup: Sendable, Equatable {
 
     var usedPatterns: Set<Name> { Set(patternUsers.keys) }
 
+    func uses(_ pattern: Name) -> Bool { patternUsers[pattern] != nil }
+
     func isSubscribed(to topic: Name) -> Bool {
         topicReaders[topic] != nil
             || patternUsers.contains { pattern, _ in patterns[pattern]?.topics.contains(topic) ?? false }

@@ -9,6 +9,7 @@ import Metadata
 struct ConsumerReconciler {
     let store: GroupStore
     let history: GroupEventRecorder
+    let offload: ((AssignmentJob) -> Void)?
 
     // MARK: Epoch
 
@@ -42,15 +43,18 @@ struct ConsumerReconciler {
     // MARK: Target
 
     /// Computes a target for the group's epoch. If the last target is more recent than the assignment interval, a
-    /// deadline does it later.
+    /// deadline does it later. The members of a large group keep their targets until its job has ended.
     func retargetIfDue(_ name: Name, _ effects: inout Effects<GroupMachine>) {
         let group = store.consumer(name)
-        guard group.state == .assigning else { return }
+        guard group.state == .assigning, store.assignments[name] == nil else { return }
         let interval = store.rules.consumerTimes(of: name).assignmentInterval
         if let delay = group.assignment.targetDelay(interval: interval, now: effects.now.wall) {
             return effects.schedule(.consumerAssignment(name), after: delay)
         }
-        retarget(name, group, &effects)
+        let job = AssignmentJob(name, group, store.image, assignors: store.rules.assignors)
+        guard let offload, !job.isSmall else { return write(job.run().targets, of: job, &effects) }
+        store.assignments[name] = RunningAssignment(job: job)
+        offload(job)
     }
 
     func assignmentDue(_ name: Name, _ effects: inout Effects<GroupMachine>) {
@@ -58,28 +62,32 @@ struct ConsumerReconciler {
         retargetIfDue(name, &effects)
     }
 
-    private func retarget(
-        _ name: Name, _ group: ConsumerGroup, _ effects: inout Effects<GroupMachine>
-    ) {
-        let assignor = group.preferredAssignor(of: store.rules.assignors)
-        let targets = assign(assignor, AssignmentInput(group, store.image))
+    /// Stores the result of a job for the job's epoch, even if the group has a later one by now. Otherwise a group
+    /// whose members change faster than a job runs would never get a target.
+    func assigned(_ result: AssignmentResult, _ effects: inout Effects<GroupMachine>) {
+        let name = result.job.name
+        guard let running = store.assignments[name], running.job === result.job else { return }
+        store.assignments[name] = nil
+        guard let group = store.consumerIfAny(name) else { return }
+        if !running.isObsolete { write(result.targets(for: group, store.image), of: result.job, &effects) }
+        retargetIfDue(name, &effects)
+    }
+
+    private func write(_ targets: [Name: PartitionSet], of job: AssignmentJob, _ effects: inout Effects<GroupMachine>) {
+        let (name, group) = (job.name, store.consumer(job.name))
         let (changed, moved) = group.assignment.changes(to: targets, members: group.members.keys)
         for row in changed {
             store.write(.consumerTargetMember(name, member: row.id, row.target.targetValue), &effects)
         }
         var value = ConsumerGroupTargetAssignmentMetadataValue()
-        value.assignmentEpoch = group.epoch
+        value.assignmentEpoch = job.group.epoch
         value.assignmentTimestamp = effects.now.wall
         store.write(.consumerTarget(name, value), &effects)
         let partitions = targets.values.reduce(0) { $0 + $1.partitionCount }
         history.note(
             .assigned, nil,
-            "\(assignor): \(counted(partitions, "partition")) for \(counted(group.members.count, "member")), \(moved) moved",
+            "\(job.assignor): \(counted(partitions, "partition")) for \(counted(group.members.count, "member")), \(moved) moved",
             of: name, effects.now)
-    }
-
-    private func assign(_ assignor: Name, _ input: AssignmentInput) -> [Name: PartitionSet] {
-        assignor == RangeAssignor.name ? RangeAssignor.assign(input) : UniformAssignor.assign(input)
     }
 
     // MARK: Members

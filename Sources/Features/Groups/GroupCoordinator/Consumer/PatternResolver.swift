@@ -13,6 +13,8 @@ struct PatternResolver {
 
     /// The shortest time between two evaluations of a group's patterns, in milliseconds.
     static let patternPause: Int64 = 10_000
+    /// How many names one heartbeat matches, unless a single pattern needs more. Compiling a pattern counts as 100.
+    static let matchesPerHeartbeat = 1_000
 
     /// Checks that a pattern that is new to the group is a valid regular expression.
     func check(of change: MemberChange, in group: ConsumerGroup) throws(ConsumerRefusal) {
@@ -47,19 +49,31 @@ struct PatternResolver {
     }
 
     /// Evaluates the patterns of a group again if topics were created or deleted, and after `patternRefreshInterval` in
-    /// any case.
+    /// any case. Many patterns are spread over the next heartbeats: each pattern has a member that sends them.
     func refresh(_ name: Name, _ client: GroupClient, _ effects: inout Effects<GroupMachine>) {
         let group = store.consumer(name)
-        guard !group.patterns.isEmpty else { return }
+        var due = store.duePatterns.removeValue(forKey: name) ?? duePatterns(of: group, effects.now)[...]
+        guard !due.isEmpty else { return }
+        var left = max(Self.matchesPerHeartbeat / (store.image.topics.count + 100), 1)
+        while left > 0, let pattern = due.popFirst() {
+            guard group.uses(pattern) else { continue }
+            resolve(pattern, name, client, &effects)
+            left -= 1
+        }
+        if !due.isEmpty { store.duePatterns[name] = due }
+    }
+
+    private func duePatterns(of group: ConsumerGroup, _ now: CoordinatorTime) -> [Name] {
+        guard !group.patterns.isEmpty else { return [] }
         let resolved = group.patterns.values
         let last = resolved.map(\.time).max() ?? 0
-        let (age, overflow) = effects.now.wall.subtractingReportingOverflow(last)
+        let (age, overflow) = now.wall.subtractingReportingOverflow(last)
         // If the clock went back, the age is unknown, and the patterns are evaluated.
         let isOld = overflow || age < 0 || age >= store.rules.patternRefreshInterval
         let topicsVersion = store.topics.topicsVersion
         guard isOld || age >= Self.patternPause && resolved.contains(where: { $0.version < topicsVersion })
-        else { return }
-        for pattern in group.usedPatterns.sorted() { resolve(pattern, name, client, &effects) }
+        else { return [] }
+        return group.usedPatterns.sorted()
     }
 
     private func resolve(

@@ -24,6 +24,7 @@ final class GroupBench {
     private var held: [Write] = []
     private var tokens: UInt64 = 0
     private let ids = Ids()
+    private let offloaded = Offloaded()
     private let rules: GroupRules
     private let patterns: any TopicPatternCompiler
 
@@ -33,7 +34,8 @@ final class GroupBench {
         self.rules = rules
         self.patterns = patterns
         image = .empty
-        coordinator = Coordinator(GroupMachine(image: image, rules: rules, patterns: patterns), ids: ids.next)
+        coordinator = Coordinator(
+            GroupMachine(image: image, rules: rules, patterns: patterns, offload: offloaded.add), ids: ids.next)
         coordinator.finishLoading(at: time)
     }
 
@@ -94,6 +96,17 @@ final class GroupBench {
 
     func outcome(of token: UInt64) -> Result<GroupReply, CoordinatorFailure>? { responses[token] }
 
+    /// The jobs of large groups that have not ended, the oldest first.
+    var jobs: [AssignmentJob] { offloaded.jobs }
+
+    /// Runs the oldest job, and returns the command with its result.
+    func runJob() throws -> GroupOperation {
+        try #require(!jobs.isEmpty)
+        return .assigned(offloaded.jobs.removeFirst().run())
+    }
+
+    func finishJob() throws { try call(runJob()) }
+
     /// Advances the clock, and handles each deadline on the way.
     func pass(_ milliseconds: Int64) throws {
         let end = now + milliseconds
@@ -141,7 +154,8 @@ final class GroupBench {
 
     /// Returns a new coordinator that has loaded the log.
     func reloaded() -> Coordinator<GroupMachine> {
-        let other = Coordinator(GroupMachine(image: image, rules: rules, patterns: patterns), ids: ids.next)
+        let other = Coordinator(
+            GroupMachine(image: image, rules: rules, patterns: patterns, offload: offloaded.add), ids: ids.next)
         for record in log { other.load(record) }
         return other
     }
@@ -278,6 +292,12 @@ final class GroupBench {
 }
 
 enum BenchError: Error { case noResponse }
+
+private final class Offloaded {
+    var jobs: [AssignmentJob] = []
+
+    func add(_ job: AssignmentJob) { jobs.append(job) }
+}
 
 /// Makes ids that are unique among all coordinators of a bench.
 private final class Ids {

@@ -47,6 +47,22 @@ import Testing
         #expect(one.owned[later] == [0])
     }
 
+    @Test func manyPatternsAreEvaluatedOverSeveralHeartbeats() throws {
+        let clients = (10..<30).map { ConsumerClient(bench, "x\($0)") }
+        for client in clients { try client.join([], pattern: "\(client.id).*") }
+        for client in clients { try bench.create(client.id, partitions: 1) }
+        try bench.pass(10_000)
+        func matching() -> Int? { bench.group("g")?.patterns.values.count { !$0.topics.isEmpty } }
+        try clients[0].beat()
+        #expect(matching() == 8)
+        try clients[19].leave()
+        try clients[0].beat()
+        #expect(matching() == 16)
+        try clients[0].beat()
+        #expect(matching() == 19)
+        #expect(bench.machine.store.duePatterns.isEmpty)
+    }
+
     @Test func aDeletedTopicIsForgotten() throws {
         let first = try bench.create("x1", partitions: 1)
         try bench.create("x2", partitions: 1, id: 20)
