@@ -21,6 +21,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 import clients
 import group_protocol as groups
+import mirrors
 import registries
 from group_protocol import frame
 from hostile import GZIP, LZ4, MIB, SNAPPY, ZSTD, Peer, batch, produce, produce_error, record
@@ -258,6 +259,23 @@ def test_a_group_of_1_000_patterns(start):
         with ticks.during("ConsumerGroupHeartbeat: 1,000 patterns after a topic was created"):
             for member, epoch in enumerate(epochs):
                 heartbeat_of(peer, member, epoch)
+    ticks.check()
+
+
+def test_offsets_of_a_mirror(start, make_broker):
+    source, ticks = make_broker("source", settings=mirrors.SETTINGS).start(), start()
+    clients.create_topic(source, "t", 50)
+    names = [f"g{number}" for number in range(1_000)]
+    await_coordinators(source, *names)
+    await_coordinators(ticks.broker, *names)
+    mirrors.create(source, ticks.broker, "t")
+    mirrors.wait_for(ticks.broker, lambda row: row["verifiedOffset"] == 0)
+    with Peer(source) as peer, ticks.during("a mirror: 1,000 groups with 50 offsets each"):
+        for name in names:
+            response = peer.call(groups.commit_frame(name, "t", dict.fromkeys(range(50), 0)))
+            assert groups.commit_errors(groups.parse("OffsetCommit", 8, response)) == {0}
+        for name in names:
+            wait_until(lambda: len(mirrors.offsets(ticks.broker, name)) == 50)
     ticks.check()
 
 

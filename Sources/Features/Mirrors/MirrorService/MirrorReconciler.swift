@@ -24,6 +24,8 @@ final class MirrorReconciler {
         let began: MonotonicTime
         var survey: SourceSnapshot
         var offsets: [String: [TopicPartition: GroupOffset]] = [:]
+        /// The first reason why offsets were not committed, if trying again may help.
+        var offsetsFailure: String?
         var status = MirrorStatus()
         var isAwaited = false
 
@@ -263,28 +265,52 @@ final class MirrorReconciler {
 
     private func storeOffsets(_ round: Round, mirroredTopics: [MirroredTopicStatus]) {
         let mirroredTopics = Dictionary(mirroredTopics.map { ($0.sourceName, $0) }) { first, _ in first }
-        var commands: [NodeID: MirrorCommand] = [:]
-        for (group, offsets) in round.offsets {
+        var groups: [NodeID: [String]] = [:]
+        for group in round.offsets.keys {
             guard let coordinator = CoordinatorTopic.groups.locate(group, in: manager.host.topics)?.route.leader else {
                 manager.controllerChannel.create(CoordinatorTopic.groups.name)
                 return finish(round, problem: "the topic for the offsets of groups is being created", retriesSoon: true)
             }
-            let rows = offsets.compactMap { partition, offset in
+            groups[coordinator, default: []].append(group)
+        }
+        round.status.groups = Int32(clamping: round.offsets.count)
+        let gathered = ResultCollector<Void>(count: groups.count) { [self] _ in
+            guard !hasEnded else { return }
+            finish(
+                round, problem: round.offsetsFailure.map { "offsets cannot be committed here: \($0)" },
+                retriesSoon: round.offsetsFailure != nil)
+        }
+        for (place, (broker, own)) in groups.enumerated() {
+            send(OffsetRequests(of: name, groups: own), to: broker, round, mirroredTopics) {
+                gathered.put((), at: place)
+            }
+        }
+    }
+
+    /// Sends each request after the response to the one before.
+    private func send(
+        _ requests: OffsetRequests, to broker: NodeID, _ round: Round,
+        _ mirroredTopics: [String: MirroredTopicStatus], then: @escaping () -> Void
+    ) {
+        var requests = requests
+        let command = requests.next { group in
+            round.offsets[group, default: [:]].compactMap { partition, offset in
                 mirroredTopics[partition.topic]?.offset(
                     offset.offset, of: group, in: partition.partition, metadata: offset.metadata)
             }
-            if !rows.isEmpty { commands[coordinator, default: MirrorCommand(.storeOffsets, name)].offsets += rows }
         }
-        round.status.groups = Int32(clamping: round.offsets.count)
-        let gathered = ResultCollector<ManageMirrorsResponse>(count: commands.count) { [self] responses in
-            guard !hasEnded else { return }
-            round.status.remarks += responses.flatMap(\.mirrors).flatMap(\.remarks)
-            let failure = responses.first { $0.errorCode != 0 }?.errorMessage
-            finish(
-                round, problem: failure.map { "offsets cannot be committed here: \($0)" }, retriesSoon: failure != nil)
-        }
-        for (place, (broker, command)) in commands.enumerated() {
-            supervisor.call(broker, command, within: .seconds(10)) { gathered.put($0, at: place) }
+        guard let command else { return then() }
+        supervisor.call(broker, command, within: .seconds(10)) { [self, requests] response in
+            guard !hasEnded else { return then() }
+            round.status.remarks += response.mirrors.flatMap(\.remarks)
+            if response.errorCode != 0 { round.offsetsFailure = round.offsetsFailure ?? response.errorMessage }
+            guard MirrorAction(rawValue: command.action) == .storeSomeOffsets else { return then() }
+            // Without a status the broker may not have seen these groups, and would drop their ledgers at the round's end.
+            guard !response.mirrors.isEmpty else { return then() }
+            // This broker's own response may come in the same tick.
+            loop.schedule(after: .nanoseconds(1)) { [self] in
+                hasEnded ? then() : send(requests, to: broker, round, mirroredTopics, then: then)
+            }
         }
     }
 

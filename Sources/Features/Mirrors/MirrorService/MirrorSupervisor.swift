@@ -71,7 +71,8 @@ final class MirrorSupervisor {
             return then(ManageMirrorsResponse(.noMirror(name)))
         }
         switch action {
-        case .storeOffsets: return offsets.commit(command.offsets, of: name, then: then)
+        case .storeOffsets, .storeSomeOffsets:
+            return offsets.commit(command.offsets, of: name, endsRound: action == .storeOffsets, then: then)
         case .synchronize, .attend:
             guard view.image.controllerID == view.nodeID else {
                 return then(ManageMirrorsResponse(.init(.notController, nil)))

@@ -21,8 +21,8 @@ final class OffsetCommitter {
 
     private let coordinators: GroupManager
     private let view: ClusterView
-    /// By mirror and group.
-    private var ledgers: [String: [String: OffsetLedger]] = [:]
+    /// By mirror.
+    private var ledgers: [String: OffsetLedgers] = [:]
 
     init(_ coordinators: GroupManager, _ view: ClusterView) { (self.coordinators, self.view) = (coordinators, view) }
 
@@ -32,11 +32,15 @@ final class OffsetCommitter {
 
     /// The response has an error if trying again may help, and a remark for each group that is left as it is.
     ///
-    /// - Parameter offsets: those of all groups of the mirror that this broker coordinates.
-    func commit(_ offsets: [Offset], of mirror: String, then: @escaping (ManageMirrorsResponse) -> Void) {
+    /// - Parameters:
+    ///   - offsets: all those of some groups of the mirror that this broker coordinates.
+    ///   - endsRound: whether these are the last groups of their round.
+    func commit(
+        _ offsets: [Offset], of mirror: String, endsRound: Bool, then: @escaping (ManageMirrorsResponse) -> Void
+    ) {
         let byGroup = Dictionary(grouping: offsets, by: \.group)
         let groups = byGroup.keys.sorted()
-        ledgers[mirror] = ledgers[mirror]?.filter { byGroup[$0.key] != nil }
+        ledgers[mirror, default: OffsetLedgers()].receive(groups, endsRound: endsRound)
         let gathered = ResultCollector<ErrorCode>(count: groups.count) { errors in
             let failed = zip(groups, errors).filter { $1 != .none }
             var response = ManageMirrorsResponse(
@@ -106,7 +110,7 @@ final class OffsetCommitter {
                 return then(ErrorCode(rawValue: error.errorCode))
             }
             for offset in offsets {
-                ledgers[mirror, default: [:]][group, default: OffsetLedger()].committed(
+                ledgers[mirror, default: OffsetLedgers()][group].committed(
                     offset.offset, in: offset.place, now: now)
             }
             then(.none)

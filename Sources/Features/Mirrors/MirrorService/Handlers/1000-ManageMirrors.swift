@@ -20,17 +20,17 @@ enum ManageMirrorsHandler {
             switch action {
             case .describe: .describe
             case .create, .alter, .delete, .promote, .recopy, .synchronize, .attend, .dryRun: .alter
-            case .report, .storeOffsets: .clusterAction
+            case .report, .storeOffsets, .storeSomeOffsets: .clusterAction
             }
         if let denial = context.denial(operation, .cluster) { return context.respond(ManageMirrorsResponse(denial)) }
-        // Brokers send the offsets of all groups at once; each takes at least 16 bytes.
-        let hasOffsets = action == .storeOffsets
+        // The last group of a request may have an offset, with its metadata, for every partition.
+        let (hasOffsets, limits) = (action == .storeOffsets || action == .storeSomeOffsets, context.limits)
         let command = try context.decode(
-            MirrorCommand.self, maximumElements: hasOffsets ? context.request.body.count / 16 : context.limits.topics,
+            MirrorCommand.self, maximumElements: limits.topics + (hasOffsets ? limits.partitions : 0),
             maximumBytes: hasOffsets ? .max : nil)
         switch action {
         case .create, .alter, .delete, .promote, .recopy: change(command, action, context)
-        case .describe, .synchronize, .attend, .report, .storeOffsets, .dryRun:
+        case .describe, .synchronize, .attend, .report, .storeOffsets, .storeSomeOffsets, .dryRun:
             mirrors.serve(command, then: context.respondLater())
         }
     }

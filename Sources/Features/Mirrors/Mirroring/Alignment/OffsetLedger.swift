@@ -27,3 +27,25 @@ public struct OffsetLedger {
         written[partition] = (offset, now)
     }
 }
+
+/// The ledgers of one mirror's groups. That of a group is dropped after a round that did not have the group.
+public struct OffsetLedgers {
+    private var ledgers: [String: OffsetLedger] = [:]
+    /// The groups of the present round so far.
+    private var received: Set<String> = []
+
+    public init() {}
+
+    public subscript(group: String) -> OffsetLedger {
+        get { ledgers[group] ?? OffsetLedger() }
+        _modify { yield &ledgers[group, default: OffsetLedger()] }
+    }
+
+    /// Notes the groups of one request.
+    public mutating func receive(_ groups: [String], endsRound: Bool) {
+        received.formUnion(groups)
+        guard endsRound else { return }
+        ledgers = ledgers.filter { received.contains($0.key) }
+        received = []
+    }
+}

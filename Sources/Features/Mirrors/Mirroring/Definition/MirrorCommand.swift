@@ -27,6 +27,8 @@ public enum MirrorAction: Int8, Sendable {
     case storeOffsets
     /// Takes the settings of `create`, and changes nothing. The response has the status that the mirror would have after its first round.
     case dryRun
+    /// As `storeOffsets`, but more groups of the same round follow. The last of them come with `storeOffsets`.
+    case storeSomeOffsets
 }
 
 public enum MirroringState: Int8, Sendable {

@@ -13,6 +13,20 @@ struct OffsetLedgerTests {
         #expect(ledger.isDue(5, in: partition, present: nil, renewalMs: 100, now: 1_001))
     }
 
+    @Test func aLedgerIsDroppedOnlyAfterAWholeRoundWithoutItsGroup() {
+        var ledgers = OffsetLedgers()
+        for group in ["a", "b", "c"] { ledgers[group].committed(5, in: partition, now: 0) }
+        func followingBack() -> [String] {
+            ["a", "b", "c"].filter { ledgers[$0].isDue(4, in: partition, present: 5, renewalMs: 100, now: 0) }
+        }
+        ledgers.receive(["a"], endsRound: false)
+        #expect(followingBack() == ["a", "b", "c"])
+        ledgers.receive(["c"], endsRound: true)
+        #expect(followingBack() == ["a", "c"])
+        ledgers.receive(["c"], endsRound: true)
+        #expect(followingBack() == ["c"])
+    }
+
     @Test func whatWasCommittedHereMovesOnlyForwardAndOnlyWithTheSource() {
         var ledger = OffsetLedger()
         #expect(!ledger.isDue(5, in: partition, present: 6, renewalMs: 100, now: 0))
