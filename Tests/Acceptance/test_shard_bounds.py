@@ -307,6 +307,8 @@ def test_large_and_compressed_batches(start):
     clients.create_topic(ticks.broker, "wide", PARTITIONS)
     assert errors_of(ticks, "a small batch for 2,000 partitions", "wide", batch_of([b"v"]), PARTITIONS) == {0}
     assert errors_of(ticks, "16 batches of 100,000 records", "wide", batch_of([b"v"] * 100_000), 16) == {0}
+    assert errors_of(ticks, "40 batches of 100,000 records", "wide", batch_of([b"v"] * 100_000), 40) == {0}
+    assert errors_of(ticks, "40 such batches from the future", "wide", batch_of([b"v"] * 100_000, timestamp=1 << 50), 40) == {INVALID_TIMESTAMP}
     assert errors_of(ticks, "100,000 records from the future", "wide", batch_of([b"v"] * 100_000, timestamp=1 << 50)) == {INVALID_TIMESTAMP}
     for codec in CODECS:
         size = 16 if codec == "snappy" else 60

@@ -21,6 +21,8 @@ package final class BatchChecker {
 
     private typealias Unchecked = (check: BatchCheck, field: UnsafeRawBufferPointer)
 
+    /// Verifying the batches of a request with more bytes may take a shard too long, even if they are not compressed.
+    static let largestPlainRequest = 4 << 20
     /// How long the shard works on a request before it leaves the rest to a worker thread.
     private static let timeOnShard = Interval.milliseconds(10)
     /// How long a request waits for worker threads at most, whatever its timeout is.
@@ -57,9 +59,10 @@ package final class BatchChecker {
     func check(_ pending: PendingProduce, timeout: Interval, _ context: RequestContext) -> Result {
         let (session, batches) = (context.session, pending.batches)
         let checked = session.order.takeCheckedBatches() ?? CheckedBatches(loop)
+        let isLarge = context.request.body.count > BatchChecker.largestPlainRequest
         var unchecked = batches.compactMap { batch -> Unchecked? in
             guard checked.outcome(at: batch.slot, of: batch.topic) == nil else { return nil }
-            return check(for: batch, version: pending.version).map { ($0, batch.records) }
+            return check(for: batch, version: pending.version, isOfLargeRequest: isLarge).map { ($0, batch.records) }
         }[...]
         // A worker thread may have lacked what has arrived meanwhile.
         if let needs = checked.needs, validator?.lacks(needs, arrival: pending.times.arrived) == false {
@@ -89,10 +92,13 @@ package final class BatchChecker {
     }
 
     /// nil if the batch needs no costly work.
-    private func check(for batch: PendingProduce.Batch, version: Int16) -> BatchCheck? {
+    private func check(for batch: PendingProduce.Batch, version: Int16, isOfLargeRequest: Bool) -> BatchCheck? {
         let topic = batch.topic
         var preparer: BatchPreparer?
-        if topic.setsCompression || BatchAttributes(ofBatch: batch.records)?.isCompressed == true {
+        // Copying a huge batch for a worker thread would take as long as verifying it.
+        if topic.setsCompression || BatchAttributes(ofBatch: batch.records)?.isCompressed == true
+            || isOfLargeRequest && BatchPreparer.isCheapToRead(batch.records)
+        {
             switch topics.destination(topic, batch.partition) {
             case .here, .shard: preparer = BatchPreparer(topic.configuration, logs: logs)
             case .broker, .nobody: break

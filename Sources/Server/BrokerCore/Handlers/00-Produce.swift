@@ -31,7 +31,7 @@ enum ProduceHandler {
         } else {
             if shard.view.hasMirroredTopics { warnOfMirroredTopics(pending, context) }
             var checked: CheckedBatches?
-            if pending.needsCheck {
+            if pending.needsCheck || request.body.count > BatchChecker.largestPlainRequest {
                 switch shard.batches.check(pending, timeout: timeout(reader.timeoutMs), context) {
                 case .postponed: return
                 case .checked(let batches, let gaveUp): (checked, hasGivenUp) = (batches, gaveUp)
@@ -100,8 +100,7 @@ enum ProduceHandler {
         switch host.topics.destination(entry, partition) {
         case .here(let hosted): return host.append(records, to: hosted, options, index: partition)
         case .shard(let owner):
-            host.append(records, to: partition, of: entry.id, on: owner, options)
-            return ProducedPartition(index: partition, isWaiting: options.acks != 0)
+            return host.append(records, to: partition, of: entry.id, on: owner, options)
         case .broker: return ProducedPartition(index: partition, error: .notLeaderOrFollower)
         case .nobody(let error): return ProducedPartition(index: partition, error: error)
         }

@@ -100,12 +100,13 @@ public final class PartitionHost {
     // MARK: Partitions of other shards
 
     /// Appends the batch on another shard; the outcome is reported to `events`.
+    ///
+    /// - Returns: the partition's row of the response until then.
     @inline(never)
     public func append(
         _ records: UnsafeMutableRawBufferPointer, to partition: Int32, of topicID: UUID,
-        on shard: ShardIndex,
-        _ options: ProduceOptions
-    ) {
+        on shard: ShardIndex, _ options: ProduceOptions
+    ) -> ProducedPartition {
         let parcel = BufferParcel(copying: UnsafeRawBufferPointer(records))
         peers.send(shard) { host in
             switch host.topics.served(topicID, partition) {
@@ -114,6 +115,7 @@ public final class PartitionHost {
                 options.report(ProducedPartition(index: partition, error: refused.error), from: host)
             }
         }
+        return ProducedPartition(index: partition, isWaiting: options.acks != 0)
     }
 
     /// Runs `query` on the partition's shard, also if its log is not open there, and then runs `then` on this shard
