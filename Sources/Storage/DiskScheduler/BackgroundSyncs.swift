@@ -44,6 +44,7 @@ struct BackgroundSyncs {
     ///
     /// - Parameter pause: is called when a pause begins.
     mutating func takeGroup(pause: () -> Void) -> [any DiskClient] {
+        if active.isEmpty, queue.isEmpty { return [] }
         active.removeAll { !$0.log.awaitsSync }
         guard active.isEmpty, isUrgent || !isPaused else { return active }
         let factor = isUrgent ? BackgroundSyncs.urgency : 1

@@ -1,6 +1,7 @@
 public import Bytes
 import Files
 import LogStorage
+import MartletCollections
 public import MartletMetrics
 public import Runtime
 
@@ -136,7 +137,7 @@ public final class DiskScheduler {
         buffer(clients)
         writeInTime(clients)
         for index in directories.indices { directories[index].writeAhead?.submit() }
-        clients.removeAll(keepingCapacity: true)
+        clients.clear()
         spareList = clients
     }
 
@@ -226,8 +227,13 @@ public final class DiskScheduler {
 
     private func startRound(_ index: Int) {
         guard directories[index].syncing == nil else { return }
-        let waiting = directories[index].waiting
-        if !waiting.isEmpty { directories[index].waiting = [] }
+        var waiting = spareList
+        spareList = []
+        swap(&waiting, &directories[index].waiting)
+        defer {
+            waiting.clear()
+            spareList = waiting
+        }
         if let failure = directories[index].failure {
             for client in waiting { client.diskFailed(failure) }
             return
@@ -235,7 +241,7 @@ public final class DiskScheduler {
         let awaited = takeSyncs(of: waiting)
         guard let queue = directories[index].writeAhead, !isClosed else { return startRound(index, awaited) }
         let background = takeSyncs(of: queue.takeBackgroundGroup())
-        startRound(index, awaited + background, inBackground: background.count)
+        startRound(index, background.isEmpty ? awaited : awaited + background, inBackground: background.count)
     }
 
     private func takeSyncs(of clients: [any DiskClient]) -> [(client: any DiskClient, sync: LogSync)] {

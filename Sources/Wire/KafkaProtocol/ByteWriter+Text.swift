@@ -2,7 +2,7 @@ import Bytes
 
 /// Fields whose length is known to fit, because it comes from a view or from this program.
 extension ByteWriter {
-    @inlinable
+    @inlinable @inline(__always)
     mutating func writeText(_ text: UnsafeRawBufferPointer, compact: Bool) {
         precondition(text.count <= Int(Int16.max), "names and ids are bounded where they enter")
         if compact {

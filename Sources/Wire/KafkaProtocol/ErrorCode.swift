@@ -11,7 +11,8 @@ public struct ErrorCode: RawRepresentable, Hashable, Sendable {
 
 extension ErrorCode {
     public static let unknownServerError = ErrorCode(-1)
-    public static let none = ErrorCode(0)
+    /// Computed, because every response compares with it, and a stored property is initialized lazily.
+    @inlinable public static var none: ErrorCode { ErrorCode(rawValue: 0) }
     public static let offsetOutOfRange = ErrorCode(1)
     public static let corruptMessage = ErrorCode(2)
     public static let unknownTopicOrPartition = ErrorCode(3)

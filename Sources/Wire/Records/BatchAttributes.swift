@@ -24,8 +24,8 @@ public struct BatchAttributes: RawRepresentable, Equatable, Sendable {
     }
 
     @usableFromInline static let timestampTypeBit: Int16 = 1 << 3
-    @usableFromInline static let transactionalBit: Int16 = 1 << 4
-    @usableFromInline static let controlBit: Int16 = 1 << 5
+    @inlinable static var transactionalBit: Int16 { 1 << 4 }
+    @inlinable static var controlBit: Int16 { 1 << 5 }
     @usableFromInline static let deleteHorizonBit: Int16 = 1 << 6
 
     /// nil for the numbers 5–7, which name no codec.

@@ -13,6 +13,7 @@ import Partitions
 final class FetchContext {
     /// The session's ID; 0 without a session.
     let id: Int32
+    /// Whether the requests of the session name topics by ID.
     let usesTopicIDs: Bool
     let isPrivileged: Bool
     /// The registration of the follower that has the session. The leaders of its partitions must be notified of a new

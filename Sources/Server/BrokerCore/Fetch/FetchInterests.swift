@@ -1,3 +1,4 @@
+import MartletCollections
 import Partitions
 
 /// The partitions of a fetch context, by key. They keep the order in which they were added, until one is removed.
@@ -37,5 +38,8 @@ struct FetchInterests {
         return all.removeLast()
     }
 
-    mutating func removeAll() { self = FetchInterests() }
+    /// Keeps the memory of a few partitions.
+    mutating func removeAll() {
+        if places.isEmpty, all.capacity <= 2 * FetchInterests.few { all.clear() } else { self = FetchInterests() }
+    }
 }

@@ -14,6 +14,8 @@ package final class FetchManager {
     let relays: PartitionRelays
     /// The partitions of the last small request. The next one reuses their memory.
     var lastTargets: [FetchTarget] = []
+    /// That of a completed request without a session, for the next such request.
+    var spareContext: FetchContext?
     /// Fetches for which enough has arrived. They read at the end of the tick.
     private var woken: [any ParkedFetch] = []
     /// When other brokers have fetched last, in milliseconds of the monotonic clock.

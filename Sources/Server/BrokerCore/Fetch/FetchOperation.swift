@@ -84,7 +84,9 @@ final class FetchOperation: ParkedFetch {
             read.source = .here(hosted)
             // The partition is read even if the byte budget is used up: the response needs its offsets and errors.
             var reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: atLeastOneBatch)
-            if let fetched = rack.flatMap({ reader.redirected(to: $0) }) ?? reader.read() {
+            if let rack, let redirected = reader.redirected(to: rack) {
+                read.fetched = redirected
+            } else if let fetched = reader.read() {
                 read.fetched = fetched
             } else {
                 outstanding += 1
@@ -99,9 +101,8 @@ final class FetchOperation: ParkedFetch {
                     switch served {
                     case .success(let hosted):
                         var reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: true)
-                        if let fetched = rack.flatMap({ reader.redirected(to: $0) }) ?? reader.read() {
-                            return reply(fetched)
-                        }
+                        if let rack, let redirected = reader.redirected(to: rack) { return reply(redirected) }
+                        if let fetched = reader.read() { return reply(fetched) }
                         reader.readFromDisk(then: reply)
                     case .failure(let refused): reply(FetchedPartition(index: wanted.index, error: refused.error))
                     }
@@ -301,7 +302,10 @@ final class FetchOperation: ParkedFetch {
         if let deadline { manager.loop.cancel(deadline) }
         deadline = nil
         if context.parked === self { context.parked = nil }
-        if !context.isSession { context.close() }
+        if !context.isSession {
+            context.close()
+            manager.spareContext = context
+        }
         reads.removeAll()
     }
 }

@@ -49,7 +49,9 @@ enum FetchHandler {
                 for: targets, usesTopicIDs: usesTopicIDs, isPrivileged: parameters.replicaId >= 0, now: now,
                 using: &manager.random)
         }
-        let fetchContext = session ?? FetchContext(id: 0, usesTopicIDs: usesTopicIDs, isPrivileged: false, now: now)
+        let fetchContext =
+            session ?? manager.spareContext.take()
+            ?? FetchContext(id: 0, usesTopicIDs: false, isPrivileged: false, now: now)
         // Limits the partitions of a session, too: a client can add some with every request.
         guard fetchContext.partitions.all.count + targets.count <= 2 * limit else { throw DecodeError.tooManyElements }
         guard manager.sessions.update(fetchContext, targets, forgotten: forgotten(view)) else {

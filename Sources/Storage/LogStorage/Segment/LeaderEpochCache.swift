@@ -19,7 +19,7 @@ struct LeaderEpochCache: Sendable, Equatable {
     var latest: Entry? { entries.last }
 
     /// Notes that records from `startOffset` on belong to `epoch`. False if that is known already or cannot be.
-    @discardableResult
+    @discardableResult @inline(__always)
     mutating func assign(_ epoch: LeaderEpoch, startOffset: Int64) -> Bool {
         guard epoch >= 0 else { return false }
         if let last = entries.last, epoch <= last.epoch { return false }
