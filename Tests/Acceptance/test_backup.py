@@ -46,7 +46,7 @@ class Machine:
     def run(self, block):
         """What the commands print."""
         printed = ""
-        for line in block.splitlines():
+        for line in block.replace("&&\n", "&&").splitlines():
             if line == "systemctl start martlet":
                 self.broker.start()
             elif line == "systemctl stop martlet":
@@ -99,6 +99,16 @@ def test_one_broker_is_restored(make_broker):
     assert "no damage" in machine.run(*blocks("Restore one broker"))
     assert consumed(broker) == list(range(100))
     assert "later" not in call(broker, "topic", "list")
+
+
+def test_a_restore_without_its_archive_deletes_nothing(make_broker):
+    broker = make_broker().start()
+    produce(broker, range(100))
+    assert broker.stop() == 0
+    (restore,) = blocks("Restore one broker")
+    pasted = "\n".join(line for line in restore.splitlines() if not line.startswith("systemctl"))
+    assert "No such file" in Machine(broker).attempt(pasted).stderr
+    assert consumed(broker.start()) == list(range(100))
 
 
 @pytest.mark.parametrize("loss", ["empty", pytest.param("snapshot", marks=pytest.mark.nightly)])
