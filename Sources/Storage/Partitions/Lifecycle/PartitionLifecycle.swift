@@ -14,7 +14,7 @@ final class PartitionLifecycle {
         case open
         /// Closed for the end of its move to another log directory. Can become: open, offline.
         case exchanging
-        /// Its log cannot be opened; that is tried again where it may help. Can become: queued, deleting.
+        /// Its log cannot be opened; that is tried again where it may help. Can become: queued, exchanging, deleting.
         case offline
         /// Its topic is gone, or another broker has it now, and its files are put out of use. Can become: gone.
         case deleting
@@ -81,7 +81,7 @@ final class PartitionLifecycle {
         case .opening: next == .open || next == .offline
         case .open: next == .exchanging || next == .deleting
         case .exchanging: next == .open || next == .offline
-        case .offline: next == .queued || next == .deleting || next == .gone
+        case .offline: next == .queued || next == .exchanging || next == .deleting || next == .gone
         case .deleting: next == .gone
         case .gone: false
         }

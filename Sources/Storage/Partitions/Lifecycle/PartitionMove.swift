@@ -14,6 +14,8 @@ final class PartitionMove {
     let target: DirectoryIndex
     var state = State.copying
     var copy: FutureLog
+    /// Whether the finished copy can be opened without recovery.
+    var isCopyClean = false
     /// How often the copy has caught up with what there was when the pass began.
     var passes = 0
     /// Bytes that the pass has copied so far.

@@ -156,8 +156,8 @@ final class PartitionMover {
             resources.runOnPool({ copy.finished(after: sync) }) { [self] result in
                 switch result {
                 case .failure(let error): reopen(move, because: error)
-                case .success(let copy):
-                    move.copy = copy
+                case .success(let finished):
+                    (move.copy, move.isCopyClean) = finished
                     claimName(of: move, for: partition)
                 }
             }
@@ -179,7 +179,8 @@ final class PartitionMover {
     private func storeCheckpoint(_ move: PartitionMove) {
         let (source, log) = (move.source.checkpoint, move.source.log)
         let checkpoint = LogCheckpoint(
-            id: move.id, directory: move.target, recoveryPoint: log.logEndOffset, logStartOffset: log.logStartOffset,
+            id: move.id, directory: move.target, recoveryPoint: move.isCopyClean ? log.logEndOffset : log.recoveryPoint,
+            logStartOffset: log.logStartOffset,
             firstSegmentOffset: source.firstSegmentOffset, highWatermark: log.logEndOffset,
             cleanedOffset: log.cleanedOffset)
         resources.keep(checkpoint) { [self] isKept in
@@ -204,7 +205,7 @@ final class PartitionMover {
                 if let partition = roster[move.key] { roster.moved(partition, to: move.target) }
                 resources.runOnPool({ FileError.caught { () throws(FileError) in try source.removeDeleted(deleted) } })
                 { _ in }
-                open(move, in: move.target, cleanly: true)
+                open(move, in: move.target, cleanly: move.isCopyClean)
             }
         }
     }
@@ -282,13 +283,13 @@ extension FutureLog {
         }
     }
 
-    fileprivate func finished(after sync: LogSync?) -> Result<FutureLog, FileError> {
+    /// The copy is not clean if the source had no space for its indexes and small files. Recovery makes them in the target then.
+    fileprivate func finished(after sync: LogSync?) -> Result<(copy: FutureLog, isClean: Bool), FileError> {
         var copy = self
         do throws(FileError) {
-            // Without space for the small files the log could not be opened as it is.
-            if try sync?.perform() ?? .none != .none { throw FileError("write", copy.directory, code: 28) }
+            let isClean = try (sync?.perform() ?? .none) == SyncRemainder.none
             try copy.finish()
-            return .success(copy)
+            return .success((copy, isClean))
         } catch {
             return .failure(error)
         }

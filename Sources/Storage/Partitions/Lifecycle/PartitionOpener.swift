@@ -154,26 +154,24 @@ final class PartitionOpener {
     }
 
     /// Opens the log of a partition that was closed for a move.
+    ///
+    /// - Parameter then: is called after each attempt.
     func open(_ opening: LogOpening, then: @escaping () -> Void) {
         let (environment, now) = (resources.environment, resources.loop.wallClockMs)
         resources.runOnPool({ opening.run(environment, now: now) }) { [self] log in
-            if case .failure(let error) = log.outcome, error.isTransient, roster[log.key]?.isDeleted == false {
-                // The moved log is complete, so the recovery state from the broker's start no longer applies.
-                topics[log.key.topicID]?.partitions[Int(log.key.partition)].isOffline = true
-                resources.loop.schedule(after: PartitionOpener.retryInterval) { [weak self] in
-                    self?.open(opening, then: then)
-                }
-                return
+            // The recovery state from the broker's start no longer applies, so a further attempt does not go through the queue.
+            register(log) { [weak self] partition in
+                partition.enter(.exchanging)
+                self?.open(opening, then: then)
             }
-            register(log)
             then()
         }
     }
 
-    private func register(_ log: OpenedLog) {
+    private func register(_ log: OpenedLog, retry: ((PartitionLifecycle) -> Void)? = nil) {
         guard let partition = roster[log.key] else { preconditionFailure("a partition stays while its log is opened") }
         switch log.outcome {
-        case .failure(let error): failed(partition, error)
+        case .failure(let error): failed(partition, error, retry: retry)
         case .success(let recovered): serve(partition, recovered)
         }
     }
@@ -208,7 +206,10 @@ final class PartitionOpener {
 
     // MARK: Failures
 
-    private func failed(_ partition: PartitionLifecycle, _ error: FileError) {
+    /// - Parameter retry: opens the partition again; nil to put it into the queue.
+    private func failed(
+        _ partition: PartitionLifecycle, _ error: FileError, retry: ((PartitionLifecycle) -> Void)? = nil
+    ) {
         // Opening is retried every few seconds, but the failure is logged once.
         if topics[partition.topicID]?.route(partition.id.partition)?.isOffline == false {
             resources.log.error(
@@ -221,8 +222,9 @@ final class PartitionOpener {
         guard error.isTransient, !partition.isDeleted else { return }
         if error.isOutOfSpace { resources.freeSpace(in: partition.directory) }
         resources.loop.schedule(after: PartitionOpener.retryInterval) { [weak self] in
-            guard let self, partition.state == .offline, !partition.isDeleted else { return }
+            guard let self, partition.state == .offline, !partition.isDeleted, !isStopped else { return }
             resources.environment.progress.failed(-1)
+            if let retry { return retry(partition) }
             enqueue(partition)
             openMore()
         }

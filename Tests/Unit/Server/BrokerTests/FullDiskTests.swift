@@ -12,10 +12,10 @@ import Testing
 @Suite struct FullDiskTests {
     private static let checkpoint = "/data/recovery-point-offset-checkpoint"
 
-    private func start(_ disk: SimulatedFileSystem) throws -> BrokerServer {
+    private func start(_ disk: SimulatedFileSystem, logDirs: String = "/data") throws -> BrokerServer {
         var input = ConfigurationInput()
         input.arguments = [
-            .init(key: "listeners", value: "PLAINTEXT://127.0.0.1:0"), .init(key: "log.dirs", value: "/data"),
+            .init(key: "listeners", value: "PLAINTEXT://127.0.0.1:0"), .init(key: "log.dirs", value: logDirs),
             .init(key: "martlet.shards", value: "2"), .init(key: "auto.create.topics.enable", value: "false"),
         ]
         return try BrokerServer.start(BrokerConfiguration(input), fileSystem: disk)
@@ -163,6 +163,53 @@ import Testing
         #expect(try client.deleteRecords(before: 5, of: "t") == ErrorCode.none)
         try until { try disk.list("/data/t-0").allSatisfy { !$0.hasPrefix("00000000000000000000.") } }
         #expect(try client.produce([9], to: "t").baseOffset == 5)
+    }
+
+    // MARK: Moves
+
+    /// Writes three records, and moves them to the other log directory. Returns when their directory is there.
+    ///
+    /// - Parameter fullFile: the suffix of the files that cannot be created, by the source's path.
+    private func move(on disk: SimulatedFileSystem, _ client: WireClient, fullFile: (String) -> String) throws {
+        try client.createTopic("t")
+        try until { try client.fetch("t", from: 0).error == .none }
+        let (source, target) = try disk.status("/data/t-0") != nil ? ("/data", "/more") : ("/more", "/data")
+        fill(disk, on: fullFile(source))
+        for value in UInt8(0)..<3 { #expect(try client.produce([value], to: "t").error == .none) }
+        var topic = AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic()
+        (topic.name, topic.partitions) = ("t", [0])
+        var directory = AlterReplicaLogDirsRequest.AlterReplicaLogDir()
+        (directory.path, directory.topics) = (target, [topic])
+        var request = AlterReplicaLogDirsRequest()
+        request.dirs = [directory]
+        #expect(try client.call(request, version: 2).results.flatMap(\.partitions).map(\.errorCode) == [0])
+        try until { try disk.status("\(target)/t-0") != nil }
+    }
+
+    @Test func aPartitionIsMovedOffAFullDisk() throws {
+        let disk = SimulatedFileSystem()
+        let server = try start(disk, logDirs: "/data,/more")
+        defer { server.stop() }
+        let client = try client(server)
+        try move(on: disk, client) { "\($0)/t-0/leader-epoch-checkpoint.tmp" }
+        try until { try client.fetch("t", from: 0).highWatermark == 3 }
+        #expect(try client.produce([3], to: "t").baseOffset == 3)
+    }
+
+    @Test(arguments: [true, false]) func aMovedPartitionThatHasNoSpaceOpensLater(afterRestart: Bool) throws {
+        let disk = SimulatedFileSystem()
+        var server = try start(disk, logDirs: "/data,/more")
+        defer { server.stop() }
+        var client = try client(server)
+        try move(on: disk, client) { _ in "leader-epoch-checkpoint.tmp" }
+        try until { try client.fetch("t", from: 0).error == .kafkaStorageError }
+        if afterRestart { server.stop() }
+        empty(disk)
+        if afterRestart {
+            server = try start(disk, logDirs: "/data,/more")
+            client = try self.client(server)
+        }
+        try until { try client.fetch("t", from: 0).highWatermark == 3 }
     }
 
     // MARK: New topics
