@@ -82,7 +82,8 @@ public struct LogDirectory: Sendable {
             try fileSystem.replace("\(path)/\(LogDirectory.metaProperties)", with: CheckedText.encode(text), sync: true)
         }
         if wasCleanShutdown { try fileSystem.removeIfPresent("\(path)/\(LogDirectory.cleanShutdown)") }
-        if isNew || wasCleanShutdown, !PlantedBug.cleanMarkerComesBack.isOn { try fileSystem.syncDirectory(path) }
+        // Also without a marker: a start that was killed may have removed it, and a power loss would bring it back.
+        if !PlantedBug.cleanMarkerComesBack.isOn { try fileSystem.syncDirectory(path) }
         if isNew, !PlantedBug.newDirectoryNotSynced.isOn { try syncPath() }
     }
 

@@ -88,6 +88,23 @@ struct LogDirectoryTests {
         #expect(try !open().wasCleanShutdown)
     }
 
+    @Test func aMarkerThatAKilledStartHasRemovedStaysAwayAfterAPowerLoss() throws {
+        func open(_ disk: SimulatedFileSystem) throws -> LogDirectory {
+            try LogDirectory.open("/data", disk, clusterID: "c", nodeID: 1, newID: UUID(high: 1, low: 1))
+        }
+        for seed in UInt64(1)...20 {
+            var (disk, generator) = (SimulatedFileSystem(), SeededGenerator(seed: seed))
+            try disk.createDirectory("/data")
+            let first = try open(disk)
+            try first.takeOver()
+            try first.markCleanShutdown(brokerEpoch: 5)
+            try disk.removeFile("/data/.kafka_cleanshutdown")
+            disk = disk.kill()
+            try open(disk).takeOver()
+            #expect(try !open(disk.crash(using: &generator, isJournaled: false)).wasCleanShutdown)
+        }
+    }
+
     @Test func partitionsAreMadeListedAndTakenAway() throws {
         let directory = try open()
         let topicID = UUID(high: 3, low: 4)
