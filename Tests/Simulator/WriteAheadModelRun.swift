@@ -237,6 +237,7 @@ package struct WriteAheadModelRun: ModelRun {
             while let batch = try batches.next() {
                 for record in try StoredBatch(batch).records { stored[record.offset] = Keyed(record.key, record.value) }
             }
+            guard read.nextOffset > offset else { throw ModelFailure("offset \(offset) reads as an earlier batch") }
             offset = read.nextOffset
         }
         var newerKeys: Set<String?> = []
