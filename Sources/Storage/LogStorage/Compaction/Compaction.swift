@@ -13,6 +13,9 @@ public struct Compaction: Sendable {
     let firstDirtyOffset: Int64
     let abortedTransactions: [AbortedTransaction]
     let lastBatches: LastBatches
+    /// The offsets at which a leader epoch follows another one. The batches there stay, if only as headers: a follower
+    /// learns from them where an epoch ends, and as a leader tells returning replicas where to truncate (KIP-101).
+    let epochStarts: Set<Int64>
     let configuration: LogConfiguration
     let place: LogLocation
 

@@ -1,4 +1,5 @@
 import BugInjection
+import Bytes
 import Files
 import Records
 
@@ -90,6 +91,7 @@ extension Log {
         return Compaction(
             segments: Array(cleanable), firstDirtyOffset: firstDirtyOffset,
             abortedTransactions: segments.segments.flatMap(\.abortedTransactions), lastBatches: lastBatches,
+            epochStarts: Set(epochs.entries.filter { $0.epoch > 0 }.map(\.startOffset)),
             configuration: configuration, place: place)
     }
 

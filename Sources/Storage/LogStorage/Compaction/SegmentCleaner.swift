@@ -106,7 +106,7 @@ struct SegmentCleaner: ~Copyable {
     ) throws(CodecError) -> Fate {
         let header = batch.header
         let isLast = compaction.lastBatches.contains(header) && !PlantedBug.compactionForgetsProducers.isOn
-        let mustStay = mustStay || isLast
+        let mustStay = mustStay || isLast || compaction.epochStarts.contains(header.baseOffset)
         if header.attributes.isControl { return try fate(ofControl: batch, mustStay: mustStay, &target) }
         transactions.observe(header)
         if header.recordCount == 0 { return mustStay ? .kept : .dropped }

@@ -142,6 +142,10 @@ public struct MirrorAppender {
         guard header.baseOffset >= log.logEndOffset,
             (header.baseOffset - log.logEndOffset) / step < MirrorAppender.mostSteps
         else { throw .corrupt }
+        // An epoch begins with its first batch. Behind a gap, a former leader would keep what it has put into that gap.
+        if header.baseOffset > log.logEndOffset, hosted.replica.leaderEpoch > log.latestLeaderEpoch ?? 0 {
+            try stage(emptyBatch(at: log.logEndOffset), &bytes)
+        }
         while header.baseOffset - log.logEndOffset > step { try stage(emptyBatch(at: log.logEndOffset + step), &bytes) }
         switch log.append(
             batch, leaderEpoch: hosted.replica.leaderEpoch, now: resources.loop.wallClockMs, origin: .mirror)

@@ -49,6 +49,15 @@ struct CompactionTests {
         }
     }
 
+    @Test func aFollowerOfACompactedLogLearnsWhereEachEpochBegan() throws {
+        for round in 0..<9 as Range<Int32> { try harness.append([Keyed("k", "v\(round)")], leaderEpoch: round / 3) }
+        try harness.roll()
+        try harness.compact()
+        #expect(try harness.records().map(\.offset) == [8])
+        let batches = try harness.batches().prefix(3).map(\.header)
+        #expect(batches.map(\.baseOffset) == [3, 6, 8] && batches.map(\.partitionLeaderEpoch) == [1, 2, 2])
+    }
+
     @Test func aReaderFindsEveryOffsetOfTheGaps() throws {
         for round in 0..<30 { try harness.append([Keyed("k\(round % 4)", "v\(round)"), Keyed("j", "\(round)")]) }
         try harness.roll()
