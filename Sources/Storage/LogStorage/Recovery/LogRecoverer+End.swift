@@ -118,10 +118,7 @@ extension LogRecoverer {
             }
             // The last process may have cut the last segment at the recovery point, and ended before it synced that.
             if !isClean, segments[index].nextOffset > recoveryPoint || hasChanged || index == segments.count - 1 {
-                let log = try segments[index].openLog(place)
-                try disk { () throws(FileError) in try log.truncate(to: segments[index].writtenSize) }
-                try rewrite(log, from: segments[index].verified.end, to: segments[index].writtenSize)
-                if !PlantedBug.recoveredTailNotSynced.isOn { try disk { () throws(FileError) in try log.sync() } }
+                try makeDurable(index)
             }
             segments[index].closeFiles()
         }
@@ -138,10 +135,15 @@ extension LogRecoverer {
         }
     }
 
-    /// Writes the bytes again that may not be on the disk. After a failed sync the kernel counts their pages as clean:
-    /// they can be read from memory, but another sync would not write them.
-    private func rewrite(_ file: any File, from start: Int64, to end: Int64) throws(ReadFailure) {
-        guard start < end else { return }
-        _ = try disk { () throws(FileError) in try file.copy(start..<end, to: file) }
+    /// Syncs a segment, after writing the bytes again that may not be on the disk. After a failed sync the kernel counts
+    /// their pages as clean: they can be read from memory, but another sync would not write them.
+    mutating func makeDurable(_ index: Int) throws(ReadFailure) {
+        let file = try segments[index].openLog(place)
+        let (start, end) = (segments[index].verified.end, segments[index].writtenSize)
+        try disk { () throws(FileError) in
+            try file.truncate(to: end)
+            if start < end { _ = try file.copy(start..<end, to: file) }
+            if !PlantedBug.recoveredTailNotSynced.isOn { try file.sync() }
+        }
     }
 }

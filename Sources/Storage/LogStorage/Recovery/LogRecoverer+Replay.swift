@@ -49,6 +49,12 @@ extension LogRecoverer {
         guard !isClean, index > 0, offset >= replayedTo, !PlantedBug.producerSnapshotNotSynced.isOn else { return }
         let isKnown = snapshotOffsets.contains(offset)
         if isKnown, offset < recoveryPoint { return }
+        if index == 1, recoveryPoint <= segments[0].baseOffset {
+            // A power loss could take the first segment and leave the snapshot. A retry of a lost batch would then be
+            // acknowledged as a duplicate.
+            try makeDurable(0)
+            try disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
+        }
         try storeTransactions(before: index)
         let bytes = ProducerSnapshot.encode(producers)
         try disk { () throws(FileError) in

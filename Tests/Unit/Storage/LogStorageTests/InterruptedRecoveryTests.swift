@@ -40,6 +40,25 @@ struct InterruptedRecoveryTests {
         }
     }
 
+    /// A producer that is remembered would have its retry acknowledged as a duplicate.
+    @Test func noSnapshotOutlivesTheBatchesThatItNames() throws {
+        var generator = SeededGenerator(seed: 6)
+        for changes in 0..<12 {
+            for _ in 0..<60 {
+                var disk = SimulatedFileSystem(seed: 1)
+                let harness = try LogHarness(disk, "/t-0", configuration: .small)
+                try disk.syncDirectory("/")
+                try harness.append(keyedBatch([Keyed("k", "v")], KeyedOptions(producer: (8, 0, 0))), sync: false)
+                try harness.append(Batch(valueSize: 4000).bytes, sync: false)
+                disk.cutPower(afterChanges: changes)
+                _ = try? LogHarness(disk, "/t-0", configuration: .small, afterCrashWith: 0)
+                disk = disk.crash(using: &generator, isJournaled: false)
+                let log = try LogHarness(disk, "/t-0", configuration: .small, afterCrashWith: 0).log
+                #expect(log.logStartOffset == 0 || log.activeProducers.isEmpty, "after \(changes) changes")
+            }
+        }
+    }
+
     /// The index may have been written before the marker was lost.
     @Test func aTransactionWhoseMarkerIsLostEndsAnew() throws {
         var generator = SeededGenerator(seed: 5)
