@@ -76,7 +76,7 @@ extension PlantedBug {
             .leaderEpochsNotStored,
             .producerSnapshotNotSynced, .sequenceNotChecked, .duplicateNotRecognised, .failedWriteKeepsProducers,
             .retentionOvertakesStart, .indexTrustedUnchecked, .producersNotRestored, .recoveredTailNotSynced,
-            .truncationNotSynced, .truncationKeepsRecoveryPoint:
+            .truncationKeepsRecoveryPoint:
             [.log]
         case .cleanedSegmentNotSynced, .compactionForgetsProducers: [.compaction]
         case .highWatermarkAheadOfSync, .failedRoundForgotten, .manyFilesNotSynced: [.partitions]

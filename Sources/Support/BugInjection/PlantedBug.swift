@@ -25,7 +25,6 @@ public enum PlantedBug: CaseIterable, Sendable {
     case producersNotRestored
     case recoveredTailNotSynced
     // Its truncation
-    case truncationNotSynced
     case truncationKeepsRecoveryPoint
     // Compaction
     case cleanedSegmentNotSynced

@@ -1,4 +1,3 @@
-import BugInjection
 import Files
 
 /// The disk's part of `Log.beginTruncation`, `Log.beginRestart` and `Log.beginReplacement`, for the blocking pool.
@@ -78,7 +77,7 @@ public struct LogTruncation: Sendable {
         }
         try recoverer.disk { () throws(FileError) in
             try file.truncate(to: cut.position)
-            if !PlantedBug.truncationNotSynced.isOn { try file.sync() }
+            try file.sync()
             try place.fileSystem.syncDirectory(place.directory)
         }
     }
