@@ -119,6 +119,9 @@ extension ClusterModelRun {
     mutating func loseDisk() throws {
         let member = members[Int.random(in: members.indices, using: &generator)]
         // A replica whose directory was never made cannot be told from a second one that is lost.
+        guard try isMet(within: ClusterModelRun.patience, { world.change { $0.topics.count } >= topicCount }) else {
+            throw ModelFailure("the topics are not created")
+        }
         try pass(.seconds(1))
         try heal()
         note("loseDisk \(member.id)")

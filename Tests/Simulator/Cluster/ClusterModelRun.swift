@@ -22,6 +22,8 @@ package struct ClusterModelRun: ModelRun {
     var generator: SeededGenerator
     /// What may go wrong.
     let disturbances: [Disturbance]
+    /// How many topics the clients create in the first life.
+    private(set) var topicCount = 0
     private var workload: TransactionWorkload?
     private var life = 0
     private var clients: [SimulatedProcess] = []
@@ -67,8 +69,8 @@ package struct ClusterModelRun: ModelRun {
     // MARK: Clients
 
     private mutating func startClients() throws {
-        let topics = Int.random(in: 1...2, using: &generator)
-        try start(TopicCreator(count: topics, replicas: 3, seed: generator.next()))
+        topicCount = Int.random(in: 1...2, using: &generator)
+        try start(TopicCreator(count: topicCount, replicas: 3, seed: generator.next()))
         if let workload {
             try workload.startRandomProducers()
             try workload.startInspectors()
