@@ -7,7 +7,7 @@ public import LogStorage
 /// After a round has failed, every later one fails with the same error. The kernel reports a page that it could not
 /// write only once, and regards it as clean from then on. So a second sync would succeed although the bytes are lost.
 public struct SyncRounds {
-    /// More dirty files than this are synced by one `syncfs` of their file system.
+    /// More dirty segments than this are synced by one `syncfs` of their file system.
     static let separateSyncs = 4
 
     private let volume: any Volume
@@ -26,9 +26,10 @@ public struct SyncRounds {
     public mutating func perform(_ syncs: [LogSync], inBackground: Int = 0) -> Result<[SyncRemainder], FileError> {
         if let failure, !PlantedBug.failedRoundForgotten.isOn { return .failure(failure) }
         do throws(FileError) {
+            let syncsVolume = syncs.reduce(0) { $0 + $1.segmentCount } - inBackground > SyncRounds.separateSyncs
             var remainders: [SyncRemainder] = []
-            for sync in syncs { remainders.append(try sync.prepare()) }
-            if syncs.reduce(0, { $0 + $1.files.count }) - inBackground > SyncRounds.separateSyncs {
+            for sync in syncs { remainders.append(try sync.prepare(forVolumeSync: syncsVolume)) }
+            if syncsVolume {
                 if !PlantedBug.manyFilesNotSynced.isOn { try volume.sync() }
             } else {
                 for (sync, remainder) in zip(syncs, remainders) { try sync.sync(leaving: remainder) }

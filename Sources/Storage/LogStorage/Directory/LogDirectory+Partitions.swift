@@ -73,12 +73,35 @@ extension LogDirectory {
     /// - Throws: if the directory or its metadata file cannot be created or synced.
     public func createPartition(_ partition: TopicPartition, topicID: UUID) throws(FileError) -> String {
         let directory = path(of: partition)
-        try fileSystem.createDirectory(directory)
-        try fileSystem.replace(
-            "\(directory)/\(LogFiles.partitionMetadata)", with: PartitionMetadata.encode(topicID), sync: true)
+        try writePartition(partition, topicID: topicID, sync: true)
         try fileSystem.syncDirectory(directory)
         try fileSystem.syncDirectory(path)
         return directory
+    }
+
+    /// Makes the directories of those partitions that have none, with one `syncfs` for all; durable on return.
+    ///
+    /// - Throws: if one cannot be created, or the sync fails. Those that were made are removed again.
+    public func createMissingPartitions(_ partitions: [(id: TopicPartition, topicID: UUID)]) throws(FileError) {
+        let volume = try fileSystem.volume(of: path)
+        var made: [TopicPartition] = []
+        do throws(FileError) {
+            for (id, topicID) in partitions where try fileSystem.status(path(of: id)) == nil {
+                made.append(id)
+                try writePartition(id, topicID: topicID, sync: false)
+            }
+            if !made.isEmpty { try volume.sync() }
+        } catch {
+            for id in made { try? fileSystem.removeDirectory(path(of: id)) }
+            throw error
+        }
+    }
+
+    private func writePartition(_ partition: TopicPartition, topicID: UUID, sync: Bool) throws(FileError) {
+        let directory = path(of: partition)
+        try fileSystem.createDirectory(directory)
+        try fileSystem.replace(
+            "\(directory)/\(LogFiles.partitionMetadata)", with: PartitionMetadata.encode(topicID), sync: sync)
     }
 
     /// Renames a partition's directory, so that a new partition can get its name; durable on return. `removeDeleted`

@@ -40,16 +40,23 @@ public struct LogSync: Sendable {
         isDirectoryDirty || leaderEpochs != nil || transactionChecksums != nil ? place.directory : nil
     }
 
+    /// How many segments have batches or indexes that are not durable.
+    public var segmentCount: Int { max(files.count, seals.count) }
+
     /// Completes the files of sealed segments and writes the small files. Returns what was left undone for lack of
     /// space.
     ///
+    /// - Parameter forVolumeSync: whether the whole file system is synced next, in place of `sync`.
     /// - Throws: if a write fails, except for lack of space or descriptors.
-    public func prepare() throws(FileError) -> SyncRemainder {
+    public func prepare(forVolumeSync: Bool = false) throws(FileError) -> SyncRemainder {
         var remainder = SyncRemainder()
         for seal in seals where try !seal.perform(place) { remainder.seals.insert(seal.baseOffset) }
         if let leaderEpochs {
+            let path = "\(place.directory)/\(LogFiles.leaderEpochCheckpoint)"
+            // A torn file counts as a missing one, so only a replacement needs a sync before its rename.
+            let mayBeTorn = forVolumeSync ? try place.fileSystem.status(path) == nil : false
             remainder.hasLeaderEpochs = try !place.fileSystem.replaceUnlessDiskFull(
-                "\(place.directory)/\(LogFiles.leaderEpochCheckpoint)", with: leaderEpochs, sync: true)
+                path, with: leaderEpochs, sync: !mayBeTorn)
         }
         if let transactionChecksums {
             // The log works without this file; it only helps to notice damage.

@@ -148,7 +148,7 @@ public struct BrokerDirectory: Sendable {
     ) throws(FileError) -> String {
         let path = directory.path(of: id)
         if try fileSystem.status(path) != nil {
-            // An opening that failed after it had made the directory.
+            // It was made together with others, or by an opening that failed later.
             let found = try directory.topicID(of: id)
             if found == topicID { return path }
             try putAside(id, fileSystem)

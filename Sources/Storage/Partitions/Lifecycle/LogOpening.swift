@@ -19,6 +19,20 @@ struct LogOpening: Sendable {
     let configuration: LogConfiguration
     let knowledge: Knowledge
 
+    /// Up to so many new partitions are synced one by one, which does not wait for other programs' writes.
+    private static let separateCreations = 8
+
+    static func run(_ openings: [LogOpening], _ environment: PartitionEnvironment, now: Int64) -> [OpenedLog] {
+        let new = openings.filter { if case .nothing = $0.knowledge { true } else { false } }
+        for (index, place) in environment.directories.enumerated() {
+            let own = new.filter { $0.directory.rawValue == index }
+            guard own.count > separateCreations else { continue }
+            // After an error each opening tries for itself, and reports its own.
+            try? place.directory.createMissingPartitions(own.map { ($0.id, $0.key.topicID) })
+        }
+        return openings.map { $0.run(environment, now: now) }
+    }
+
     func run(_ environment: PartitionEnvironment, now: Int64) -> OpenedLog {
         do throws(FileError) {
             return OpenedLog(key: key, outcome: .success(try recover(environment, now: now)))

@@ -146,7 +146,7 @@ final class PartitionOpener {
         guard !openings.isEmpty else { return }
         jobs += 1
         let (environment, now) = (resources.environment, resources.loop.wallClockMs)
-        resources.runOnPool({ openings.map { $0.run(environment, now: now) } }) { [self] logs in
+        resources.runOnPool({ LogOpening.run(openings, environment, now: now) }) { [self] logs in
             jobs -= 1
             for log in logs { register(log) }
             openMore()
