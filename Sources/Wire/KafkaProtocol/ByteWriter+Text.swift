@@ -8,7 +8,7 @@ extension ByteWriter {
         if compact {
             writeUnsignedVarint(UInt32(truncatingIfNeeded: text.count) + 1)
         } else {
-            write(Int16(truncatingIfNeeded: text.count))
+            writeFields(atMost: 2) { $0.write(Int16(truncatingIfNeeded: text.count)) }
         }
         write(text)
     }
@@ -24,7 +24,7 @@ extension ByteWriter {
         if compact {
             writeUnsignedVarint(UInt32(truncatingIfNeeded: length) + 1)
         } else {
-            write(Int32(truncatingIfNeeded: length))
+            writeFields(atMost: 4) { $0.write(Int32(truncatingIfNeeded: length)) }
         }
     }
 

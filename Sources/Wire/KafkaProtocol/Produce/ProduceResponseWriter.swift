@@ -116,7 +116,7 @@ public struct ProduceResponseWriter {
         throttleTimeMs: Int32 = 0, nodeEndpoints: [NodeEndpoint] = [], into writer: inout ByteWriter
     ) throws(EncodeError) {
         precondition(topicsLeft == 0, "fewer topics than announced")
-        writer.write(throttleTimeMs)
+        writer.writeFields(atMost: 4) { $0.write(throttleTimeMs) }
         if version >= 10 {
             try writer.writeTagged(nodeEndpoints, version: version)
         } else if compact {
