@@ -218,6 +218,20 @@ def test_requests_that_ask_for_much(start):
     ticks.check()
 
 
+def test_lists_of_a_large_broker(start):
+    ticks = start()
+    await_coordinators(ticks.broker, *(f"g{number}" for number in range(500)))
+    names = create_topics(ticks.broker, 1_000, partitions=10)
+    with Peer(ticks.broker) as peer:
+        for thousand in range(50):
+            peer.send(b"".join(groups.commit_frame(f"group-{thousand}-{number}", names[0], {0: 0}) for number in range(1_000)))
+            for _ in range(1_000):
+                assert groups.commit_errors(groups.parse("OffsetCommit", 8, peer.read_response())) == {0}
+    assert ticks.call("ListGroups: 50,000 groups", frame("ListGroups", 5, {}))
+    assert ticks.call("Metadata: 10,000 partitions", frame("Metadata", 12, {"topics": None}))
+    ticks.check()
+
+
 # Large groups
 
 LONG_SESSIONS = {"group.consumer.session.timeout.ms": 600_000, "group.consumer.max.session.timeout.ms": 600_000}
@@ -307,7 +321,8 @@ def test_large_and_compressed_batches(start):
     clients.create_topic(ticks.broker, "wide", PARTITIONS)
     assert errors_of(ticks, "a small batch for 2,000 partitions", "wide", batch_of([b"v"]), PARTITIONS) == {0}
     assert errors_of(ticks, "16 batches of 100,000 records", "wide", batch_of([b"v"] * 100_000), 16) == {0}
-    assert errors_of(ticks, "40 batches of 100,000 records", "wide", batch_of([b"v"] * 100_000), 40) == {0}
+    assert errors_of(ticks, "99 batches of 100,000 records", "wide", batch_of([b"v"] * 100_000), 99) == {0}
+    assert errors_of(ticks, "104 batches of 1 MB", "wide", batch_of([bytes(1_000_000)]), 104) == {0}
     assert errors_of(ticks, "40 such batches from the future", "wide", batch_of([b"v"] * 100_000, timestamp=1 << 50), 40) == {INVALID_TIMESTAMP}
     assert errors_of(ticks, "100,000 records from the future", "wide", batch_of([b"v"] * 100_000, timestamp=1 << 50)) == {INVALID_TIMESTAMP}
     for codec in CODECS:

@@ -47,6 +47,8 @@ extension Connection {
     static let readLimit = 512 << 10
     /// The least that a buffer for an incomplete frame grows by.
     private static let growthStep = 16 << 10
+    /// Nothing is read together with the end of a larger frame: if the frame is held, both would have to be copied.
+    private static let largestJoinedFrame = 4 << 20
 
     // MARK: - Holding back
 
@@ -139,7 +141,8 @@ extension Connection {
         eventLoop.pieces[0] = iovec(iov_base: buffer.base + input.frameFilled, iov_len: frameSpace)
         var pieceCount: Int32 = 1
         let free = eventLoop.scratch.free
-        if buffer.capacity >= input.frameSize, allowance > 0, !eventLoop.scratch.isUsedUp {
+        let isJoinable = input.frameSize <= min(buffer.capacity, Connection.largestJoinedFrame)
+        if isJoinable, allowance > 0, !eventLoop.scratch.isUsedUp {
             eventLoop.pieces[1] = iovec(iov_base: free.baseAddress, iov_len: min(free.count, allowance))
             pieceCount = 2
         }

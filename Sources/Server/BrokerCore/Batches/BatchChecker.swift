@@ -21,8 +21,6 @@ package final class BatchChecker {
 
     private typealias Unchecked = (check: BatchCheck, field: UnsafeRawBufferPointer)
 
-    /// Verifying the batches of a request with more bytes may take a shard too long, even if they are not compressed.
-    static let largestPlainRequest = 4 << 20
     /// How long the shard works on a request before it leaves the rest to a worker thread.
     private static let timeOnShard = Interval.milliseconds(10)
     /// How long a request waits for worker threads at most, whatever its timeout is.
@@ -59,7 +57,7 @@ package final class BatchChecker {
     func check(_ pending: PendingProduce, timeout: Interval, _ context: RequestContext) -> Result {
         let (session, batches) = (context.session, pending.batches)
         let checked = session.order.takeCheckedBatches() ?? CheckedBatches(loop)
-        let isLarge = context.request.body.count > BatchChecker.largestPlainRequest
+        let isLarge = context.request.isLargeProduce
         var unchecked = batches.compactMap { batch -> Unchecked? in
             guard checked.outcome(at: batch.slot, of: batch.topic) == nil else { return nil }
             return check(for: batch, version: pending.version, isOfLargeRequest: isLarge).map { ($0, batch.records) }
@@ -83,12 +81,24 @@ package final class BatchChecker {
         for batch in batches {
             if givenUp.contains(batch.slot) {
                 // Every client sends again after this error, and knows that nothing was stored.
-                refuse(batch, .notEnoughReplicas, .init(message: problem), pending, context)
+                refuse(batch, .notEnoughReplicas, .init(message: problem), pending, checked, context)
             } else if case .refused(let error, let details)? = checked.outcome(at: batch.slot, of: batch.topic) {
-                refuse(batch, error, details, pending, context)
+                refuse(batch, error, details, pending, checked, context)
             }
         }
+        checked.parts.begin(pending, isLast: !givenUp.isEmpty)
         return .checked(checked, hasGivenUp: !givenUp.isEmpty)
+    }
+
+    /// Serves the request again when the outcomes of the part that was appended are known.
+    func continueAfter(_ part: PendingProduce, _ checked: CheckedBatches, _ session: ClientSession) {
+        let resume = postpone(checked, session)
+        part.continuation = { [loop] outcomes in
+            checked.parts.finish(outcomes)
+            // The next part gets a tick of its own.
+            loop.schedule(after: .nanoseconds(1), resume)
+        }
+        session.enqueue(part)
     }
 
     /// nil if the batch needs no costly work.
@@ -185,12 +195,17 @@ package final class BatchChecker {
 
     private func refuse(
         _ batch: PendingProduce.Batch, _ error: ErrorCode, _ details: ProduceErrorDetails, _ pending: PendingProduce,
-        _ context: RequestContext
+        _ checked: CheckedBatches, _ context: RequestContext
     ) {
         pending.refuse(batch, error, details)
-        guard batch.topic.validatesSchemas else { return }
+        guard batch.topic.validatesSchemas, checked.parts.isFirst else { return }
         validator?.noteRefusal(details, topic: batch.topic, client: context.request.clientID)
     }
+}
+
+extension Request {
+    /// Whether verifying the batches may take a shard too long, even if they are not compressed.
+    var isLargeProduce: Bool { body.count > 4 << 20 }
 }
 
 extension RequestContext {

@@ -31,7 +31,7 @@ enum ProduceHandler {
         } else {
             if shard.view.hasMirroredTopics { warnOfMirroredTopics(pending, context) }
             var checked: CheckedBatches?
-            if pending.needsCheck || request.body.count > BatchChecker.largestPlainRequest {
+            if pending.needsCheck || request.isLargeProduce {
                 switch shard.batches.check(pending, timeout: timeout(reader.timeoutMs), context) {
                 case .postponed: return
                 case .checked(let batches, let gaveUp): (checked, hasGivenUp) = (batches, gaveUp)
@@ -41,6 +41,9 @@ enum ProduceHandler {
                 isStale = !appendToTransaction(id, pending, checked, acks: reader.acks, context)
             } else {
                 append(pending, checked, acks: reader.acks, to: shard.partitions, session: session.identity.number)
+            }
+            if let checked, checked.parts.end(pending, mayContinue: !isStale) {
+                return shard.batches.continueAfter(pending, checked, session)
             }
         }
         if session.usage.meter != nil {

@@ -18,9 +18,13 @@ enum MetadataHandler {
         }
         guard let named = body.topics, !(named.isEmpty && context.version == 0) else {
             let view = ClientsView(context)
-            let all = context.topics.entries.filter { context.sees(.describe, .topic($0.name)) }
-                .map { describe($0, view, context, operations: body.includeTopicAuthorizedOperations) }
-            return context.respond(response(all, body, view, context))
+            return context.respondInSlices(Array(context.topics.entries)) {
+                entry -> MetadataResponse.MetadataResponseTopic? in
+                guard context.topics[entry.id] != nil, context.sees(.describe, .topic(entry.name)) else { return nil }
+                return describe(entry, view, context, operations: body.includeTopicAuthorizedOperations)
+            } response: { rows -> MetadataResponse in
+                response(rows.compactMap { $0 }, body, view, context)
+            }
         }
         respond(named, body, context)
     }

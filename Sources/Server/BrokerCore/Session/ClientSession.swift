@@ -238,6 +238,7 @@ package final class ClientSession: ConnectionHandler {
     }
 
     private func write(_ pending: PendingProduce) {
+        if pending.continueRequest() { return }
         pending.countErrors(in: requests)
         requests.completed(.produce, pending.times)
         let hints = pending.canNameLeaders ? leaderHints : nil

@@ -38,6 +38,8 @@ final class PendingProduce {
     private(set) var unfinished = 0
     /// The pause that the response demands of the client, in milliseconds.
     var throttleMs: Int32 = 0
+    /// Gets the outcomes in place of the client, if this is a part of a request and not its last (`ProduceParts`).
+    var continuation: (([ProducedPartition]) -> Void)?
 
     var version: Int16 { reply.version }
 
@@ -195,6 +197,37 @@ final class PendingProduce {
             slots[slot].outcome.error = error
             slots[slot].records = PendingProduce.noRecords
         }
+    }
+
+    // MARK: Parts
+
+    /// The first slot in front of which the batches from `first` on have so many bytes; nil if there is none.
+    func slot(behind bytes: Int, from first: Int) -> Int? {
+        var sum = 0
+        return slots.indices.dropFirst(first).first { slot in
+            defer { sum += slots[slot].records.count }
+            return sum >= bytes
+        }
+    }
+
+    /// Refuses the batches outside of a part, with an error that says that nothing was stored.
+    func leaveOut(before first: Int, from end: Int?) {
+        for slot in slots.indices where (slot < first || slot >= end ?? .max) && slots[slot].outcome.error == .none {
+            refuse(slot..<slot + 1, .notEnoughReplicas)
+        }
+    }
+
+    /// Gives the first slots the outcomes that they had in earlier parts.
+    func restore(_ outcomes: [ProducedPartition]) {
+        for (slot, outcome) in zip(slots.indices, outcomes) { slots[slot].outcome = outcome }
+    }
+
+    /// Passes the outcomes to the continuation. False if there is none.
+    @inline(__always)
+    func continueRequest() -> Bool {
+        guard continuation != nil else { return false }
+        continuation.take()?(slots.map(\.outcome))
+        return true
     }
 
     // MARK: Outcomes

@@ -16,7 +16,6 @@ enum ListGroupsHandler {
         manager.list(body) { lists in
             var response = ListGroupsResponse()
             response.groups = lists.flatMap { $0 ?? [] }.filter { seesAll || isVisible($0.groupId) }
-                .sorted { Name($0.groupId) < Name($1.groupId) }
             if lists.contains(where: { $0 == nil }) {
                 response.errorCode = ErrorCode.coordinatorLoadInProgress.rawValue
             }
