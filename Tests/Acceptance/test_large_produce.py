@@ -81,3 +81,14 @@ def test_all_parts_belong_to_the_transaction(broker):
     assert ended["errorCode"] == 0
     assert transactions.settled_ends([broker], "t", PARTITIONS) == [2] * PARTITIONS
     assert transactions.read(broker, "t", PARTITIONS) == [[value_of(index)] for index in range(PARTITIONS)]
+
+
+def test_the_quota_counts_the_request_once(broker):
+    clients.create_topic(broker, "t", PARTITIONS)
+    quota = {"entity": [{"entityType": "client-id", "entityName": None}], "ops": [{"key": "producer_byte_rate", "value": 1e5, "remove": 0}]}
+    assert transactions.call(broker, "AlterClientQuotas", 1, entries=[quota])["entries"][0]["errorCode"] == 0
+    large = request({index: batch(value_of(index)) for index in range(PARTITIONS)})
+    with Peer(broker) as peer:
+        pause = parse("Produce", 12, peer.call(large))["throttleTimeMs"]
+    # What the quota's window of about ten seconds allows is not paid for.
+    assert len(large) / 100 - 12_000 < pause < len(large) / 100

@@ -90,17 +90,6 @@ package final class BatchChecker {
         return .checked(checked, hasGivenUp: !givenUp.isEmpty)
     }
 
-    /// Serves the request again when the outcomes of the part that was appended are known.
-    func continueAfter(_ part: PendingProduce, _ checked: CheckedBatches, _ session: ClientSession) {
-        let resume = postpone(checked, session)
-        part.continuation = { [loop] outcomes in
-            checked.parts.finish(outcomes)
-            // The next part gets a tick of its own.
-            loop.schedule(after: .nanoseconds(1), resume)
-        }
-        session.enqueue(part)
-    }
-
     /// nil if the batch needs no costly work.
     private func check(for batch: PendingProduce.Batch, version: Int16, isOfLargeRequest: Bool) -> BatchCheck? {
         let topic = batch.topic

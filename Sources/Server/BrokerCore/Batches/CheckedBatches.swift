@@ -15,7 +15,7 @@ package final class CheckedBatches {
     var registryWait = Interval.zero
     /// The schemas that the last check lacked, until they are requested from the registry.
     var needs: (any ValidationNeeds)?
-    var parts = ProduceParts()
+    let parts = ProduceParts()
     private var outcomes: [Int: (topicID: UUID, outcome: BatchCheck.Outcome)] = [:]
     private var rebuiltBytes = 0
     private let loop: EventLoop

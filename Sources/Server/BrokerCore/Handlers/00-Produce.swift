@@ -23,6 +23,7 @@ enum ProduceHandler {
         let pending = session.beginProduce(request, timeout: timeout(reader.timeoutMs))
         try pending.read(&reader, of: request, shard.topics, &session.recentTopics)
         var (hasGivenUp, isStale) = (false, false)
+        var checked: CheckedBatches?
         if session.identity.isRestricted { pending.authorize(session.identity.access) }
         if pending.hasTransactionalBatch, !mayWrite(toTransaction: reader.transactionalId, context) {
             pending.fail(.transactionalIdAuthorizationFailed)
@@ -30,7 +31,6 @@ enum ProduceHandler {
             pending.fail(.invalidRequiredAcks)
         } else {
             if shard.view.hasMirroredTopics { warnOfMirroredTopics(pending, context) }
-            var checked: CheckedBatches?
             if pending.needsCheck || request.isLargeProduce {
                 switch shard.batches.check(pending, timeout: timeout(reader.timeoutMs), context) {
                 case .postponed: return
@@ -42,21 +42,21 @@ enum ProduceHandler {
             } else {
                 append(pending, checked, acks: reader.acks, to: shard.partitions, session: session.identity.number)
             }
-            if let checked, checked.parts.end(pending, mayContinue: !isStale) {
-                return shard.batches.continueAfter(pending, checked, session)
-            }
         }
+        let isFirstPart = checked?.parts.isFirst ?? true
+        let continues = checked?.parts.finish(pending, mayContinue: !isStale) ?? false
         if session.usage.meter != nil {
             // Kafka exempts requests without a response from the quota of time, but it validates no schemas.
             let throttle = session.usage.countProduce(
-                withTime: reader.acks != 0 || pending.needsValidation, session.quotas)
-            pending.throttleMs = session.pause(throttle, after: .produce)
+                withTime: reader.acks != 0 || pending.needsValidation, withBytes: isFirstPart, session.quotas)
+            if !continues { pending.throttleMs = session.pause(throttle, after: .produce) }
         }
         if reader.acks == 0 {
             session.endWithoutResponse(pending)
         } else {
             session.enqueue(pending)
         }
+        if continues, let checked { session.continueProduce(keeping: checked) }
         // A log takes any sequence number from a producer that it does not know. So a later batch must not overtake the
         // one that is sent again: the client would take that for a duplicate.
         if hasGivenUp { session.close("a batch could not be checked in time") }

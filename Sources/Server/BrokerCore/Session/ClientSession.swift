@@ -214,7 +214,7 @@ package final class ClientSession: ConnectionHandler {
     /// Finishes a produce request with acks=0. If a batch failed, closes the connection: there is no response that could
     /// tell the client.
     func endWithoutResponse(_ pending: PendingProduce) {
-        if let error = pending.firstError { close("produce with acks=0 failed: \(error)") }
+        if pending.complete(), let error = pending.firstError { close("produce with acks=0 failed: \(error)") }
         pending.end()
     }
 
@@ -225,6 +225,11 @@ package final class ClientSession: ConnectionHandler {
         }
         produces.append()
         armTimeout()
+    }
+
+    /// Serves the present produce request again in the next tick, for its next part.
+    func continueProduce(keeping checked: CheckedBatches) {
+        environment.loop.schedule(after: .nanoseconds(1), postpone(keeping: checked))
     }
 
     /// Updates the outcome of one batch of a queued produce request.
@@ -238,7 +243,7 @@ package final class ClientSession: ConnectionHandler {
     }
 
     private func write(_ pending: PendingProduce) {
-        if pending.continueRequest() { return }
+        guard pending.complete() else { return }
         pending.countErrors(in: requests)
         requests.completed(.produce, pending.times)
         let hints = pending.canNameLeaders ? leaderHints : nil

@@ -42,11 +42,13 @@ struct ClientUsage {
 
     /// Counts a produce request. Called as soon as its batches are appended, before they are durable, so that a client
     /// that has to pause is not read in the meantime.
-    mutating func countProduce(withTime: Bool, _ quotas: ShardQuotas) -> Throttle {
+    ///
+    /// - Parameter withBytes: false if they were counted with an earlier part of the request.
+    mutating func countProduce(withTime: Bool, withBytes: Bool, _ quotas: ShardQuotas) -> Throttle {
         var throttle = Throttle()
         if withTime { countTime(&throttle, quotas) }
         if let meter, let quota = meter.limits.produce {
-            throttle.consider(quota.key, ms: quotas.record(Double(meter.requestBytes), of: quota))
+            throttle.consider(quota.key, ms: quotas.record(Double(withBytes ? meter.requestBytes : 0), of: quota))
         }
         return throttle
     }

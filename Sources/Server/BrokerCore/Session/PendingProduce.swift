@@ -38,8 +38,8 @@ final class PendingProduce {
     private(set) var unfinished = 0
     /// The pause that the response demands of the client, in milliseconds.
     var throttleMs: Int32 = 0
-    /// Gets the outcomes in place of the client, if this is a part of a request and not its last (`ProduceParts`).
-    var continuation: (([ProducedPartition]) -> Void)?
+    /// Called when all outcomes are known, if this is one of several `ProduceParts`. Returns whether the client gets them.
+    var completion: ((PendingProduce) -> Bool)?
 
     var version: Int16 { reply.version }
 
@@ -222,13 +222,11 @@ final class PendingProduce {
         for (slot, outcome) in zip(slots.indices, outcomes) { slots[slot].outcome = outcome }
     }
 
-    /// Passes the outcomes to the continuation. False if there is none.
+    func outcomes(in part: Range<Int>) -> [ProducedPartition] { slots[part].map(\.outcome) }
+
+    /// Called once, when all outcomes are known. Returns whether they are those of the whole request.
     @inline(__always)
-    func continueRequest() -> Bool {
-        guard continuation != nil else { return false }
-        continuation.take()?(slots.map(\.outcome))
-        return true
-    }
+    func complete() -> Bool { completion == nil || completion.take()?(self) ?? true }
 
     // MARK: Outcomes
 
