@@ -227,11 +227,11 @@ def describe_configs(kind, name, number):
 
 def test_settings_of_100_000_resources(broker):
     clients.create_topic(broker, "t")
-    with attack(broker, "settings of 100,000 resources"):
-        for (kind, name), number in itertools.product(((2, b"t"), (4, b"1"), (32, b"group")), (100_000, 9_000)):
-            with Peer(broker) as peer:
-                response = peer.call(describe_configs(kind, name, number))
-                assert (response is not None) == (number == 9_000)
+    # Each peer is measured by itself: the broker keeps up to 4 MiB of what earlier ones have freed.
+    for (kind, name), number in itertools.product(((2, b"t"), (4, b"1"), (32, b"group")), (100_000, 9_000)):
+        with attack(broker, f"settings of {number:,} resources of kind {kind}"), Peer(broker) as peer:
+            response = peer.call(describe_configs(kind, name, number))
+            assert (response is not None) == (number == 9_000)
 
 
 def test_10_000_topics_in_one_request(broker):
