@@ -170,6 +170,8 @@ import Testing
         try runOnShard { eventLoop, client, done in
             let keys = EtcdTransaction([.read(EtcdKeys("a"))])
             var settings = EtcdGateway.Settings(address: address)
+            // Reading the system's authorities can take seconds under a sanitizer.
+            (settings.timeout, settings.connectTimeout) = (.seconds(60), .seconds(60))
             let stranger = EtcdGateway(client, settings: settings)
             settings.tls.authorities = server.certificate
             let gateway = EtcdGateway(client, settings: settings)
