@@ -56,7 +56,8 @@ enum ProduceHandler {
         } else {
             session.enqueue(pending)
         }
-        if continues, let checked { session.continueProduce(keeping: checked) }
+        // The next part gets a tick of its own.
+        if continues { shard.loop.schedule(after: .nanoseconds(1), session.postpone(keeping: checked)) }
         // A log takes any sequence number from a producer that it does not know. So a later batch must not overtake the
         // one that is sent again: the client would take that for a duplicate.
         if hasGivenUp { session.close("a batch could not be checked in time") }

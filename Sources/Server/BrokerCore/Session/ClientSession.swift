@@ -227,11 +227,6 @@ package final class ClientSession: ConnectionHandler {
         armTimeout()
     }
 
-    /// Serves the present produce request again in the next tick, for its next part.
-    func continueProduce(keeping checked: CheckedBatches) {
-        environment.loop.schedule(after: .nanoseconds(1), postpone(keeping: checked))
-    }
-
     /// Updates the outcome of one batch of a queued produce request.
     func changeProduce(_ token: AcknowledgementToken, _ body: (inout ProducedPartition) -> Void) {
         if produces.change(token, body) { sendFinishedResponses() }

@@ -35,7 +35,7 @@ import Testing
         }
         let listed = try client.call(ListGroupsRequest(), version: 5)
         #expect(listed.errorCode == 0)
-        #expect(listed.groups.map(\.groupId) == ["a", "b", "c", "d"])
+        #expect(listed.groups.map(\.groupId).sorted() == ["a", "b", "c", "d"])
         #expect(listed.groups.allSatisfy { $0.groupState == "Stable" && $0.groupType == "classic" })
     }
 

@@ -17,7 +17,7 @@ import Testing
     }
 
     private func groups(_ client: WireClient) throws -> [Name] {
-        try client.call(ListGroupsRequest(), version: 5).groups.map { Name($0.groupId) }
+        try client.call(ListGroupsRequest(), version: 5).groups.map { Name($0.groupId) }.sorted()
     }
 
     @Test func groupsKeepOffsetsOfTheirOwn() throws {

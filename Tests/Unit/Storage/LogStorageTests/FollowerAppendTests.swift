@@ -45,7 +45,7 @@ import Testing
 
     /// A consumer at offset 0 would be told that it is out of range.
     @Test func aGapThatThisReplicaHasWidenedIsNoDeletionEither() throws {
-        for offset in Int64(7)..<40 { _ = try follow(try batch(Batch(valueSize: 200), at: offset, epoch: 1)) }
+        for offset in Int64(7)..<40 { _ = try follow(try batch(Batch(valueSize: 200), at: offset, epoch: 0)) }
         _ = try harness.compact()
         try #require(try harness.offsets().first?.lowerBound ?? 0 > 7)
         try harness.reopen(cleanly: false, recoveryPoint: 40, isStartKnown: false)
