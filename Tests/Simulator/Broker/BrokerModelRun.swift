@@ -163,11 +163,12 @@ package struct BrokerModelRun: ModelRun {
     private func serves(_ broker: SimulatedBroker) throws -> Bool {
         try step(atMost: .seconds(60)) { broker.started != nil }
         if isPowerCut { return false }
-        if let etcd, !etcd.isAway, hasGrown, etcd.image(of: "test").brokers[1]?.isFenced != false {
-            throw ModelFailure("start: the metadata in etcd does not have the broker")
-        }
         switch broker.started {
-        case .success?: return true
+        case .success?:
+            if let etcd, !etcd.isAway, hasGrown, etcd.image(of: "test").brokers[1]?.isFenced != false {
+                throw ModelFailure("start: the metadata in etcd does not have the broker")
+            }
+            return true
         case _ where isDiskBroken: return false
         case .failure(let error)?: throw ModelFailure("start: the broker does not start: \(error)")
         case nil: throw ModelFailure("start: the broker does not serve after 60 s")
