@@ -3,7 +3,7 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help run cluster cluster-stop build install uninstall deb test test-gate nightly test-swift test-fuzz test-sanitized \
-	test-acceptance test-examples fuzz soak damage simulate campaign planted wire reference generate compatibility format lint clean \
+	test-acceptance test-examples bench fuzz soak damage simulate campaign planted wire reference generate compatibility format lint clean \
 	build-tests build-address build-thread build-simulators build-fuzzers \
 	kafka-home wire-home toolchain build-packages test-packages java-packages test-tools all-examples commit
 
@@ -14,6 +14,7 @@ HTTP ?= localhost:9644
 REGISTRY ?= localhost:8081
 PYTEST_FLAGS ?=
 PARTS ?=
+BENCH_FLAGS ?= --publish
 # What some tests need and the repository does not hold (CONTRIBUTING.md). By default it is looked for beside the checkout.
 EXTERNAL ?= ../shared
 KAFKA_HOME ?= $(realpath $(EXTERNAL)/kafka-4.3)
@@ -167,6 +168,14 @@ test-acceptance: build test-tools java-packages ## Run real clients and tools ag
 
 test-examples: build test-tools java-packages all-examples ## Run the applications in Examples, and kill their parts
 	$(PYTEST) Tests/Examples -n 2 $(PYTEST_FLAGS)
+
+bench: build kafka-home java-packages .build/bench/installed ## Measure producers with keys beside Apache Kafka, and write the results to docs/PERFORMANCE.md (12 minutes)
+	KAFKA_HOME='$(KAFKA_HOME)' .build/bench/bin/python -B Benchmarks/keyed.py $(BENCH_FLAGS)
+
+.build/bench/installed: Benchmarks/requirements.txt | test-packages
+	python3 -m venv $(@D)
+	$(@D)/bin/pip install -q --disable-pip-version-check -r $<
+	@touch $@
 
 build-tests: toolchain build-packages
 	swift build --build-tests

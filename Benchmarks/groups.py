@@ -24,6 +24,9 @@ from run import HERE, cpu_seconds
 sys.path.append(str(HERE.parent / "Tests/Acceptance"))
 import brokers  # noqa: E402
 
+# Benchmarks measure the default number of shards, unlike the tests.
+brokers.Martlet.base_settings = {}
+
 PARTITIONS = 10
 CELLS = {
     # name: is there a member, partitions, connections, in flight, requests

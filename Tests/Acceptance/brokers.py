@@ -138,6 +138,8 @@ class Broker:
 
 class Martlet(Broker):
     binary = BINARY
+    # A server has several shards, whatever the machine of the tests has.
+    base_settings = {"martlet.shards": 3}
 
     def command(self):
         command = [str(self.binary), "server"]
@@ -146,8 +148,7 @@ class Martlet(Broker):
             command += ["--listen", self.address]
         if "log.dirs" not in self.settings:
             command += ["--data", str(self.data)]
-        # A server has several shards, whatever the machine of the tests has.
-        for key, value in ({"martlet.shards": 3} | self.settings).items():
+        for key, value in (self.base_settings | self.settings).items():
             command += ["--set", f"{key}={value}"]
         return command
 

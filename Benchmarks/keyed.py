@@ -1,0 +1,171 @@
+#!/usr/bin/env python3
+"""Producers with keys on one broker: Martlet beside Apache Kafka, both with their default settings. `make bench` runs this.
+
+Each round gives every load to each broker in turn, every other round in reverse. The results are printed as Markdown, with ratios taken
+within each round. `--publish` puts them, and plots, into docs/PERFORMANCE.md.
+"""
+import argparse
+import contextlib
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import time
+from dataclasses import dataclass
+
+import confluent_kafka
+
+import keyed_report
+from groups import brokers
+from run import HERE, precise_cpu_seconds
+
+PARTITIONS = [1, 16, 256, 2048]
+# Bytes a second of the paced loads. Real clients need most of a core for more.
+PACE, CLIENT_PACE = 16_384_000, 8_192_000
+KAFKA_HEAP = ["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]
+KAFKA_WARM_UP_SECONDS = 30
+
+
+@dataclass(frozen=True)
+class Load:
+    client: str
+    partitions: int
+    # Bytes a second; 0 for as many as are taken.
+    pace: int = 0
+    # Where consumers begin that read meanwhile, one for each entry.
+    consumers: tuple[str, ...] = ()
+
+    @property
+    def topic(self):
+        return f"p{self.partitions}"
+
+
+GROUPS = {
+    "partitions": [Load("c", partitions, pace) for partitions in PARTITIONS for pace in (0, PACE)],
+    "clients": [Load(client, 256, pace) for client in ("java", "librdkafka") for pace in (0, CLIENT_PACE)],
+    "consumers": [Load("c", 256, PACE, consumers) for consumers in (("end",) * 8, ("beginning",))],
+}
+
+
+class Clients:
+    """Each kind of producer returns its bytes, its seconds, and the 50th and 99th percentile of its latency in milliseconds."""
+
+    def __init__(self, folder, stack, has_java):
+        self.program, system, libraries = folder / "keyed", HERE.parent / "Sources/System/CMartletSystem", f"{brokers.KAFKA_HOME}/libs/*"
+        subprocess.run(["cc", "-O2", "-D_GNU_SOURCE", f"-I{system}/include", "-o", self.program, HERE / "keyed.c", system / "crc32c.c"], check=True)
+        if has_java:
+            subprocess.run(["javac", "-proc:none", "-cp", libraries, "-d", folder, HERE / "Keyed.java"], check=True)
+            self.process = subprocess.Popen(
+                ["java", "-Xms512M", "-Xmx512M", f"-Dlog4j2.configurationFile={brokers.KAFKA_HOME}/config/tools-log4j2.yaml",
+                 "-cp", f"{libraries}:{folder}", "Keyed"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            stack.callback(self.process.kill)
+
+    def produce(self, broker, load, seconds):
+        return getattr(self, load.client)(broker, load, seconds)
+
+    def c(self, broker, load, seconds):
+        words = [broker.port, load.topic, load.partitions, seconds, load.pace / 16_384]
+        return map(float, subprocess.check_output([self.program, *map(str, words)], text=True).split())
+
+    def java(self, broker, load, seconds):
+        print(broker.port, load.topic, seconds, load.pace / 1024, file=self.process.stdin, flush=True)
+        return map(float, (self.process.stdout.readline() or sys.exit("Java's producer has failed")).split())
+
+    def librdkafka(self, broker, load, seconds):
+        times, value = [], bytes(1024)
+
+        def delivered(error, message):
+            times.append(sys.exit(f"librdkafka: {error}") if error else message.latency() * 1e3)
+
+        producer = confluent_kafka.Producer({"bootstrap.servers": broker.address, "on_delivery": delivered})
+        # The first record waits for the topic's metadata.
+        producer.produce(load.topic, value, b"first")
+        producer.flush()
+        times.clear()
+        start, number = time.monotonic(), 0
+        while (elapsed := time.monotonic() - start) < seconds:
+            due = int(elapsed * load.pace / len(value)) if load.pace else number + min(1_000, 50_000 - len(producer))
+            for key in range(number, due):
+                producer.produce(load.topic, value, b"%d" % key)
+            producer.poll(0 if due > number else 0.001)
+            number = max(number, due)
+        producer.flush()
+        taken = time.monotonic() - start
+        times.sort()
+        return len(times) * len(value), taken, times[len(times) // 2], times[len(times) * 99 // 100]
+
+
+@contextlib.contextmanager
+def consuming(broker, load):
+    processes = [
+        subprocess.Popen(["kcat", "-C", "-q", "-b", broker.address, "-t", load.topic, "-o", start, "-f", ""]) for start in load.consumers]
+    try:
+        # They look up their offsets first.
+        time.sleep(2 if "end" in load.consumers else 0)
+        yield
+        if any(process.poll() is not None for process in processes):
+            sys.exit("a consumer has failed")
+    finally:
+        for process in processes:
+            process.kill()
+            process.wait()
+
+
+def measure(clients, broker, load, seconds):
+    # What the broker before has left in the page cache would be written during this measurement.
+    os.sync()
+    with consuming(broker, load):
+        before = precise_cpu_seconds(broker.pid)
+        size, taken, p50, p99 = clients.produce(broker, load, seconds)
+        cpu = precise_cpu_seconds(broker.pid) - before
+    return {"MB/s": size / taken / 1e6, "CPU s/GB": cpu / size * 1e9, "p50 ms": p50, "p99 ms": p99}
+
+
+def prepare(broker, clients, loads, warm_up_seconds):
+    for topic, partitions in {load.topic: load.partitions for load in loads}.items():
+        subprocess.run(
+            [brokers.BINARY, "topic", "create", topic, "--partitions", str(partitions), "--bootstrap", broker.address, "--timeout", "120"],
+            check=True, stdout=subprocess.DEVNULL)
+        # Kafka responds before the partitions have their logs.
+        subprocess.run(["kcat", "-C", "-q", "-e", "-b", broker.address, "-t", topic], check=True)
+    kinds = dict.fromkeys(Load(load.client, load.partitions) for load in loads)
+    for load in kinds:
+        clients.produce(broker, load, max(1, warm_up_seconds / len(kinds)))
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--seconds", type=float, default=3, help="of each measurement")
+    parser.add_argument("--groups", nargs="+", choices=GROUPS, default=list(GROUPS))
+    parser.add_argument("--publish", action="store_true")
+    options = parser.parse_args()
+    if options.publish and options.groups != list(GROUPS):
+        parser.error("--publish needs all groups")
+    if not brokers.KAFKA_HOME:
+        parser.error("KAFKA_HOME has to name an Apache Kafka")
+    loads = [load for group in options.groups for load in GROUPS[group]]
+    with contextlib.ExitStack() as stack:
+        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent / ".build")))
+        servers = {
+            "Martlet": stack.enter_context(brokers.Martlet(folder / "martlet")),
+            "Kafka": stack.enter_context(brokers.Kafka(folder / "kafka", prefix=KAFKA_HEAP))}
+        clients = Clients(folder, stack, has_java="clients" in options.groups)
+        for name, broker in servers.items():
+            prepare(broker, clients, loads, KAFKA_WARM_UP_SECONDS if name == "Kafka" else 0)
+        results = {load: {name: [] for name in servers} for load in loads}
+        for number in range(options.rounds):
+            for load in loads:
+                for name in reversed(servers) if number % 2 else servers:
+                    results[load][name].append(measure(clients, servers[name], load, options.seconds))
+            print(f"round {number + 1} of {options.rounds}", file=sys.stderr, flush=True)
+    version = subprocess.check_output([brokers.BINARY, "--version"], text=True).strip()
+    text = keyed_report.table(results) + keyed_report.conditions(version, brokers.KAFKA_HOME, options.rounds, options.seconds)
+    print(text)
+    if options.publish:
+        keyed_report.publish(text, results, HERE.parent / "docs")
+
+
+if __name__ == "__main__":
+    main()
