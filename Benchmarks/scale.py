@@ -3,6 +3,7 @@
 
     Benchmarks/scale.py partitions [--count 10000] [--rounds 5]   creating, stopping, starting, memory, /metrics
     Benchmarks/scale.py recovery [--gib 10] [--partitions 200]    kill -9 while producing, then the start
+    Benchmarks/scale.py replay [--partitions 200] [--rounds 5]    the same with small batches and a full write-ahead log
     Benchmarks/scale.py compaction [--keys 2000000] [--gib 1]     MB/s of one pass, and a producer's times meanwhile
 
 Needs Python and, for compaction, cc; the data goes to --data and is removed at the end (--keep leaves it).
@@ -159,6 +160,29 @@ def recovery(options, data):
     return 0
 
 
+def replay(options, data):
+    """The write-ahead log is fullest shortly before a checkpoint ends."""
+    small = wire.batch([(None, os.urandom(950))])
+    requests = [
+        wire.produce("t", {partition: small for partition in range(start, min(start + 16, options.partitions))})
+        for start in range(0, options.partitions, 16)]
+    broker = Broker(options.binary, data)
+    broker.create("t", options.partitions)
+    for number in range(options.rounds):
+        megabytes = 140 + 25 * number
+        wire.Connection(broker.port).pour(requests * (megabytes * 1_000_000 // len(small) // options.partitions), in_flight=20)
+        memory = broker.memory()[1]
+        broker.kill()
+        broker = Broker(options.binary, data)
+        replayed = next(int(line.rsplit("bytes=", 1)[1].split()[0]) for line in broker.lines if "replayed the write-ahead log" in line)
+        print(f"{megabytes} MB written with at most {memory:.0f} MB of memory, {replayed / 1e6:.0f} MB replayed: "
+              f"ready in {broker.start_seconds:.2f} s, {broker.start_cpu:.2f} s of CPU, at most {broker.memory()[1]:.0f} MB")
+        broker.stop()
+        broker = Broker(options.binary, data)
+    broker.stop()
+    return 0
+
+
 def compaction(options, data):
     folder = pathlib.Path(data + "-tools")
     folder.mkdir()
@@ -222,7 +246,7 @@ def pour_until_killed(port, requests):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", choices=["partitions", "recovery", "compaction"])
+    parser.add_argument("what", choices=["partitions", "recovery", "replay", "compaction"])
     parser.add_argument("--binary", default=str(HERE.parent / ".build/release/martlet"))
     parser.add_argument("--count", type=int, default=10_000)
     parser.add_argument("--rounds", type=int, default=5)
@@ -237,7 +261,7 @@ def main():
     options.gib = options.gib or {"recovery": 10, "compaction": 1}.get(options.what)
     data = options.data or tempfile.mkdtemp(dir=HERE.parent, prefix=".scale-")
     try:
-        return {"partitions": partitions, "recovery": recovery, "compaction": compaction}[options.what](options, data)
+        return {"partitions": partitions, "recovery": recovery, "replay": replay, "compaction": compaction}[options.what](options, data)
     finally:
         if not options.keep:
             shutil.rmtree(data, ignore_errors=True)

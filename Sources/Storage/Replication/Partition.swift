@@ -197,9 +197,9 @@ public final class Partition {
         if log.writtenOffset > followers.end { followers.moved(to: log.writtenOffset, bytes: .max) }
         let durable = PlantedBug.highWatermarkAheadOfSync.isOn ? log.writtenOffset : log.acknowledgeableOffset
         let target: Int64
-        if let leadership {
+        if isLeader {
             waiters.stored(upTo: durable, into: &acknowledgements)
-            let committed = leadership.committedOffset(durable: durable, minimumInSyncReplicas: minimumInSyncReplicas)
+            let committed = leadership?.committedOffset(durable: durable, minimumInSyncReplicas: minimumInSyncReplicas)
             guard let committed else { return }
             target = committed
         } else {

@@ -66,14 +66,9 @@ public final class TailCache {
             if writesLeft > 0 { writesLeft -= 1 }
             guard writesLeft > 0, let buffers else { return clear() }
             if let last = groups.last, last.offsets.upperBound != offsets.lowerBound { clear() }
-            var end = offsets.upperBound
-            var added: [TailGroup] = []
-            for buffer in buffers.reversed() {
-                let group = TailGroup(buffer: buffer, end: end)
-                end = group.offsets.lowerBound
-                added.append(group)
-            }
-            for group in added.reversed() {
+            for place in buffers.indices {
+                let end = place + 1 < buffers.count ? TailGroup.start(of: buffers[place + 1]) : offsets.upperBound
+                let group = TailGroup(buffer: buffers[place], end: end)
                 groups.append(group)
                 cache.kept(group, by: self)
             }
@@ -108,10 +103,10 @@ public final class TailCache {
         public func read(
             from offset: Int64, maximumBytes: Int, upTo: Int64, atLeastOneBatch: Bool
         ) -> TailRead? {
-            guard let first = groups.first, let last = groups.last, offset >= first.offsets.lowerBound,
-                offset < last.offsets.upperBound
-            else { return nil }
             var index = groups.count - 1
+            guard index >= 0, offset >= groups[0].offsets.lowerBound, offset < groups[index].offsets.upperBound else {
+                return nil
+            }
             while groups[index].offsets.lowerBound > offset { index -= 1 }
             var read = TailRead()
             while index < groups.count, groups[index].offsets.lowerBound < upTo {
@@ -138,7 +133,7 @@ public struct TailRead: Sendable {
     public private(set) var byteCount = 0
 
     fileprivate mutating func append(_ slice: Slice) {
-        slices.append(slice)
+        if slices.isEmpty { slices = [slice] } else { slices.append(slice) }
         byteCount += slice.count
     }
 }
@@ -150,10 +145,12 @@ private struct TailGroup {
 
     init(buffer: Buffer, end: Int64) {
         self.buffer = buffer
-        let start = buffer.withUnsafeBytes { BatchBounds($0, at: 0).baseOffset }
+        let start = TailGroup.start(of: buffer)
         precondition(start < end, "a write has a batch")
         offsets = start..<end
     }
+
+    static func start(of buffer: Buffer) -> Int64 { buffer.withUnsafeBytes { BatchBounds($0, at: 0).baseOffset } }
 
     /// The batches between two offsets, and whether they are all that the group has from the first on.
     func part(

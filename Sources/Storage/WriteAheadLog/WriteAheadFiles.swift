@@ -28,6 +28,7 @@ public struct WriteAheadFiles: Sendable {
         guard try fileSystem.space(parent).usable / 8 >= order.size else { throw FileError("write", name, code: 28) }
         try fileSystem.createDirectory(path)
         let file = try fileSystem.open(name, .replace)
+        file.bypassPageCache()
         do throws(FileError) {
             try fill(file, size: order.size)
         } catch {
@@ -40,15 +41,17 @@ public struct WriteAheadFiles: Sendable {
         return file
     }
 
-    /// Syncs each piece, so that no frame has to wait for much.
+    /// Writes in small pieces and syncs often, so that no frame has to wait for much.
     private func fill(_ file: any File, size: Int) throws(FileError) {
-        let zeros = MutableBuffer(uninitializedCount: min(size, 1 << 20))
+        let zeros = AlignedBuffer(count: min(size, 256 << 10))
+        defer { withExtendedLifetime(zeros) {} }
         zeros.bytes.initializeMemory(as: UInt8.self, repeating: 0)
         try file.allocate(at: 0, count: Int64(size))
-        for position in stride(from: 0, to: size, by: zeros.count) {
-            try file.writeAll(
-                [UnsafeRawBufferPointer(rebasing: zeros.bytes.prefix(size - position))], at: Int64(position))
-            try file.sync()
+        for position in stride(from: 0, to: size, by: zeros.bytes.count) {
+            let piece = UnsafeRawBufferPointer(rebasing: zeros.bytes.prefix(size - position))
+            try file.writeAll([piece], at: Int64(position))
+            let end = position + piece.count
+            if end == size || end.isMultiple(of: 1 << 20) { try file.sync() }
         }
     }
 

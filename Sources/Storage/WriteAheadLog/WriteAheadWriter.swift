@@ -9,11 +9,10 @@ import Records
 ///     if let order = writer.wantedFile { writer.add(try files.create(order), for: order) }
 ///     if writer.isCheckpointDue { writer.beginCheckpoint() }   // and `endCheckpoint` when the segments are synced
 public struct WriteAheadWriter {
-    private static let padding = Buffer([UInt8](repeating: 0, count: FrameHeader.blockSize))
-
     private let salt: UInt64
     private var ring: FileRing
     private var files: [any File] = []
+    private var output = FrameOutput()
     /// Whether a write has failed, which may have left a whole frame. It is overwritten before any other frame gets its number.
     private var hasFailedFrame = false
     /// Whether entries have found no space since the last frame.
@@ -42,21 +41,16 @@ public struct WriteAheadWriter {
     /// - Returns: false if the disk is full, as it can be for an overwrite on btrfs and ZFS. A replay may find the entries all the same.
     /// - Throws: if the write or the sync fails otherwise. The writer must not be used any more.
     public mutating func append(_ entries: [Buffer]) throws(FileError) -> Bool {
-        let payload = entries.map { buffer in buffer.withUnsafeBytes { $0 } }
-        let length = payload.reduce(0) { $0 + $1.count }
+        let length = entries.reduce(0) { $0 + $1.count }
         let place = ring.place(payload: length)
         let header = FrameHeader(
             salt: salt, number: ring.nextFrame, firstNeeded: ring.firstNeeded, place: place, length: length,
-            checksum: payload.reduce(0) { CRC32C.extending($0, with: $1) }
-        ).encode()
-        let zeros = FrameHeader.frameSize(payload: length) - FrameHeader.size - length
-        let padding = WriteAheadWriter.padding.withUnsafeBytes { UnsafeRawBufferPointer(rebasing: $0[..<zeros]) }
+            checksum: entries.reduce(0) { checksum, entry in
+                entry.withUnsafeBytes { CRC32C.extending(checksum, with: $0) }
+            })
         isUnused = false
-        // The pieces point into these buffers.
-        defer { withExtendedLifetime((header, entries)) {} }
         do throws(FileError) {
-            let pieces = [header.withUnsafeBytes { $0 }] + payload + [padding]
-            try files[place.file].writeAll(pieces, at: Int64(place.position))
+            try output.write(header, entries, to: files[place.file])
         } catch {
             guard error.isOutOfSpace else { throw error }
             hasFailedFrame = true

@@ -41,6 +41,9 @@ public protocol File: AnyObject, Sendable {
     func truncate(to size: Int64) throws(FileError)
     /// Reserves space on the disk without changing the length.
     func allocate(at position: Int64, count: Int64) throws(FileError)
+    /// Has later writes from an `AlignedBuffer` go past the page cache (`O_DIRECT`), where the file system can do that. They still
+    /// need a sync. The file must not be read through this object afterwards.
+    func bypassPageCache()
 }
 
 /// A file system as a whole, by a directory in it. Closed when the last reference goes.
@@ -105,6 +108,9 @@ public struct FileError: Error, Sendable, Equatable {
 }
 
 extension File {
+    /// A file that is not a real one has no page cache.
+    public func bypassPageCache() {}
+
     /// Writes all pieces; a short write is continued.
     ///
     /// - Throws: if a write fails or makes no progress. Some bytes may have been written.

@@ -55,7 +55,19 @@ final class RealFile: File {
         return done
     }
 
+    func bypassPageCache() { _ = martlet_set_direct(number, true) }
+
     func write(_ pieces: [UnsafeRawBufferPointer], at position: Int64) throws(FileError) -> Int {
+        do {
+            return try writeOnce(pieces, at: position)
+        } catch {
+            // The device has larger blocks, or this is the rest of a short write.
+            guard error.code == EINVAL, martlet_set_direct(number, false) else { throw error }
+            return try writeOnce(pieces, at: position)
+        }
+    }
+
+    private func writeOnce(_ pieces: [UnsafeRawBufferPointer], at position: Int64) throws(FileError) -> Int {
         if pieces.count == 1 {
             return try call("pwrite", path) { pwrite(number, pieces[0].baseAddress, pieces[0].count, off_t(position)) }
         }

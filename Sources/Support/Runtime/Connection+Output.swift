@@ -34,7 +34,7 @@ extension Connection {
     public func sendFile(_ owner: AnyObject, descriptor: Int32, position: Int64, count: Int) {
         guard isOpen else { return }
         precondition(position >= 0 && count >= 0, "a range before the start of a file")
-        output.append(FileRange(owner: owner, descriptor: descriptor, position: position, count: count))
+        output.append(FileRange(descriptor: descriptor, position: position, count: count), owner: owner)
         outputWritten()
     }
 

@@ -1,24 +1,30 @@
 import Synchronization
 
 /// The sending side of an event loop's mailbox; any thread may post. The messages of one poster arrive in order.
+///
+/// Posting and receiving are inlinable: for a type that is not known they take five times as many instructions.
 public struct Mailbox<Message: Sendable>: Sendable {
-    let queue: MailboxQueue<Message>
+    @usableFromInline let queue: MailboxQueue<Message>
+
+    @usableFromInline init(queue: MailboxQueue<Message>) { self.queue = queue }
 
     /// Posts a message. False if the event loop has ended or the mailbox is full; the message is dropped then.
-    @discardableResult
+    @discardableResult @inlinable
     public func post(_ message: Message) -> Bool { queue.post(message) }
 }
 
+@usableFromInline
 final class MailboxQueue<Message: Sendable>: Sendable {
-    private struct State {
-        var messages: [Message] = []
-        var isOpen = true
+    @usableFromInline
+    struct State {
+        @usableFromInline var messages: [Message] = []
+        @usableFromInline var isOpen = true
     }
 
-    private let state = Mutex(State())
+    @usableFromInline let state = Mutex(State())
     private let waker: EventLoopWaker
     let bit: UInt64
-    private let capacity: Int
+    @usableFromInline let capacity: Int
 
     init(waker: EventLoopWaker, bit: UInt64, capacity: Int) {
         self.waker = waker
@@ -26,20 +32,22 @@ final class MailboxQueue<Message: Sendable>: Sendable {
         self.capacity = capacity
     }
 
+    @inlinable
     func post(_ message: Message) -> Bool {
         let place = state.withLock { (state) -> Int in
             guard state.isOpen, state.messages.count < capacity else { return 0 }
             state.messages.append(message)
             return state.messages.count
         }
-        if place == 1 { waker.signal(bit) }
+        if place == 1 { wake() }
         return place > 0
     }
 
     /// Wakes the event loop to check for messages.
-    func wake() { waker.signal(bit) }
+    @usableFromInline func wake() { waker.signal(bit) }
 
     /// Swaps the waiting messages with the empty array `batch`.
+    @inlinable
     func drain(into batch: inout [Message]) {
         state.withLock { swap(&$0.messages, &batch) }
     }
@@ -57,13 +65,14 @@ final class MailboxQueue<Message: Sendable>: Sendable {
 
 /// The receiving side of the mailbox with which an event loop was started. Messages wait until it is opened.
 public struct Inbox<Message: Sendable> {
-    let eventLoop: EventLoop
-    let queue: MailboxQueue<Message>
+    @usableFromInline let eventLoop: EventLoop
+    @usableFromInline let queue: MailboxQueue<Message>
 
     /// The sending side.
     public var mailbox: Mailbox<Message> { Mailbox(queue: queue) }
 
     /// Has `receive` get each message from now on, and before them those that wait. To be called once, on the event loop.
+    @inlinable
     public func open(_ receive: @escaping (Message) -> Void) {
         eventLoop.attach(queue, receive)
         queue.wake()
@@ -80,24 +89,38 @@ struct MailboxReceiver {
 extension EventLoop {
     /// A mailbox of this event loop: `receive` runs on the event loop for each message, in the input phase of a tick. It holds at
     /// most `capacity` messages that the event loop has not taken yet.
+    @inlinable
     public func makeMailbox<Message: Sendable>(
         of _: Message.Type = Message.self, capacity: Int = 1 << 20, _ receive: @escaping (Message) -> Void
     ) -> Mailbox<Message> {
-        let bit: UInt64 = 1 << UInt64(min(mailboxes.count, EventLoopWaker.lastMailboxBit))
-        let queue = MailboxQueue<Message>(waker: waker, bit: bit, capacity: capacity)
+        let queue: MailboxQueue<Message> = makeQueue(capacity: capacity)
         attach(queue, receive)
         return Mailbox(queue: queue)
     }
 
+    @usableFromInline
+    func makeQueue<Message>(capacity: Int) -> MailboxQueue<Message> {
+        MailboxQueue(waker: waker, bit: 1 << UInt64(min(mailboxes.count, EventLoopWaker.lastMailboxBit)), capacity: capacity)
+    }
+
+    @usableFromInline
+    func add<Message>(_ queue: MailboxQueue<Message>, drain: @escaping () -> Void) {
+        mailboxes.append(MailboxReceiver(bit: queue.bit, drain: drain, close: { queue.close() }))
+    }
+
+    @usableFromInline
+    func isTimeSliceOver(since start: MonotonicTime) -> Bool { !isStopping && .current() >= start + EventLoop.timeSlice }
+
+    @inlinable
     func attach<Message: Sendable>(_ queue: MailboxQueue<Message>, _ receive: @escaping (Message) -> Void) {
         var (batch, next): ([Message], Int) = ([], 0)
         /// Returns false if messages of the batch are left for the next tick.
         func deliver() -> Bool {
-            let sliceEnd = batch.count - next > 1 ? MonotonicTime.current() + EventLoop.timeSlice : .distantFuture
+            let start = batch.count - next > 1 ? MonotonicTime.current() : now
             while next < batch.count {
                 next += 1
                 receive(batch[next - 1])
-                if next < batch.count, !isStopping, MonotonicTime.current() >= sliceEnd {
+                if next < batch.count, isTimeSliceOver(since: start) {
                     queue.wake()
                     return false
                 }
@@ -106,11 +129,10 @@ extension EventLoop {
             next = 0
             return true
         }
-        let drain = {
+        add(queue) {
             guard batch.isEmpty || deliver() else { return }
             queue.drain(into: &batch)
             _ = deliver()
         }
-        mailboxes.append(MailboxReceiver(bit: queue.bit, drain: drain, close: { queue.close() }))
     }
 }

@@ -13,9 +13,8 @@ final class OutputBuffer {
     var isSmall: Bool { writer.capacity <= 512 << 10 }
 }
 
-/// A range of an open file. `owner` keeps the descriptor open.
+/// A range of an open file.
 struct FileRange {
-    let owner: AnyObject
     let descriptor: Int32
     var position: Int64
     var count: Int
@@ -27,7 +26,7 @@ struct OutputQueue {
     enum Item {
         /// The next so many bytes of the output buffer.
         case written(Int)
-        case slice(Slice)
+        case shared(UnsafeRawBufferPointer)
         case file(FileRange)
     }
 
@@ -52,6 +51,8 @@ struct OutputQueue {
     /// The bytes at the start of the output buffer that `items` cover. The rest is sent after all items.
     private var itemised = 0
     private var items = Deque<Item>()
+    /// For each item of shared bytes or of a file, what keeps it valid. Without references, items are cheap to copy.
+    private var owners = Deque<AnyObject>()
     /// Bytes of slices that wait.
     private var sliceBytes = 0
     /// Bytes of files that wait.
@@ -75,20 +76,23 @@ struct OutputQueue {
     mutating func append(_ slice: Slice) {
         guard slice.count > 0 else { return }
         itemiseWritten()
-        items.append(.slice(slice))
+        items.append(.shared(slice.withUnsafeBytes { $0 }))
+        owners.append(slice.buffer)
         sliceBytes += slice.count
     }
 
-    mutating func append(_ file: FileRange) {
+    mutating func append(_ file: FileRange, owner: AnyObject) {
         guard file.count > 0 else { return }
         itemiseWritten()
         items.append(.file(file))
+        owners.append(owner)
         fileBytes += file.count
     }
 
     /// Forgets everything; the output buffer, if there is one, is left empty.
     mutating func removeAll() {
         items.removeAll()
+        owners.removeAll()
         (sliceBytes, fileBytes) = (0, 0)
         forgetSent()
     }
@@ -121,7 +125,7 @@ struct OutputQueue {
                 statistics.writes += 1
             } else if let file, transport.allowsSendFile {
                 wanted = min(file.count, allowance)
-                result = transport.sendFile(descriptor, file, wanted)
+                result = transport.sendFile(descriptor, file, of: owners[0], wanted)
                 statistics.fileWrites += 1
             } else {
                 if let file, let step = loadFile(file) { return step }
@@ -171,15 +175,10 @@ struct OutputQueue {
             read = pread(range.descriptor, chunk.bytes.baseAddress, chunk.count, off_t(range.position))
         } while read < 0 && errno == EINTR
         guard read > 0 else { return read == 0 ? .fileEnded : .failed(errno) }
-        _ = items.popFirst()
-        if read < range.count {
-            var rest = range
-            rest.position += Int64(read)
-            rest.count -= read
-            items.prepend(.file(rest))
-        }
-        items.prepend(.slice(chunk.freeze(count: read).all))
-        fileBytes -= read
+        _ = consume(read)
+        let loaded = chunk.freeze(count: read)
+        items.prepend(.shared(loaded.withUnsafeBytes { $0 }))
+        owners.prepend(loaded)
         sliceBytes += read
         return nil
     }
@@ -203,9 +202,7 @@ struct OutputQueue {
             case .written(let length):
                 point(at: written.map { $0 + position }, length)
                 position += length
-            case .slice(let slice):
-                // The queue holds the slice, hence its memory, until these bytes are sent.
-                slice.withUnsafeBytes { point(at: $0.baseAddress, $0.count) }
+            case .shared(let shared): point(at: shared.baseAddress, shared.count)
             case .file:
                 return (count, bytes, true)
             }
@@ -224,13 +221,12 @@ struct OutputQueue {
                 let taken = min(length, count)
                 sent += taken
                 count -= taken
-                replaceFirst(taken == length ? nil : .written(length - taken))
-            case .slice(let slice):
-                let taken = min(slice.count, count)
+                if taken == length { _ = items.popFirst() } else { items[0] = .written(length - taken) }
+            case .shared(let bytes):
+                let taken = min(bytes.count, count)
                 sliceBytes -= taken
                 count -= taken
-                let rest = Slice(buffer: slice.buffer, offset: slice.offset + taken, count: slice.count - taken)
-                replaceFirst(rest.count == 0 ? nil : .slice(rest))
+                replaceFirst(taken == bytes.count ? nil : .shared(UnsafeRawBufferPointer(rebasing: bytes[taken...])))
             case .file(var range):
                 range.position += Int64(count)
                 range.count -= count
@@ -244,8 +240,9 @@ struct OutputQueue {
         return false
     }
 
+    /// Replaces an item that has an owner by its rest, if it has one.
     private mutating func replaceFirst(_ item: Item?) {
-        if let item { items[0] = item } else { _ = items.popFirst() }
+        if let item { items[0] = item } else { _ = (items.popFirst(), owners.popFirst()) }
     }
 
     /// Moves what waits in the output buffer to its start when most of it is sent already, so that a connection which

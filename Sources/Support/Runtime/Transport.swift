@@ -93,8 +93,8 @@ enum Transport {
     }
 
     /// Has the kernel put up to `count` bytes of the range's file on the socket; `ended` where the file has none there.
-    func sendFile(_ descriptor: Int32, _ range: FileRange, _ count: Int) -> TransportResult {
-        if case .simulated = self { return network.sendFile(descriptor, range, count) }
+    func sendFile(_ descriptor: Int32, _ range: FileRange, of owner: AnyObject, _ count: Int) -> TransportResult {
+        if case .simulated = self { return network.sendFile(descriptor, range, of: owner, count) }
         var position = off_t(range.position)
         while true {
             let moved = sendfile(descriptor, range.descriptor, &position, count)

@@ -64,11 +64,9 @@ final class LocalSchemasLeader: SchemasLeader {
     func fetch(_ wanted: FetchPartition, then: @escaping (FetchedSchemas) -> Void) {
         call(failed: FetchedSchemas.failed, then: then) { hosted, reply in
             let options = FetchOptions(version: FetchQuery.versions.upperBound, readsCommitted: false)
-            var reader = hosted.reader(wanted, options, budget: .max, atLeastOneBatch: true)
-            let respond = { (fetched: FetchedPartition) in
+            hosted.reader(wanted, options, budget: .max, atLeastOneBatch: true).read { fetched in
                 reply(FetchedSchemas(header: fetched.header) { try fetched.records?.bytes() ?? [] })
             }
-            if let fetched = reader.read() { respond(fetched) } else { reader.readFromDisk(then: respond) }
         }
     }
 

@@ -33,7 +33,7 @@ final class FetchContext {
     private(set) var memoryBytes = 0
     private var dirty = Deque<FetchInterest>()
     /// The fetch that waits until this context has enough for a response.
-    weak var parked: (any ParkedFetch)?
+    var parked: (any ParkedFetch)?
     /// Bytes that have arrived since a fetch began to read. While it waits for other shards or the disk it is not parked, and the
     /// partitions that get them need not be among those it reads.
     var arrivedBytes = 0
@@ -63,7 +63,9 @@ final class FetchContext {
                 known.target = target
                 markDirty(known)
             } else {
-                let partition = FetchInterest(target, context: self)
+                let spare = isSession ? nil : partitions.takeSpare()
+                spare?.reuse(for: target)
+                let partition = spare ?? FetchInterest(target, context: self)
                 memoryBytes += target.memoryBytes
                 partitions.append(partition)
                 markDirty(partition)
@@ -85,23 +87,20 @@ final class FetchContext {
         dirty.append(partition)
     }
 
-    /// Empties the list of dirty partitions and returns it. After reading, the caller marks those again that the next
+    /// Empties the list of dirty partitions into `reads`. After reading, the caller marks those again that the next
     /// response has to include.
-    func takeDirty() -> [FetchInterest] {
-        var taken: [FetchInterest] = []
-        taken.reserveCapacity(dirty.count)
+    func takeDirty(into reads: inout [PartitionRead]) {
         while let partition = dirty.popFirst() {
             partition.isDirty = false
-            if !partition.isWithdrawn { taken.append(partition) }
+            if !partition.isWithdrawn { reads.append(PartitionRead(partition)) }
         }
-        return taken
     }
 
     /// Removes all partitions and ends their subscriptions.
     func close() {
-        for partition in partitions.all { partition.withdraw() }
         partitions.removeAll()
-        dirty.removeAll()
+        if isSession { dirty.removeAll() }
+        memoryBytes = 0
     }
 }
 

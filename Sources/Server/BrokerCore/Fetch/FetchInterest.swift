@@ -18,6 +18,15 @@ final class FetchInterest: PartitionSubscriber {
         self.context = context
     }
 
+    /// Makes one that was withdrawn stand for another partition of its context.
+    func reuse(for target: FetchTarget) {
+        precondition(isWithdrawn && !isDirty, "nothing refers to the former partition")
+        self.target = target
+        (isWithdrawn, sentHighWatermark, sentLogStartOffset) = (false, -1, -1)
+    }
+
+    func isSameTopic(as other: FetchInterest) -> Bool { target.key.isSameTopic(as: other.target.key) }
+
     /// Subscribes to changes of the partition, unless it is subscribed already. Does nothing once the partition was
     /// removed from its context, which can happen while a fetch still reads.
     func subscribe(to publisher: any PartitionPublisher) {
@@ -29,8 +38,9 @@ final class FetchInterest: PartitionSubscriber {
 
     func withdraw() {
         isWithdrawn = true
-        publisher?.unsubscribe(self)
-        publisher = nil
+        guard let publisher else { return }
+        publisher.unsubscribe(self)
+        self.publisher = nil
     }
 
     func partitionMoved(bytes: Int) {

@@ -8,8 +8,11 @@ struct FetchInterests {
     private(set) var all: [FetchInterest] = []
     /// The index of each key in `all`; empty until there are more than `few` partitions.
     private var places: [FetchKey: Int] = [:]
+    private var spare: [FetchInterest] = []
 
-    static let few = 8
+    private static let few = 8
+    /// Memory for so many partitions is kept from one request to the next.
+    static let reusable = 256
 
     subscript(key: FetchKey) -> FetchInterest? { place(of: key).map { all[$0] } }
 
@@ -38,8 +41,20 @@ struct FetchInterests {
         return all.removeLast()
     }
 
-    /// Keeps the memory of a few partitions.
+    /// Returns a withdrawn partition that `removeAll` has kept.
+    mutating func takeSpare() -> FetchInterest? { spare.popLast() }
+
+    /// Withdraws all partitions.
     mutating func removeAll() {
-        if places.isEmpty, all.capacity <= 2 * FetchInterests.few { all.clear() } else { self = FetchInterests() }
+        guard all.count <= FetchInterests.reusable else {
+            for interest in all { interest.withdraw() }
+            self = FetchInterests()
+            return
+        }
+        while let interest = all.popLast() {
+            interest.withdraw()
+            spare.append(interest)
+        }
+        if !places.isEmpty { places.removeAll(keepingCapacity: true) }
     }
 }

@@ -16,6 +16,8 @@ package final class FetchManager {
     var lastTargets: [FetchTarget] = []
     /// That of a completed request without a session, for the next such request.
     var spareContext: FetchContext?
+    /// An empty list, for the next fetch that reads.
+    var spareReads: [PartitionRead] = []
     /// Fetches for which enough has arrived. They read at the end of the tick.
     private var woken: [any ParkedFetch] = []
     /// When other brokers have fetched last, in milliseconds of the monotonic clock.

@@ -2,6 +2,7 @@ import Authorization
 import Bytes
 import KafkaProtocol
 import LogStorage
+import MartletCollections
 import Metadata
 import Partitions
 import Replication
@@ -26,7 +27,8 @@ final class FetchOperation: ParkedFetch {
             if state == .parked { manager.parkedFetches += 1 }
         }
     }
-    private var reads: [PartitionRead] = []
+    /// The reads, while `outstanding` of them wait for other shards or the disk.
+    private var unfinished: [PartitionRead] = []
     private var outstanding = 0
     private var deadline: DeadlineToken?
     private var isTimeUp = false
@@ -41,72 +43,86 @@ final class FetchOperation: ParkedFetch {
     }
 
     func start() {
+        read()
+        guard state != .completed else { return }
         session.beginBusy()
         session.busy.cancel = { [self] in end() }
         // A follower that has something to say does not want to wait for records.
-        if request.options.replicaID >= 0 { session.busy.hurry = { [weak self] in self?.timeIsUp() } }
-        read()
+        if request.options.replicaID >= 0 { session.busy.hurry = { [self] in timeIsUp() } }
     }
 
     // MARK: Reading
+
+    /// A read that cannot be done at once.
+    private enum LaterRead {
+        case disk(PendingRead)
+        case shard(ShardIndex, topicID: UUID, budget: Int)
+    }
 
     private func read() {
         if state == .parked { session.usage.run() }
         state = .reading
         context.arrivedBytes = 0
-        reads = (request.isFull ? context.partitions.all : context.takeDirty()).map { PartitionRead($0) }
-        var budget = request.limits.maximumBytes
-        var hasRecords = false
-        outstanding = 1
-        for read in reads {
-            begin(read, budget: budget, atLeastOneBatch: !hasRecords)
-            let bytes = read.fetched.byteCount
-            budget = max(budget - bytes, 0)
-            if bytes > 0 { hasRecords = true }
+        var reads = exchange(&manager.spareReads, with: [])
+        if request.isFull {
+            for interest in context.partitions.all { reads.append(PartitionRead(interest)) }
+        } else {
+            context.takeDirty(into: &reads)
         }
-        outstanding -= 1
-        if outstanding == 0 { finishReading() }
+        var later: [(place: Int, read: LaterRead)] = []
+        var bytes = 0
+        for place in reads.indices {
+            let budget = max(request.limits.maximumBytes - bytes, 0)
+            if let read = begin(&reads[place], budget: budget, atLeastOneBatch: bytes == 0) {
+                later.append((place, read))
+            }
+            bytes += reads[place].fetched.byteCount
+        }
+        guard !later.isEmpty else { return finishReading(&reads) }
+        swap(&unfinished, &reads)
+        outstanding = later.count
+        for (place, read) in later { finish(read, at: place) }
     }
 
-    /// Reads a partition at once if its records are on this shard and in memory. Otherwise `end` is called later.
-    private func begin(_ read: PartitionRead, budget: Int, atLeastOneBatch: Bool) {
-        let (wanted, options, rack) = (read.interest.target.wanted, request.options, request.rack)
-        if session.identity.isRestricted, options.replicaID < 0, !mayRead(read.interest.target.key) {
+    /// Reads a partition if its records are on this shard and in memory.
+    private func begin(_ read: inout PartitionRead, budget: Int, atLeastOneBatch: Bool) -> LaterRead? {
+        let wanted = read.interest.target.wanted
+        if session.identity.isRestricted, request.options.replicaID < 0, !mayRead(read.interest.target.key) {
             read.fetched = FetchedPartition(index: wanted.index, unread: .topicAuthorizationFailed)
-            return
+            return nil
         }
         let (destination, topicID) = manager.locate(read.interest.target.key, &session.recentTopics)
         switch destination {
-        case .broker, .nobody(.notLeaderOrFollower):
-            read.fetched = FetchedPartition(index: wanted.index, error: .notLeaderOrFollower)
+        case .broker, .nobody(.notLeaderOrFollower): read.fetched.header.errorCode = .notLeaderOrFollower
         case .nobody(let error): read.fetched = FetchedPartition(index: wanted.index, unread: error)
         case .here(let hosted):
             read.source = .here(hosted)
             // The partition is read even if the byte budget is used up: the response needs its offsets and errors.
-            var reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: atLeastOneBatch)
-            if let rack, let redirected = reader.redirected(to: rack) {
-                read.fetched = redirected
-            } else if let fetched = reader.read() {
-                read.fetched = fetched
-            } else {
-                outstanding += 1
-                reader.readFromDisk { [self] in end(read, $0) }
-            }
+            let reader = hosted.reader(wanted, request.options, budget: budget, atLeastOneBatch: atLeastOneBatch)
+            guard let pending = reader.read(into: &read.fetched, rack: request.rack) else { return nil }
+            return .disk(pending)
         case .shard(let owner):
             read.source = .shard(owner, PartitionKey(topicID: topicID, partition: wanted.index))
-            outstanding += 1
+            return .shard(owner, topicID: topicID, budget: budget)
+        }
+        return nil
+    }
+
+    private func finish(_ read: LaterRead, at place: Int) {
+        switch read {
+        case .disk(let pending): pending.finish { [self] in received($0, at: place) }
+        case .shard(let owner, let topicID, let budget):
+            let (wanted, options, rack) = (unfinished[place].interest.target.wanted, request.options, request.rack)
             manager.host.call(
                 owner, topicID, wanted.index, mustLead: false,
                 { served, reply in
                     switch served {
                     case .success(let hosted):
-                        var reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: true)
-                        if let rack, let redirected = reader.redirected(to: rack) { return reply(redirected) }
-                        if let fetched = reader.read() { return reply(fetched) }
-                        reader.readFromDisk(then: reply)
+                        hosted.reader(wanted, options, budget: budget, atLeastOneBatch: true).read(
+                            rack: rack, then: reply)
                     case .failure(let refused): reply(FetchedPartition(index: wanted.index, error: refused.error))
                     }
-                }, then: { [self] in end(read, $0) })
+                }, then: { [self] in received($0, at: place) })
         }
     }
 
@@ -116,35 +132,45 @@ final class FetchOperation: ParkedFetch {
         return key.isByID || access.may(.read, .topic(key.name.text), in: .fetch)
     }
 
-    private func end(_ read: PartitionRead, _ fetched: FetchedPartition) {
+    private func received(_ fetched: FetchedPartition, at place: Int) {
         guard state == .reading else { return }
-        read.fetched = fetched
+        unfinished[place].fetched = fetched
         outstanding -= 1
-        if outstanding == 0 { finishReading() }
+        guard outstanding == 0 else { return }
+        var reads = exchange(&unfinished, with: [])
+        finishReading(&reads)
     }
 
-    private func finishReading() {
-        guard !session.isClosed else { return end() }
-        let bytes = trim()
+    private func finishReading(_ reads: inout [PartitionRead]) {
+        let bytes = trim(&reads)
         let limits = request.limits
         let mustRespond = isTimeUp || limits.maximumWait <= .zero || reads.isEmpty && request.isFull
-        if mustRespond || bytes >= limits.minimumBytes || reads.contains(where: \.mustSpeakNow) {
-            respond(bytes: bytes)
+        if session.isClosed {
+            end()
+        } else if mustRespond || bytes >= limits.minimumBytes
+            || reads.indices.contains(where: { reads[$0].mustSpeakNow })
+        {
+            respond(&reads, bytes: bytes)
+            end()
+            session.finishBusy()
         } else {
-            park(missing: limits.minimumBytes - bytes)
+            park(reads, missing: limits.minimumBytes - bytes)
         }
+        guard reads.capacity <= 2 * FetchInterests.reusable else { return }
+        reads.clear()
+        swap(&manager.spareReads, &reads)
     }
 
     /// Several shards read at the same time, so together they may have read too much. Leaves out the records that do
     /// not fit, but keeps those of one partition in any case.
     ///
     /// - Returns: the number of bytes of the remaining records.
-    private func trim() -> Int {
+    private func trim(_ reads: inout [PartitionRead]) -> Int {
         var total = 0
-        for read in reads {
-            let bytes = read.fetched.byteCount
+        for place in reads.indices {
+            let bytes = reads[place].fetched.byteCount
             if bytes > 0, total > 0, total + bytes > request.limits.maximumBytes {
-                read.fetched.leaveOut()
+                reads[place].fetched.leaveOut()
             } else {
                 total += bytes
             }
@@ -154,36 +180,36 @@ final class FetchOperation: ParkedFetch {
 
     // MARK: Waiting
 
-    private func park(missing: Int) {
+    private func park(_ reads: [PartitionRead], missing: Int) {
         state = .parked
         session.usage.rest()
         wantedBytes = missing
         context.parked = self
         var hasMissedSomething = false
-        for read in reads {
-            let isUpToDate = follow(read)
+        for place in reads.indices {
+            let isUpToDate = follow(reads[place])
             if !isUpToDate { hasMissedSomething = true }
-            if !isUpToDate || read.hasChanges || read.fetched.wasLeftOut { context.markDirty(read.interest) }
+            if !isUpToDate || reads[place].hasChanges || reads[place].fetched.wasLeftOut {
+                context.markDirty(reads[place].interest)
+            }
         }
-        reads.removeAll()
         if deadline == nil {
-            deadline = manager.loop.schedule(after: request.limits.maximumWait) { [weak self] in self?.timeIsUp() }
+            deadline = manager.loop.schedule(after: request.limits.maximumWait) { [self] in timeIsUp() }
         }
         if hasMissedSomething { wake() } else { arrived(bytes: context.arrivedBytes) }
     }
 
     /// Subscribes to what changes in the partition after this read. Returns false if it has changed already or is
     /// closed.
-    private func follow(_ read: PartitionRead) -> Bool {
-        let header = read.fetched.header
+    private func follow(_ read: borrowing PartitionRead) -> Bool {
         switch read.source {
         case .here(let hosted):
             let feed = PartitionReader.feed(of: hosted.replica, request.options)
             read.interest.subscribe(to: feed)
             return !hosted.replica.isClosed && feed.end == read.fetched.readableEnd
         case .shard(let owner, let key):
-            guard header.errorCode == .none, !read.interest.isWithdrawn else { return true }
-            let seen = PartitionMarks(end: read.fetched.readableEnd, logStartOffset: header.logStartOffset)
+            guard read.fetched.header.errorCode == .none, !read.interest.isWithdrawn else { return true }
+            let seen = PartitionMarks(end: read.fetched.readableEnd, logStartOffset: read.fetched.header.logStartOffset)
             let relay = RelayKey(partition: key, options: request.options)
             read.interest.subscribe(to: manager.relays.publisher(of: relay, on: owner, seen: seen))
             return true
@@ -217,32 +243,37 @@ final class FetchOperation: ParkedFetch {
 
     // MARK: The end
 
-    private func respond(bytes: Int) {
+    private func respond(_ reads: inout [PartitionRead], bytes: Int) {
+        var head = FetchResponseBuilder.Head(reply: request.reply, sessionID: request.sessionID)
         if session.usage.meter != nil, request.options.replicaID < 0 {
-            let throttle = session.usage.countFetch(bytes: bytes, session.quotas)
-            let throttleMs = session.pause(throttle, after: .fetch)
-            if throttleMs > 0 { return respondThrottled(throttleMs) }
+            head.throttleMs = session.pause(session.usage.countFetch(bytes: bytes, session.quotas), after: .fetch)
         }
-        let included = request.isFull ? reads : reads.filter(\.hasChanges)
-        let endpoints = request.options.version >= 16 ? nameLeaders(included) : []
-        FetchResponseBuilder(
-            reply: request.reply, sessionID: request.sessionID, nodeEndpoints: endpoints, reads: included
-        )
-        .write(to: session)
-        count(included)
-        if context.isSession { remember() }
-        end()
-        session.finishBusy()
+        var included = 0
+        if head.throttleMs == 0 {
+            included = request.isFull ? reads.count : reads.moveChangesToFront()
+            if context.isSession { remember(reads) }
+        } else if request.isFull {
+            // A client that is over its quota gets no partitions. No session is opened, and it requests one again.
+            head.sessionID = 0
+            manager.sessions.remove(context.id)
+        } else {
+            for place in reads.indices { context.markDirty(reads[place].interest) }
+        }
+        if request.options.version >= 16 { head.nodeEndpoints = nameLeaders(in: &reads, first: included) }
+        head.topicCount = reads.groupByTopic(first: included)
+        head.partitionCount = included
+        FetchResponseBuilder.write(head, reads, to: session)
+        count(reads, first: included)
     }
 
     /// Adds the leaders of partitions that another broker leads. Returns where these brokers are reached.
-    private func nameLeaders(_ reads: [PartitionRead]) -> [NodeEndpoint] {
-        guard reads.contains(where: { $0.fetched.header.errorCode != .none }) else { return [] }
+    private func nameLeaders(in reads: inout [PartitionRead], first count: Int) -> [NodeEndpoint] {
+        guard (0..<count).contains(where: { reads[$0].fetched.header.errorCode != .none }) else { return [] }
         var hints = session.leaderHints
-        for read in reads {
-            let header = read.fetched.header
-            read.fetched.header.currentLeader = hints.leader(
-                of: header.index, entry(of: read.interest.target.key), because: header.errorCode)
+        for place in 0..<count {
+            let header = reads[place].fetched.header
+            reads[place].fetched.header.currentLeader = hints.leader(
+                of: header.index, entry(of: reads[place].interest.target.key), because: header.errorCode)
         }
         return hints.endpoints
     }
@@ -253,45 +284,31 @@ final class FetchOperation: ParkedFetch {
     }
 
     /// Records in the session the offsets sent to the client, and which partitions the next response has to include.
-    private func remember() {
+    private func remember(_ reads: [PartitionRead]) {
         // Partitions whose records did not fit come first in the next response.
-        for read in reads where read.fetched.wasLeftOut { context.markDirty(read.interest) }
-        for read in reads {
-            let header = read.fetched.header
-            read.interest.sentHighWatermark = header.errorCode == .none ? header.highWatermark : -1
-            read.interest.sentLogStartOffset = header.logStartOffset
-            let isUpToDate = follow(read)
-            if !isUpToDate || read.mustSpeakNow || read.fetched.byteCount > 0 {
-                context.markDirty(read.interest)
-            }
-        }
+        for place in reads.indices where reads[place].fetched.wasLeftOut { context.markDirty(reads[place].interest) }
+        for place in reads.indices { remember(reads[place]) }
     }
 
-    /// Responds to a client that is over its quota: without partitions, all of which remain for the next response. If
-    /// the request was to open a session, none is opened, and the client requests one again.
-    private func respondThrottled(_ throttleMs: Int32) {
-        let sessionID = request.isFull ? 0 : request.sessionID
-        FetchResponseBuilder(reply: request.reply, sessionID: sessionID, throttleMs: throttleMs, reads: []).write(
-            to: session)
-        count([])
-        for read in reads where !request.isFull { context.markDirty(read.interest) }
-        if request.isFull { manager.sessions.remove(context.id) }
-        end()
-        session.finishBusy()
+    private func remember(_ read: borrowing PartitionRead) {
+        let interest = read.interest
+        interest.sentHighWatermark = read.fetched.header.errorCode == .none ? read.fetched.header.highWatermark : -1
+        interest.sentLogStartOffset = read.fetched.header.logStartOffset
+        if !follow(read) || read.mustSpeakNow || read.fetched.byteCount > 0 { context.markDirty(interest) }
     }
 
-    private func count(_ reads: [PartitionRead]) {
+    private func count(_ reads: [PartitionRead], first count: Int) {
         let requests = session.requests
         requests.count(.none, in: .fetch)
-        for read in reads {
-            let error = read.fetched.header.errorCode
+        for place in 0..<count {
+            let error = reads[place].fetched.header.errorCode
             requests.count(error, in: .fetch)
-            metrics(of: read)?.fetched(bytes: read.fetched.byteCount, error)
+            metrics(of: reads[place])?.fetched(bytes: reads[place].fetched.byteCount, error)
         }
         requests.completed(.fetch, session.usage.times)
     }
 
-    private func metrics(of read: PartitionRead) -> TopicMetrics? {
+    private func metrics(of read: borrowing PartitionRead) -> TopicMetrics? {
         if case .here(let hosted) = read.source { return hosted.metrics }
         return entry(of: read.interest.target.key)?.metrics
     }
@@ -306,6 +323,5 @@ final class FetchOperation: ParkedFetch {
             context.close()
             manager.spareContext = context
         }
-        reads.removeAll()
     }
 }

@@ -9,80 +9,42 @@ import Runtime
 /// Writes the response to one fetch. Everything but the records goes into the connection's output; large records go
 /// directly from their file to the socket.
 struct FetchResponseBuilder {
-    private let reply: Reply
-    private let sessionID: Int32
-    private let throttleMs: Int32
-    /// The endpoints of the brokers that the partitions name as their leaders.
-    private let nodeEndpoints: [NodeEndpoint]
-    /// The partitions of a topic follow one another.
-    private let reads: [PartitionRead]
-    private let topicCount: Int
+    private let frame: ResponseFrame
+    private let partitionCount: Int
+    private var writer: FetchResponseWriter
+    /// The next partition, and the first one of the next topic.
+    private var (place, topicEnd) = (0, 0)
+    /// Bytes that go directly from files to the socket.
+    private var fileBytes = 0
 
-    init(
-        reply: Reply, sessionID: Int32, throttleMs: Int32 = 0, nodeEndpoints: [NodeEndpoint] = [],
-        reads: [PartitionRead]
-    ) {
-        self.reply = reply
-        self.sessionID = sessionID
-        self.throttleMs = throttleMs
-        self.nodeEndpoints = nodeEndpoints
-        let runs = FetchResponseBuilder.topicRuns(reads)
-        // A topic can come up again only if there are at least three runs.
-        self.reads = runs > 2 ? FetchResponseBuilder.grouped(reads) : reads
-        topicCount = runs > 2 ? FetchResponseBuilder.topicRuns(self.reads) : runs
+    /// The fields of a response besides its partitions.
+    struct Head {
+        let reply: Reply
+        var sessionID: Int32
+        var throttleMs: Int32 = 0
+        var topicCount = 0
+        /// The response has the first so many reads.
+        var partitionCount = 0
+        /// The endpoints of the brokers that the partitions name as their leaders.
+        var nodeEndpoints: [NodeEndpoint] = []
     }
 
-    /// The number of runs: successive partitions of the same topic.
-    private static func topicRuns(_ reads: [PartitionRead]) -> Int {
-        reads.indices.count { !isSameTopic(reads, $0, $0 - 1) }
+    private init(_ head: Head, into output: inout ByteWriter) {
+        partitionCount = head.partitionCount
+        frame = ResponseFrame(head.reply, into: &output)
+        writer = FetchResponseWriter(
+            version: head.reply.version, throttleTimeMs: head.throttleMs, sessionId: head.sessionID,
+            topicCount: head.topicCount, into: &output)
     }
 
-    /// Whether both indexes exist and hold partitions of the same topic.
-    private static func isSameTopic(_ reads: [PartitionRead], _ place: Int, _ other: Int) -> Bool {
-        guard reads.indices.contains(place), reads.indices.contains(other) else { return false }
-        return reads[place].interest.target.key.isSameTopic(as: reads[other].interest.target.key)
-    }
-
-    /// Puts the partitions of each topic together. Topics stay in the order in which they first occur.
-    private static func grouped(_ reads: [PartitionRead]) -> [PartitionRead] {
-        var topics: [[PartitionRead]] = []
-        var places: [FetchKey: Int] = [:]
-        for read in reads {
-            var key = read.interest.target.key
-            key.partition = 0
-            if let place = places[key] {
-                topics[place].append(read)
-            } else {
-                places[key] = topics.count
-                topics.append([read])
-            }
-        }
-        return topics.flatMap { $0 }
-    }
-
-    func write(to session: ClientSession) {
+    /// - Parameter reads: the partitions of a topic follow one another.
+    static func write(_ head: Head, _ reads: [PartitionRead], to session: ClientSession) {
         let connection = session.connection
         guard connection.isOpen else { return }
-        var (frame, writer) = connection.withOutput { output in
-            let frame = ResponseFrame(reply, into: &output)
-            var writer = FetchResponseWriter(
-                version: reply.version, throttleTimeMs: throttleMs, sessionId: sessionID, topicCount: topicCount,
-                into: &output)
-            begin(0, &writer, &output)
-            return (frame, writer)
-        }
+        var builder = connection.withOutput { FetchResponseBuilder(head, into: &$0) }
         do {
-            var fileBytes = 0
-            for place in reads.indices {
-                fileBytes += try write(reads[place].fetched.records, to: connection)
-                connection.withOutput { output in
-                    end(place, &writer, &output)
-                    begin(place + 1, &writer, &output)
-                }
-            }
-            try connection.withOutput { output throws in
-                try writer.end(nodeEndpoints: nodeEndpoints, into: &output)
-                frame.end(in: &output, elsewhere: fileBytes)
+            while let read = try connection.withOutput({ try builder.writeUpToFile(head, reads, into: &$0) }) {
+                connection.sendFile(read.file, descriptor: read.descriptor, position: read.position, count: read.count)
             }
         } catch {
             // The response's length is written already, so the response cannot be replaced by an error.
@@ -90,55 +52,61 @@ struct FetchResponseBuilder {
         }
     }
 
-    /// Writes the part before a partition's records; nothing if `place` is behind the last partition.
-    private func begin(_ place: Int, _ writer: inout FetchResponseWriter, _ output: inout ByteWriter) {
-        guard place < reads.count else { return }
-        if !FetchResponseBuilder.isSameTopic(reads, place, place - 1) {
-            let key = reads[place].interest.target.key
-            let others = reads[(place + 1)...].prefix { $0.interest.target.key.isSameTopic(as: key) }
-            var name = key.name.text
-            name.withUTF8 { name in
-                writer.beginTopic(
-                    name: UnsafeRawBufferPointer(name), topicId: key.topicID, partitionCount: 1 + others.count,
-                    into: &output)
-            }
+    private typealias FileRead = (file: any File, descriptor: Int32, position: Int64, count: Int)
+
+    /// Goes on up to the next records that have to be sent from their file, and returns these; nil at the end of the response.
+    private mutating func writeUpToFile(
+        _ head: Head, _ reads: [PartitionRead], into output: inout ByteWriter
+    ) throws -> FileRead? {
+        if place > 0 { endPartition(reads[place - 1], into: &output) }
+        while place < partitionCount {
+            if place == topicEnd { beginTopic(reads, into: &output) }
+            let byteCount = reads[place].fetched.byteCount
+            writer.beginPartition(reads[place].fetched.header, recordsLength: byteCount, into: &output)
+            place += 1
+            if byteCount > 0, let read = try write(reads[place - 1].fetched.records, into: &output) { return read }
+            endPartition(reads[place - 1], into: &output)
         }
-        writer.beginPartition(
-            reads[place].fetched.header, recordsLength: reads[place].fetched.byteCount, into: &output)
+        try writer.end(nodeEndpoints: head.nodeEndpoints, into: &output)
+        frame.end(in: &output, elsewhere: fileBytes)
+        return nil
     }
 
-    /// Writes the part behind a partition's records.
-    private func end(_ place: Int, _ writer: inout FetchResponseWriter, _ output: inout ByteWriter) {
-        writer.endPartition(reads[place].fetched.header, into: &output)
-        if !FetchResponseBuilder.isSameTopic(reads, place, place + 1) { writer.endTopic(into: &output) }
+    private mutating func beginTopic(_ reads: [PartitionRead], into output: inout ByteWriter) {
+        let key = reads[place].interest.target.key
+        repeat {
+            topicEnd += 1
+        } while topicEnd < partitionCount && reads[topicEnd].interest.target.key.isSameTopic(as: key)
+        var name = key.name.text
+        let count = topicEnd - place
+        name.withUTF8 { name in
+            writer.beginTopic(
+                name: UnsafeRawBufferPointer(name), topicId: key.topicID, partitionCount: count, into: &output)
+        }
     }
 
-    /// - Returns: the number of bytes that go directly from a file to the socket.
-    private func write(_ records: FetchedRecords?, to connection: Connection) throws -> Int {
+    private func endPartition(_ read: borrowing PartitionRead, into output: inout ByteWriter) {
+        writer.endPartition(read.fetched.header, into: &output)
+        if place == topicEnd { writer.endTopic(into: &output) }
+    }
+
+    /// Copies the records into the output, or returns where they are if they go directly to the socket.
+    private mutating func write(_ records: FetchedRecords?, into output: inout ByteWriter) throws -> FileRead? {
         switch records {
-        case nil: return 0
-        case .file(let read): return try write(read, to: connection)
-        case .memory(let read):
-            connection.withOutput { output in
-                for slice in read.slices { output.write(slice) }
+        case nil: break
+        case .memory(let read): for slice in read.slices { output.write(slice) }
+        case .file(let read):
+            let file = read.segment.file
+            if read.count >= HostedPartition.fileThreshold, let descriptor = file.descriptor {
+                fileBytes += read.count
+                return (file, descriptor, read.position, read.count)
             }
-            return 0
-        }
-    }
-
-    private func write(_ records: LogRead, to connection: Connection) throws -> Int {
-        let file = records.segment.file
-        if records.count >= HostedPartition.fileThreshold, let descriptor = file.descriptor {
-            connection.sendFile(file, descriptor: descriptor, position: records.position, count: records.count)
-            return records.count
-        }
-        try connection.withOutput { output throws in
-            try output.append(atMost: records.count) { destination throws in
-                let count = try file.read(into: destination, at: records.position)
+            try output.append(atMost: read.count) { destination throws in
+                let count = try file.read(into: destination, at: read.position)
                 guard count == destination.count else { throw FileError("read", file.path, code: 5) }
                 return count
             }
         }
-        return 0
+        return nil
     }
 }

@@ -120,7 +120,7 @@ enum FetchHandler {
     private static func targets(_ view: FetchRequestView, reusing targets: inout [FetchTarget]) -> [FetchTarget]? {
         guard (0...1).contains(view.parameters.isolationLevel) else { return nil }
         targets.clear()
-        defer { if targets.count > FetchInterests.few { targets = [] } }
+        defer { if targets.count > FetchInterests.reusable { targets = [] } }
         for topic in view.topics {
             let name = Name(String(decoding: topic.name, as: UTF8.self))
             for row in topic.partitions {

@@ -114,10 +114,10 @@ struct FetchPlan {
     }
 
     private mutating func enter(_ state: State, _ key: PartitionKey) {
-        guard let old = partitions[key] else { return }
+        guard let place = partitions.index(forKey: key) else { return }
+        let old = partitions.values[place]
         left(old.state, key)
-        partitions[key]?.state = state
-        partitions[key]?.firstRequest = request + 1
+        partitions.values[place] = Followed(state: state, firstRequest: request + 1, failures: old.failures)
         changed.insert(key)
         switch state {
         case .fetching: fetching += 1
@@ -191,9 +191,11 @@ extension FetchPlan {
         query.parameters.maxBytes = settings.responseMaximumBytes
         query.parameters.sessionId = session.id
         query.parameters.sessionEpoch = session.epoch
-        let named = session.isNew ? Set(partitions.keys) : changed
+        var named = session.isNew ? Array(partitions.keys) : Array(changed)
+        named.sort(by: PartitionKey.areInOrder)
         changed.removeAll(keepingCapacity: true)
-        for key in named.sorted(by: PartitionKey.areInOrder) {
+        query.partitions.reserveCapacity(named.count)
+        for key in named {
             if partitions[key]?.state == .fetching {
                 session.members.insert(key)
                 query.partitions.append((key, wanted(key, position(key))))
@@ -261,7 +263,7 @@ extension FetchPlan {
             enter(.storing(since: request), key)
             return .append
         }
-        partitions[key]?.failures = 0
+        if partition.failures > 0 { partitions[key]?.failures = 0 }
         return .advance
     }
 
@@ -300,7 +302,7 @@ extension FetchPlan {
     /// The log has stored what `judge` had appended, or has been cut.
     mutating func logChanged(_ key: PartitionKey, _ hasSucceeded: Bool, at now: MonotonicTime) -> Instruction {
         guard hasSucceeded else { return failed(key, at: now) }
-        partitions[key]?.failures = 0
+        if partitions[key]?.failures != 0 { partitions[key]?.failures = 0 }
         enter(.fetching, key)
         return .nothing
     }

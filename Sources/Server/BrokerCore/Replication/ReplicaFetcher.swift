@@ -195,7 +195,7 @@ final class ReplicaFetcher {
         let records = row.records.flatMap { $0.isEmpty ? nil : $0 }
         let instruction = plan.judge(
             header, replica.key, hasRecords: records != nil, partition.followPosition, at: now,
-            end: partition.end(ofLeaderEpoch:))
+            end: { partition.end(ofLeaderEpoch: $0) })
         switch instruction {
         case .append:
             if let records { append(UnsafeMutableRawBufferPointer(mutating: records), header, replica) }

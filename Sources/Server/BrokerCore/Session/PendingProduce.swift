@@ -92,7 +92,22 @@ final class PendingProduce {
         }
         guard slots.count > 1 else { return }
         try RequestLimits(table).check(nameBytes: nameBytes)
-        removeRepeatedPartitions()
+        if mayRepeatPartitions { removeRepeatedPartitions() }
+    }
+
+    /// False if no two batches share one of 4,096 bits. A topic's partitions have consecutive ones.
+    private var mayRepeatPartitions: Bool {
+        var (seen, slot) = (SIMD64<UInt64>.zero, 0)
+        for place in topics.indices {
+            let first = Int(truncatingIfNeeded: topics[place].entry?.id.low ?? 0)
+            for _ in 0..<topics[place].partitionCount {
+                let bit = (first &+ Int(slots[slot].outcome.index)) & 4_095
+                if seen[bit / 64] & (1 << (bit % 64)) != 0 { return true }
+                seen[bit / 64] |= 1 << (bit % 64)
+                slot += 1
+            }
+        }
+        return false
     }
 
     private func removeRepeatedPartitions() {

@@ -137,27 +137,24 @@ extension Log {
     public func writeCompleted(now: Int64, isLogged: Bool = false) {
         precondition(isWriteInFlight, "no write is under way")
         isWriteInFlight = false
-        let group = staged.removeFirst()
-        precondition(group.before.logEndOffset == writtenOffset, "each write begins where the one before has ended")
-        guard let index = segments.index(of: group.segment) else {
-            preconditionFailure("a staged write has no segment")
-        }
+        precondition(staged[0].before.logEndOffset == writtenOffset, "each write begins where the one before has ended")
+        let (segment, end, byteCount) = (staged[0].segment, staged[0].end, staged[0].byteCount)
+        guard let index = segments.index(of: segment) else { preconditionFailure("a staged write has no segment") }
         if let indexFlush, indexFlush.abortedTransactions > 0, segments.segments[index].storedAbortedTransactions == 0 {
             syncState.dirty.directory = true
         }
-        segments.segments[index].written(upTo: group.end, flushed: indexFlush)
+        segments.segments[index].written(upTo: end, flushed: indexFlush)
         if !segments.segments[index].exists {
             segments.segments[index].exists = true
             syncState.segmentCreated()
         }
-        if let snapshot = group.snapshot { sealed(index - 1, with: snapshot) }
+        if let snapshot = staged[0].snapshot { sealed(index - 1, with: snapshot) }
         indexFlush = nil
-        syncState.writeCompleted(
-            upTo: staged.first?.before.logEndOffset ?? logEndOffset, loggedBytes: isLogged ? group.byteCount : nil,
-            now: now)
-        if isLogged { segments.hints.insert(writtenOffset, in: group.segment, at: group.end) }
+        syncState.writeCompleted(upTo: nextWriteOffsets.upperBound, loggedBytes: isLogged ? byteCount : nil, now: now)
+        if staged.count == 1 { staged.removeLast() } else { staged.removeFirst() }
+        if isLogged { segments.hints.insert(writtenOffset, in: segment, at: end) }
         precondition(writtenOffset <= logEndOffset, "nothing is written that was not appended")
-        snapshots.written(bytes: group.byteCount)
+        snapshots.written(bytes: byteCount)
     }
 
     /// The write failed, or `takeWrite` threw: everything staged is reverted. After a full disk or a lack of

@@ -16,6 +16,8 @@ struct WriteBuffer {
     private(set) var isFlushInFlight = false
     /// Whether the last flush has failed.
     private(set) var hasFailed = false
+    /// How many patches the last flush has written.
+    private var lastCount = 0
 
     var isEmpty: Bool { patches.isEmpty }
     var byteCount: Int { Int((patches.last?.end ?? 0) - (patches.first?.position ?? 0)) }
@@ -29,7 +31,10 @@ struct WriteBuffer {
 
     mutating func add(_ batches: Slice, at position: Int64, in segment: Int64, offset: Int64) {
         precondition(patches.last?.end ?? position == position, "a buffer has no gap")
-        if isEmpty { (self.segment, startOffset) = (segment, offset) }
+        if isEmpty {
+            (self.segment, startOffset) = (segment, offset)
+            patches.reserveCapacity(lastCount)
+        }
         patches.append(PatchedFile.Patch(position: position, bytes: batches))
     }
 
@@ -41,7 +46,7 @@ struct WriteBuffer {
     mutating func endFlush(isWritten: Bool) {
         precondition(isFlushInFlight, "no flush is under way")
         (isFlushInFlight, hasFailed) = (false, !isWritten)
-        if isWritten { patches = [] }
+        if isWritten { (lastCount, patches) = (patches.count, []) }
     }
 }
 

@@ -8,6 +8,7 @@ public struct FetchKey: Hashable, Sendable {
     public var partition: Int32
     public var isByID: Bool
 
+    @inlinable
     public init(topicID: UUID, name: Name, partition: Int32, isByID: Bool) {
         self.topicID = topicID
         self.name = name
@@ -16,8 +17,22 @@ public struct FetchKey: Hashable, Sendable {
     }
 
     /// Whether both are partitions of one topic, as the client names it.
+    @inlinable
     public func isSameTopic(as other: FetchKey) -> Bool {
-        isByID == other.isByID && topicID == other.topicID && name == other.name
+        isByID == other.isByID && (isByID ? topicID == other.topicID : name == other.name)
+    }
+
+    @inlinable
+    public static func == (left: FetchKey, right: FetchKey) -> Bool {
+        left.partition == right.partition && left.isSameTopic(as: right)
+    }
+
+    public func hash(into hasher: inout Hasher) { hasher.combine(_rawHashValue(seed: 0)) }
+
+    /// See `PartitionKey._rawHashValue(seed:)`.
+    public func _rawHashValue(seed: Int) -> Int {
+        let topic = isByID ? topicID : UUID(high: 0, low: UInt64(truncatingIfNeeded: name.hashValue))
+        return PartitionKey(topicID: topic, partition: partition)._rawHashValue(seed: seed)
     }
 }
 
@@ -27,6 +42,7 @@ public struct FetchTarget: Sendable {
     /// As given in the request.
     public var wanted: FetchPartition
 
+    @inlinable
     public init(key: FetchKey, wanted: FetchPartition) {
         self.key = key
         self.wanted = wanted

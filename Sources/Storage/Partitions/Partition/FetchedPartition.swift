@@ -14,19 +14,9 @@ public struct FetchedPartition: Sendable {
     /// Whether there was something to read, but no space for it in the response.
     public private(set) var wasLeftOut = false
     /// Where the reader's feed ended; -1 with an error.
-    public private(set) var readableEnd: Int64 = -1
+    public internal(set) var readableEnd: Int64 = -1
 
-    init(
-        _ header: FetchResponsePartition, _ records: FetchedRecords? = nil, upTo end: Int64, wasLeftOut: Bool = false
-    ) {
-        readableEnd = end
-        self.header = header
-        self.records = records
-        byteCount = records?.byteCount ?? 0
-        self.wasLeftOut = wasLeftOut
-    }
-
-    public init(index: Int32, error: ErrorCode) {
+    public init(index: Int32, error: ErrorCode = .none) {
         header = FetchResponsePartition(index: index, errorCode: error)
     }
 
@@ -34,6 +24,10 @@ public struct FetchedPartition: Sendable {
     public init(index: Int32, unread error: ErrorCode) {
         header = FetchResponsePartition(index: index, errorCode: error, abortedTransactions: [])
     }
+
+    mutating func add(_ read: LogRead) { (byteCount, records) = (read.count, .file(read)) }
+
+    mutating func add(_ read: TailRead) { (byteCount, records) = (read.byteCount, .memory(read)) }
 
     /// Drops the records, because the response has no space for them.
     public mutating func leaveOut() {
@@ -47,13 +41,6 @@ public struct FetchedPartition: Sendable {
 public enum FetchedRecords: Sendable {
     case file(LogRead)
     case memory(TailRead)
-
-    public var byteCount: Int {
-        switch self {
-        case .file(let read): read.count
-        case .memory(let read): read.byteCount
-        }
-    }
 
     /// A copy of the records. This may wait for the disk.
     ///

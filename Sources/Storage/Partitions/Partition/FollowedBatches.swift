@@ -4,13 +4,20 @@ import MartletCollections
 
 /// The callbacks that wait until what a follower has appended is durable.
 final class FollowedBatches {
-    private var waiting: Deque<(endOffset: Int64, then: (_ isStored: Bool) -> Void)> = []
+    private struct Waiter {
+        let endOffset: Int64
+        let then: (_ isStored: Bool) -> Void
+    }
 
-    func wait(for endOffset: Int64, _ then: @escaping (_ isStored: Bool) -> Void) { waiting.append((endOffset, then)) }
+    private var waiting = Deque<Waiter>()
+
+    func wait(for endOffset: Int64, _ then: @escaping (_ isStored: Bool) -> Void) {
+        waiting.append(Waiter(endOffset: endOffset, then: then))
+    }
 
     /// Runs the callbacks whose batches end at or before `offset`.
     func stored(upTo offset: Int64) {
-        while let first = waiting.first, first.endOffset <= offset { waiting.popFirst()?.then(true) }
+        while !waiting.isEmpty, waiting[0].endOffset <= offset { waiting.popFirst()?.then(true) }
     }
 
     func failAll() { while let first = waiting.popFirst() { first.then(false) } }

@@ -39,18 +39,6 @@ public struct PartitionReader {
     fileprivate let options: FetchOptions
     fileprivate let byteLimit: Int
     fileprivate let atLeastOneBatch: Bool
-    /// The log's response, if the records have to be read from the disk.
-    private var pending: PendingRead?
-
-    fileprivate init(
-        hosted: HostedPartition, wanted: FetchPartition, options: FetchOptions, byteLimit: Int, atLeastOneBatch: Bool
-    ) {
-        self.hosted = hosted
-        self.wanted = wanted
-        self.options = options
-        self.byteLimit = byteLimit
-        self.atLeastOneBatch = atLeastOneBatch
-    }
 
     private var log: Log { hosted.log }
     /// The broker that follows; nil for a consumer.
@@ -67,70 +55,95 @@ public struct PartitionReader {
         return hosted.checkLeaderEpoch(epoch) ?? (hosted.replica.isLeader || !mustLead ? nil : .notLeaderOrFollower)
     }
 
-    /// Sends a consumer to a replica in its rack (KIP-392). nil if the consumer has to read here.
+    /// Reads the partition, and calls `then` at once unless that needs the disk.
     ///
-    /// - Parameter rack: where the consumer is. This broker is in another one.
-    public func redirected(to rack: Name) -> FetchedPartition? {
+    /// - Parameter rack: as for `read(into:rack:)`.
+    public func read(rack: Name? = nil, then: @escaping (FetchedPartition) -> Void) {
+        var fetched = FetchedPartition(index: wanted.index)
+        if let pending = read(into: &fetched, rack: rack) { pending.finish(then: then) } else { then(fetched) }
+    }
+
+    /// Fills in a result that is still empty. It is built in place, since copies would cost more than the read.
+    ///
+    /// - Parameter rack: where a consumer is, if that is not this broker's rack. It is sent to a replica there (KIP-392).
+    /// - Returns: nil, unless the result has to come from the disk instead.
+    public func read(into fetched: inout FetchedPartition, rack: Name?) -> PendingRead? {
+        describe(in: &fetched)
+        if let rack, redirect(&fetched, to: rack) { return nil }
+        if let error = check(&fetched.header.divergingEpoch) {
+            fetched = refused(error)
+            return nil
+        }
+        guard fetched.header.divergingEpoch == nil else { return nil }
+        if let follower {
+            noteProgress(of: follower, wanted.fetchOffset)
+            fetched.readableEnd = feedEnd
+        }
+        let bound = bound(of: fetched)
+        guard wanted.fetchOffset < bound else {
+            hosted.tail.visited()
+            return nil
+        }
+        if let follower, ReplicationThrottle(hosted: hosted).mustWait(follower) {
+            fetched.leaveOut()
+            return nil
+        }
+        return readRecords(upTo: bound, into: &fetched)
+    }
+
+    /// False if the consumer has to read here.
+    private func redirect(_ fetched: inout FetchedPartition, to rack: Name) -> Bool {
         guard let leadership = hosted.replica.leadership,
             hosted.checkLeaderEpoch(LeaderEpoch(wanted.currentLeaderEpoch)) == nil,
             let replica = leadership.readReplica(
                 for: wanted.fetchOffset, where: { hosted.resources.members.isActive($0, in: rack) })
-        else { return nil }
-        var marks = marks
-        marks.abortedTransactions = nil
-        marks.preferredReadReplica = replica.rawValue
-        return FetchedPartition(marks, upTo: feedEnd)
+        else { return false }
+        fetched.header.abortedTransactions = nil
+        fetched.header.preferredReadReplica = replica.rawValue
+        return true
     }
 
-    /// The result if it needs no disk access; nil if `readFromDisk` has to follow.
-    public mutating func read() -> FetchedPartition? {
+    /// Why the client may not read at its offset; nil if it may, or if its log diverges from this one.
+    private func check(_ diverging: inout FetchResponsePartition.EpochEndOffset?) -> ErrorCode? {
         let epoch = LeaderEpoch(wanted.currentLeaderEpoch)
         let isUnknownFollower = follower.map { !hosted.replica.isFollowed(by: $0) } ?? false
         if PlantedBug.epochAdoptedFromFetch.isOn, !isUnknownFollower { adoptEpoch() }
-        if let error = PartitionReader.refusal(by: hosted, epoch: epoch, mustLead: !mayReadFollower) {
-            return refused(error)
-        }
+        if let error = PartitionReader.refusal(by: hosted, epoch: epoch, mustLead: !mayReadFollower) { return error }
         // A new replica may learn of its assignment before the leader does.
-        if isUnknownFollower { return refused(epoch < 0 ? .notLeaderOrFollower : .unknownLeaderEpoch) }
-        var marks = marks
+        if isUnknownFollower { return epoch < 0 ? .notLeaderOrFollower : .unknownLeaderEpoch }
         if PlantedBug.offsetCountedBeforeComparison.isOn, let follower {
             noteProgress(of: follower, min(wanted.fetchOffset, log.logEndOffset))
         }
         let lastFetchedEpoch = LeaderEpoch(wanted.lastFetchedEpoch)
         if lastFetchedEpoch >= 0 {
-            guard let end = hosted.end(ofLeaderEpoch: lastFetchedEpoch) else { return refused(.offsetOutOfRange) }
+            guard let end = hosted.end(ofLeaderEpoch: lastFetchedEpoch) else { return .offsetOutOfRange }
             if end.epoch < lastFetchedEpoch || end.endOffset < wanted.fetchOffset {
-                marks.divergingEpoch = .init(epoch: end.epoch.rawValue, endOffset: end.endOffset)
-                return FetchedPartition(marks, upTo: feedEnd)
+                diverging = .init(epoch: end.epoch.rawValue, endOffset: end.endOffset)
+                return nil
             }
         }
-        guard wanted.fetchOffset >= log.logStartOffset, wanted.fetchOffset <= log.logEndOffset else {
-            return refused(.offsetOutOfRange)
-        }
-        if let follower { noteProgress(of: follower, wanted.fetchOffset) }
-        let bound = bound(marks)
-        guard wanted.fetchOffset < bound else {
-            hosted.tail.visited()
-            return FetchedPartition(marks, upTo: feedEnd)
-        }
-        if let follower, ReplicationThrottle(hosted: hosted).mustWait(follower) {
-            return FetchedPartition(marks, upTo: feedEnd, wasLeftOut: true)
-        }
+        return wanted.fetchOffset < log.logStartOffset || wanted.fetchOffset > log.logEndOffset
+            ? .offsetOutOfRange : nil
+    }
+
+    private func readRecords(upTo bound: Int64, into fetched: inout FetchedPartition) -> PendingRead? {
         if let read = hosted.tail.read(
             from: wanted.fetchOffset, maximumBytes: byteLimit, upTo: bound, atLeastOneBatch: atLeastOneBatch),
             read.byteCount < HostedPartition.fileThreshold
         {
-            return fetched(.memory(read), marks)
+            fetched.add(read)
+            noteRecords(in: &fetched, upTo: bound)
+            return nil
         }
         hosted.resources.descriptors.touch(log)
         switch log.read(
             from: wanted.fetchOffset, maximumBytes: byteLimit, upTo: bound, atLeastOneBatch: atLeastOneBatch)
         {
-        case .ready(let outcome):
-            if isCached(outcome) { return fetched(outcome, marks) }
-            pending = PendingRead(.ready(outcome))
-        case .needsDisk(let job): pending = PendingRead(.needsDisk(job))
-        case .failed(let error): pending = PendingRead(.failed(error))
+        case .ready(.bytes(let read)):
+            guard isCached(read) else { return PendingRead(self, .ready(.bytes(read))) }
+            add(read, to: &fetched)
+        case .ready(let outcome): add(outcome, to: &fetched)
+        case let result: return PendingRead(self, result)
         }
         return nil
     }
@@ -150,32 +163,26 @@ public struct PartitionReader {
         if hosted.replica.hasInSyncCandidate { resources.outcomes.changing.append(hosted) }
     }
 
-    /// Reads what `read` had to leave to the blocking pool.
-    public func readFromDisk(then: @escaping (FetchedPartition) -> Void) {
-        guard let pending else { preconditionFailure("read leaves nothing to the disk where it has a response") }
-        if case .ready(let outcome) = pending.result { return load(outcome, then: then) }
-        hosted.consult(pending.result) { result in
+    fileprivate func finish(_ query: LogQueryResult<LogReadOutcome>, then: @escaping (FetchedPartition) -> Void) {
+        if case .ready(.bytes(let read)) = query { return load(read, then: then) }
+        hosted.consult(query) { result in
             switch result {
-            case .success(let outcome) where isCached(outcome): then(fetched(outcome, marks))
-            case .success(let outcome): load(outcome, then: then)
+            case .success(.bytes(let read)) where !isCached(read): load(read, then: then)
+            case .success(let outcome): then(fetched(outcome))
             case .failure(let error): then(failed(error))
             }
         }
     }
 
     /// Whether the response can be written without a wait for the disk.
-    private func isCached(_ outcome: LogReadOutcome) -> Bool {
-        guard case .bytes(let read) = outcome, !log.isRecent(read) else { return true }
-        return (try? read.isCached()) ?? false
-    }
+    private func isCached(_ read: LogRead) -> Bool { log.isRecent(read) || (try? read.isCached()) ?? false }
 
     /// Reads uncached records on the blocking pool, so that writing the response does not wait for the disk.
-    private func load(_ outcome: LogReadOutcome, then: @escaping (FetchedPartition) -> Void) {
-        guard case .bytes(let read) = outcome else { return then(fetched(outcome, marks)) }
+    private func load(_ read: LogRead, then: @escaping (FetchedPartition) -> Void) {
         // The segment may be deleted meanwhile, and with it the list of its aborted transactions.
-        let committed = options.readsCommitted ? fetched(outcome, marks) : nil
+        let committed = options.readsCommitted ? fetched(.bytes(read)) : nil
         hosted.resources.runOnPool({ FileError.caught(read.load) }) { error in
-            then(error.map(failed) ?? committed ?? fetched(outcome, marks))
+            then(error.map(failed) ?? committed ?? fetched(.bytes(read)))
         }
     }
 
@@ -190,19 +197,22 @@ public struct PartitionReader {
     /// were given any other offset.
     private var feedEnd: Int64 { PartitionReader.feed(of: hosted.replica, options).end }
 
-    /// The partition's high watermark, last stable offset and log start.
-    private var marks: FetchResponsePartition {
-        FetchResponsePartition(
-            index: wanted.index, highWatermark: hosted.replica.highWatermark,
-            lastStableOffset: hosted.replica.lastStableOffset, logStartOffset: log.logStartOffset,
-            abortedTransactions: options.readsCommitted ? [] : nil)
+    /// Fills in the partition's offsets.
+    private func describe(in fetched: inout FetchedPartition) {
+        fetched.header.highWatermark = hosted.replica.highWatermark
+        fetched.header.lastStableOffset = hosted.replica.lastStableOffset
+        fetched.header.logStartOffset = log.logStartOffset
+        if options.readsCommitted { fetched.header.abortedTransactions = [] }
+        fetched.readableEnd = feedEnd
     }
 
     /// The offset at which the client has to stop.
-    private func bound(_ marks: FetchResponsePartition) -> Int64 {
+    private func bound(of fetched: borrowing FetchedPartition) -> Int64 {
         if follower != nil { return log.writtenOffset }
-        return options.readsCommitted ? marks.lastStableOffset : marks.highWatermark
+        return options.readsCommitted ? fetched.header.lastStableOffset : fetched.header.highWatermark
     }
+
+    // MARK: Results
 
     private func refused(_ error: ErrorCode) -> FetchedPartition { FetchedPartition(index: wanted.index, error: error) }
 
@@ -213,33 +223,48 @@ public struct PartitionReader {
         return refused(.kafkaStorageError)
     }
 
-    private func fetched(_ outcome: LogReadOutcome, _ marks: consuming FetchResponsePartition) -> FetchedPartition {
+    private func fetched(_ outcome: LogReadOutcome) -> FetchedPartition {
+        var fetched = FetchedPartition(index: wanted.index)
+        describe(in: &fetched)
+        add(outcome, to: &fetched)
+        return fetched
+    }
+
+    private func add(_ outcome: LogReadOutcome, to fetched: inout FetchedPartition) {
         switch outcome {
-        case .bytes(let read):
-            // The reader has caught up, and comes back for what is written next.
-            if read.nextOffset >= bound(marks) { hosted.tail.visited() }
-            return fetched(.file(read), marks)
-        case .empty: return FetchedPartition(marks, upTo: feedEnd, wasLeftOut: true)
-        case .offsetOutOfRange: return refused(.offsetOutOfRange)
+        case .bytes(let read): add(read, to: &fetched)
+        case .empty: fetched.leaveOut()
+        case .offsetOutOfRange: fetched = refused(.offsetOutOfRange)
         case .corrupt(let offsets):
-            return refused(hosted.repair.report(offsets) ? .kafkaStorageError : .corruptMessage)
+            fetched = refused(hosted.repair.report(offsets) ? .kafkaStorageError : .corruptMessage)
         }
     }
 
-    private func fetched(_ records: FetchedRecords, _ marks: consuming FetchResponsePartition) -> FetchedPartition {
-        let end = feedEnd
-        if follower != nil { ReplicationThrottle(hosted: hosted).sent(records.byteCount) }
-        guard options.readsCommitted else { return FetchedPartition(marks, records, upTo: end) }
-        let readEnd = if case .file(let read) = records { read.nextOffset } else { bound(marks) }
-        marks.abortedTransactions = log.abortedTransactions(from: wanted.fetchOffset, to: readEnd)
+    private func add(_ read: LogRead, to fetched: inout FetchedPartition) {
+        // The reader has caught up, and comes back for what is written next.
+        if read.nextOffset >= bound(of: fetched) { hosted.tail.visited() }
+        fetched.add(read)
+        noteRecords(in: &fetched, upTo: read.nextOffset)
+    }
+
+    /// Counts the records for a throttle, and lists the aborted transactions among them.
+    private func noteRecords(in fetched: inout FetchedPartition, upTo end: Int64) {
+        if follower != nil { ReplicationThrottle(hosted: hosted).sent(fetched.byteCount) }
+        guard options.readsCommitted else { return }
+        fetched.header.abortedTransactions = log.abortedTransactions(from: wanted.fetchOffset, to: end)
             .map { .init(producerId: $0.producerID, firstOffset: $0.firstOffset) }
-        return FetchedPartition(marks, records, upTo: end)
     }
 }
 
-/// A read that needs the disk. A class, so that `PartitionReader` stays small for the many reads that do not.
-private final class PendingRead {
-    let result: LogQueryResult<LogReadOutcome>
+/// A read of a partition that needs the disk.
+public final class PendingRead {
+    private let reader: PartitionReader
+    private let query: LogQueryResult<LogReadOutcome>
 
-    init(_ result: LogQueryResult<LogReadOutcome>) { self.result = result }
+    fileprivate init(_ reader: PartitionReader, _ query: LogQueryResult<LogReadOutcome>) {
+        (self.reader, self.query) = (reader, query)
+    }
+
+    /// Reads on the blocking pool. After an error `then` may be called at once.
+    public func finish(then: @escaping (FetchedPartition) -> Void) { reader.finish(query, then: then) }
 }

@@ -9,6 +9,8 @@ struct PartitionRules {
     let minimumInSyncReplicas: Int
     let leaderThrottle: ThrottledReplicas
     let followerThrottle: ThrottledReplicas
+    /// Whether either of them names any replica.
+    let hasThrottles: Bool
     var verification: VerificationRules { preparer.rules }
     var flushMessages: Int64 { log.flushMessages }
 
@@ -18,6 +20,7 @@ struct PartitionRules {
         minimumInSyncReplicas = max(topic.minInSyncReplicas, 1)
         leaderThrottle = topic.leaderThrottledReplicas
         followerThrottle = topic.followerThrottledReplicas
+        hasThrottles = leaderThrottle != .none || followerThrottle != .none
     }
 
     private static func log(_ topic: TopicConfiguration) -> LogConfiguration {

@@ -37,12 +37,15 @@ struct ReplicationThrottle {
 
     /// Bytes per second; nil if nothing limits this replica as a leader.
     private var leaderLimit: Int64? {
-        limit(hosted.rules.leaderThrottle, hosted.resources.configuration.current.quotas.leaderBytesPerSecond)
+        guard hosted.rules.hasThrottles else { return nil }
+        return limit(hosted.rules.leaderThrottle, hosted.resources.configuration.current.quotas.leaderBytesPerSecond)
     }
 
     /// Bytes per second; nil if nothing limits this replica as a follower.
     private var followerLimit: Int64? {
-        limit(hosted.rules.followerThrottle, hosted.resources.configuration.current.quotas.followerBytesPerSecond)
+        guard hosted.rules.hasThrottles else { return nil }
+        return limit(
+            hosted.rules.followerThrottle, hosted.resources.configuration.current.quotas.followerBytesPerSecond)
     }
 
     private func limit(_ throttled: ThrottledReplicas, _ bytesPerSecond: Int64?) -> Int64? {

@@ -321,8 +321,8 @@ final class SimulatedNetwork {
         return write(descriptor, upTo: bytes.count) { bytes[..<$0] }
     }
 
-    func sendFile(_ descriptor: Int32, _ range: FileRange, _ count: Int) -> TransportResult {
-        guard let file = range.owner as? any SimulatedFileSource else {
+    func sendFile(_ descriptor: Int32, _ range: FileRange, of owner: AnyObject, _ count: Int) -> TransportResult {
+        guard let file = owner as? any SimulatedFileSource else {
             preconditionFailure("a simulated socket cannot send from this file")
         }
         return write(descriptor, upTo: count) { count in

@@ -92,6 +92,7 @@ public struct FetchResponsePartition: Sendable {
 
     /// Reads the tagged fields.
     mutating func readTags(from cursor: inout ByteCursor) throws(DecodeError) {
+        if cursor.rest.first == 0 { return try cursor.skip(1) }
         try cursor.taggedFields { (tag, field) throws(DecodeError) in
             switch tag {
             case 0:

@@ -60,27 +60,22 @@ public struct FetchResponseView {
 
     public struct Partition: WireElement {
         /// All but the records.
-        public let header: FetchResponsePartition
+        public private(set) var header: FetchResponsePartition
         /// The record batches where they lie in the frame, the last perhaps cut off; nil is null.
-        public let records: UnsafeRawBufferPointer?
+        public private(set) var records: UnsafeRawBufferPointer?
 
         /// - Throws: if the bytes are truncated or malformed.
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 12
-            var header = FetchResponsePartition(index: try cursor.int32())
+            header = FetchResponsePartition(index: try cursor.int32())
             header.errorCode = ErrorCode(rawValue: try cursor.int16())
             header.highWatermark = try cursor.int64()
             header.lastStableOffset = try cursor.int64()
             if version >= 5 { header.logStartOffset = try cursor.int64() }
             header.abortedTransactions = try cursor.nullableArray(compact: compact, version: version)
             if version >= 11 { header.preferredReadReplica = try cursor.int32() }
-            if let length = try cursor.bytesLength(compact: compact) {
-                records = try cursor.take(length)
-            } else {
-                records = nil
-            }
+            if let length = try cursor.bytesLength(compact: compact) { records = try cursor.take(length) }
             if compact { try header.readTags(from: &cursor) }
-            self.header = header
         }
 
         public static func minimumSize(version: Int16) -> Int {

@@ -60,11 +60,13 @@ public struct FetchResponseWriter {
     ) {
         precondition(partitionsLeft > 0, "more partitions than announced")
         partitionsLeft -= 1
-        writer.write(partition.index)
-        writer.write(partition.errorCode.rawValue)
-        writer.write(partition.highWatermark)
-        writer.write(partition.lastStableOffset)
-        if version >= 5 { writer.write(partition.logStartOffset) }
+        writer.writeFields(atMost: 30) { fields in
+            fields.write(partition.index)
+            fields.write(partition.errorCode.rawValue)
+            fields.write(partition.highWatermark)
+            fields.write(partition.lastStableOffset)
+            if version >= 5 { fields.write(partition.logStartOffset) }
+        }
         if let aborted = partition.abortedTransactions {
             write(aborted, into: &writer)
         } else {
