@@ -15,7 +15,9 @@ public final class PatchedFile: File {
         @inlinable public var end: Int64 { position + Int64(bytes.count) }
     }
 
-    private let base: any File
+    public let base: any File
+    /// No patch begins before this position.
+    public let patchedFrom: Int64
     private let patches: [Patch]
     /// The positions that the last patches cover without a gap.
     private let covered: Range<Int64>
@@ -26,12 +28,12 @@ public final class PatchedFile: File {
         self.base = base
         self.patches = patches
         let last = patches.last?.end ?? 0
-        var (start, end) = (last, last)
+        var (first, start, end) = (Int64.max, last, last)
         for patch in patches.reversed() {
             if patch.end == start { start = patch.position }
-            end = max(end, patch.end)
+            (first, end) = (min(first, patch.position), max(end, patch.end))
         }
-        (covered, self.end) = (start..<last, end)
+        (patchedFrom, covered, self.end) = (first, start..<last, end)
     }
 
     public var path: String { base.path }

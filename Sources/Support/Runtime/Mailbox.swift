@@ -100,7 +100,8 @@ extension EventLoop {
 
     @usableFromInline
     func makeQueue<Message>(capacity: Int) -> MailboxQueue<Message> {
-        MailboxQueue(waker: waker, bit: 1 << UInt64(min(mailboxes.count, EventLoopWaker.lastMailboxBit)), capacity: capacity)
+        MailboxQueue(
+            waker: waker, bit: 1 << UInt64(min(mailboxes.count, EventLoopWaker.lastMailboxBit)), capacity: capacity)
     }
 
     @usableFromInline
@@ -109,7 +110,9 @@ extension EventLoop {
     }
 
     @usableFromInline
-    func isTimeSliceOver(since start: MonotonicTime) -> Bool { !isStopping && .current() >= start + EventLoop.timeSlice }
+    func isTimeSliceOver(since start: MonotonicTime) -> Bool {
+        !isStopping && .current() >= start + EventLoop.timeSlice
+    }
 
     @inlinable
     func attach<Message: Sendable>(_ queue: MailboxQueue<Message>, _ receive: @escaping (Message) -> Void) {

@@ -42,7 +42,7 @@ struct OutputQueue {
     }
 
     /// The bytes that one connection may send before the next is served.
-    private static let allowance = 4 << 20
+    private static let allowance = 512 << 10
     private static let maximumPieces = 64
 
     var buffer: OutputBuffer?

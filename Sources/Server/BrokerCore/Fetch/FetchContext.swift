@@ -63,11 +63,8 @@ final class FetchContext {
                 known.target = target
                 markDirty(known)
             } else {
-                let spare = isSession ? nil : partitions.takeSpare()
-                spare?.reuse(for: target)
-                let partition = spare ?? FetchInterest(target, context: self)
+                let partition = partitions.append(target, in: self)
                 memoryBytes += target.memoryBytes
-                partitions.append(partition)
                 markDirty(partition)
             }
         }
@@ -106,8 +103,9 @@ final class FetchContext {
 
 /// A fetch that waits for records.
 protocol ParkedFetch: AnyObject {
+    var isOfFollower: Bool { get }
     /// Called when partitions that the fetch follows have `bytes` more to read.
     func arrived(bytes: Int)
-    /// Called once at the end of the tick in which enough bytes arrived, after its disk work.
+    /// Called once for each `FetchManager.wake`.
     func readAgain()
 }

@@ -8,6 +8,7 @@ struct FetchInterests {
     private(set) var all: [FetchInterest] = []
     /// The index of each key in `all`; empty until there are more than `few` partitions.
     private var places: [FetchKey: Int] = [:]
+    /// Withdrawn ones, for the next request without a session.
     private var spare: [FetchInterest] = []
 
     private static let few = 8
@@ -20,14 +21,17 @@ struct FetchInterests {
         places.isEmpty ? all.firstIndex { $0.target.key == key } : places[key]
     }
 
-    /// - Parameter interest: its key must not be present yet.
-    mutating func append(_ interest: FetchInterest) {
+    /// - Parameter target: its key must not be present yet.
+    mutating func append(_ target: FetchTarget, in context: FetchContext) -> FetchInterest {
+        let interest = context.isSession || spare.isEmpty ? FetchInterest(target, context: context) : spare.removeLast()
+        if interest.isWithdrawn { interest.reuse(for: target) }
         all.append(interest)
         if !places.isEmpty {
             places[interest.target.key] = all.count - 1
         } else if all.count > FetchInterests.few {
             for (place, interest) in all.enumerated() { places[interest.target.key] = place }
         }
+        return interest
     }
 
     /// Removes a partition. The last one takes its place.
@@ -40,9 +44,6 @@ struct FetchInterests {
         }
         return all.removeLast()
     }
-
-    /// Returns a withdrawn partition that `removeAll` has kept.
-    mutating func takeSpare() -> FetchInterest? { spare.popLast() }
 
     /// Withdraws all partitions.
     mutating func removeAll() {

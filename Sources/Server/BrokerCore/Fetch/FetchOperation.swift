@@ -13,7 +13,7 @@ import Runtime
 /// States: *reading*, until all partitions are read, which may take other shards or the disk; *parked*, while there are
 /// fewer bytes than the client requested and its waiting time has not passed; *completed*. A parked fetch reads again
 /// when enough bytes have arrived or the waiting time is over. After the waiting time it responds with whatever it
-/// finds.
+/// finds. It also begins as parked if the tick has no time left for it.
 final class FetchOperation: ParkedFetch {
     enum State { case reading, parked, completed }
 
@@ -42,13 +42,20 @@ final class FetchOperation: ParkedFetch {
         self.context = context
     }
 
+    var isOfFollower: Bool { request.options.replicaID >= 0 }
+
     func start() {
-        read()
+        if isOfFollower || manager.hasTime {
+            read()
+        } else {
+            state = .parked
+            wake()
+        }
         guard state != .completed else { return }
         session.beginBusy()
         session.busy.cancel = { [self] in end() }
         // A follower that has something to say does not want to wait for records.
-        if request.options.replicaID >= 0 { session.busy.hurry = { [self] in timeIsUp() } }
+        if isOfFollower { session.busy.hurry = { [self] in timeIsUp() } }
     }
 
     // MARK: Reading
@@ -78,6 +85,7 @@ final class FetchOperation: ParkedFetch {
             }
             bytes += reads[place].fetched.byteCount
         }
+        manager.noteRead(partitions: reads.count, bytes: bytes)
         guard !later.isEmpty else { return finishReading(&reads) }
         swap(&unfinished, &reads)
         outstanding = later.count
@@ -87,7 +95,7 @@ final class FetchOperation: ParkedFetch {
     /// Reads a partition if its records are on this shard and in memory.
     private func begin(_ read: inout PartitionRead, budget: Int, atLeastOneBatch: Bool) -> LaterRead? {
         let wanted = read.interest.target.wanted
-        if session.identity.isRestricted, request.options.replicaID < 0, !mayRead(read.interest.target.key) {
+        if session.identity.isRestricted, !isOfFollower, !mayRead(read.interest.target.key) {
             read.fetched = FetchedPartition(index: wanted.index, unread: .topicAuthorizationFailed)
             return nil
         }
@@ -154,7 +162,7 @@ final class FetchOperation: ParkedFetch {
             end()
             session.finishBusy()
         } else {
-            park(reads, missing: limits.minimumBytes - bytes)
+            park(&reads, missing: limits.minimumBytes - bytes)
         }
         guard reads.capacity <= 2 * FetchInterests.reusable else { return }
         reads.clear()
@@ -180,14 +188,14 @@ final class FetchOperation: ParkedFetch {
 
     // MARK: Waiting
 
-    private func park(_ reads: [PartitionRead], missing: Int) {
+    private func park(_ reads: inout [PartitionRead], missing: Int) {
         state = .parked
         session.usage.rest()
         wantedBytes = missing
         context.parked = self
         var hasMissedSomething = false
         for place in reads.indices {
-            let isUpToDate = follow(reads[place])
+            let isUpToDate = follow(&reads[place])
             if !isUpToDate { hasMissedSomething = true }
             if !isUpToDate || reads[place].hasChanges || reads[place].fetched.wasLeftOut {
                 context.markDirty(reads[place].interest)
@@ -201,7 +209,7 @@ final class FetchOperation: ParkedFetch {
 
     /// Subscribes to what changes in the partition after this read. Returns false if it has changed already or is
     /// closed.
-    private func follow(_ read: borrowing PartitionRead) -> Bool {
+    private func follow(_ read: inout PartitionRead) -> Bool {
         switch read.source {
         case .here(let hosted):
             let feed = PartitionReader.feed(of: hosted.replica, request.options)
@@ -245,13 +253,13 @@ final class FetchOperation: ParkedFetch {
 
     private func respond(_ reads: inout [PartitionRead], bytes: Int) {
         var head = FetchResponseBuilder.Head(reply: request.reply, sessionID: request.sessionID)
-        if session.usage.meter != nil, request.options.replicaID < 0 {
+        if session.usage.meter != nil, !isOfFollower {
             head.throttleMs = session.pause(session.usage.countFetch(bytes: bytes, session.quotas), after: .fetch)
         }
         var included = 0
         if head.throttleMs == 0 {
             included = request.isFull ? reads.count : reads.moveChangesToFront()
-            if context.isSession { remember(reads) }
+            if context.isSession { remember(&reads) }
         } else if request.isFull {
             // A client that is over its quota gets no partitions. No session is opened, and it requests one again.
             head.sessionID = 0
@@ -262,8 +270,8 @@ final class FetchOperation: ParkedFetch {
         if request.options.version >= 16 { head.nodeEndpoints = nameLeaders(in: &reads, first: included) }
         head.topicCount = reads.groupByTopic(first: included)
         head.partitionCount = included
-        FetchResponseBuilder.write(head, reads, to: session)
-        count(reads, first: included)
+        FetchResponseBuilder.write(head, &reads, to: session)
+        count(&reads, first: included)
     }
 
     /// Adds the leaders of partitions that another broker leads. Returns where these brokers are reached.
@@ -284,31 +292,32 @@ final class FetchOperation: ParkedFetch {
     }
 
     /// Records in the session the offsets sent to the client, and which partitions the next response has to include.
-    private func remember(_ reads: [PartitionRead]) {
+    private func remember(_ reads: inout [PartitionRead]) {
         // Partitions whose records did not fit come first in the next response.
         for place in reads.indices where reads[place].fetched.wasLeftOut { context.markDirty(reads[place].interest) }
-        for place in reads.indices { remember(reads[place]) }
+        for place in reads.indices { remember(&reads[place]) }
     }
 
-    private func remember(_ read: borrowing PartitionRead) {
+    private func remember(_ read: inout PartitionRead) {
         let interest = read.interest
         interest.sentHighWatermark = read.fetched.header.errorCode == .none ? read.fetched.header.highWatermark : -1
         interest.sentLogStartOffset = read.fetched.header.logStartOffset
-        if !follow(read) || read.mustSpeakNow || read.fetched.byteCount > 0 { context.markDirty(interest) }
+        if !follow(&read) || read.mustSpeakNow || read.fetched.byteCount > 0 { context.markDirty(interest) }
     }
 
-    private func count(_ reads: [PartitionRead], first count: Int) {
+    private func count(_ reads: inout [PartitionRead], first count: Int) {
         let requests = session.requests
         requests.count(.none, in: .fetch)
         for place in 0..<count {
             let error = reads[place].fetched.header.errorCode
             requests.count(error, in: .fetch)
-            metrics(of: reads[place])?.fetched(bytes: reads[place].fetched.byteCount, error)
+            let bytes = reads[place].fetched.byteCount
+            metrics(of: &reads[place])?.fetched(bytes: bytes, error)
         }
         requests.completed(.fetch, session.usage.times)
     }
 
-    private func metrics(of read: borrowing PartitionRead) -> TopicMetrics? {
+    private func metrics(of read: inout PartitionRead) -> TopicMetrics? {
         if case .here(let hosted) = read.source { return hosted.metrics }
         return entry(of: read.interest.target.key)?.metrics
     }

@@ -23,7 +23,8 @@ struct FetchLimits {
     var maximumWait: Interval
 }
 
-/// One partition of a running fetch. It is changed in place, because copying its result would be costly.
+/// One partition of a running fetch. It is passed `inout` even where it is only read: the compiler would copy it, which costs
+/// more than the read.
 struct PartitionRead {
     enum Source {
         case here(HostedPartition)

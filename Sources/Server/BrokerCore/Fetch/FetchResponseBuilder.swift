@@ -14,8 +14,8 @@ struct FetchResponseBuilder {
     private var writer: FetchResponseWriter
     /// The next partition, and the first one of the next topic.
     private var (place, topicEnd) = (0, 0)
-    /// Bytes that go directly from files to the socket.
-    private var fileBytes = 0
+    /// Bytes that go directly from files to the socket: of the partition at `place`, and of all.
+    private var (sentBytes, fileBytes) = (0, 0)
 
     /// The fields of a response besides its partitions.
     struct Head {
@@ -38,13 +38,13 @@ struct FetchResponseBuilder {
     }
 
     /// - Parameter reads: the partitions of a topic follow one another.
-    static func write(_ head: Head, _ reads: [PartitionRead], to session: ClientSession) {
+    static func write(_ head: Head, _ reads: inout [PartitionRead], to session: ClientSession) {
         let connection = session.connection
         guard connection.isOpen else { return }
         var builder = connection.withOutput { FetchResponseBuilder(head, into: &$0) }
         do {
-            while let read = try connection.withOutput({ try builder.writeUpToFile(head, reads, into: &$0) }) {
-                connection.sendFile(read.file, descriptor: read.descriptor, position: read.position, count: read.count)
+            while try connection.withOutput({ try builder.writeUpToFile(head, &reads, into: &$0) }) {
+                builder.sendFile(&reads[builder.place].fetched, to: connection)
             }
         } catch {
             // The response's length is written already, so the response cannot be replaced by an error.
@@ -52,24 +52,20 @@ struct FetchResponseBuilder {
         }
     }
 
-    private typealias FileRead = (file: any File, descriptor: Int32, position: Int64, count: Int)
-
-    /// Goes on up to the next records that have to be sent from their file, and returns these; nil at the end of the response.
-    private mutating func writeUpToFile(
-        _ head: Head, _ reads: [PartitionRead], into output: inout ByteWriter
-    ) throws -> FileRead? {
-        if place > 0 { endPartition(reads[place - 1], into: &output) }
+    /// Goes on up to the next records that are sent from their file. Returns false at the end of the response.
+    private mutating func writeUpToFile(_ head: Head, _ reads: inout [PartitionRead], into output: inout ByteWriter)
+        throws -> Bool
+    {
         while place < partitionCount {
-            if place == topicEnd { beginTopic(reads, into: &output) }
-            let byteCount = reads[place].fetched.byteCount
-            writer.beginPartition(reads[place].fetched.header, recordsLength: byteCount, into: &output)
-            place += 1
-            if byteCount > 0, let read = try write(reads[place - 1].fetched.records, into: &output) { return read }
-            endPartition(reads[place - 1], into: &output)
+            if sentBytes == 0 {
+                if place == topicEnd { beginTopic(reads, into: &output) }
+                if beginPartition(&reads[place].fetched, into: &output) { return true }
+            }
+            try endPartition(&reads[place].fetched, into: &output)
         }
         try writer.end(nodeEndpoints: head.nodeEndpoints, into: &output)
         frame.end(in: &output, elsewhere: fileBytes)
-        return nil
+        return false
     }
 
     private mutating func beginTopic(_ reads: [PartitionRead], into output: inout ByteWriter) {
@@ -85,28 +81,40 @@ struct FetchResponseBuilder {
         }
     }
 
-    private func endPartition(_ read: borrowing PartitionRead, into output: inout ByteWriter) {
-        writer.endPartition(read.fetched.header, into: &output)
+    /// Returns whether `sendFile` has to follow.
+    private mutating func beginPartition(_ fetched: inout FetchedPartition, into output: inout ByteWriter) -> Bool {
+        writer.beginPartition(fetched.header, recordsLength: fetched.byteCount, into: &output)
+        return fetched.sendableCount >= HostedPartition.fileThreshold
+    }
+
+    private mutating func sendFile(_ fetched: inout FetchedPartition, to connection: Connection) {
+        guard case .file(let read) = fetched.records, let descriptor = read.storedFile.descriptor else {
+            preconditionFailure("only bytes of an open file can be sent from it")
+        }
+        sentBytes = fetched.sendableCount
+        fileBytes += sentBytes
+        connection.sendFile(read.storedFile, descriptor: descriptor, position: read.position, count: sentBytes)
+    }
+
+    private mutating func endPartition(_ fetched: inout FetchedPartition, into output: inout ByteWriter) throws {
+        if sentBytes < fetched.byteCount { try copy(fetched.records, into: &output) }
+        writer.endPartition(fetched.header, into: &output)
+        (place, sentBytes) = (place + 1, 0)
         if place == topicEnd { writer.endTopic(into: &output) }
     }
 
-    /// Copies the records into the output, or returns where they are if they go directly to the socket.
-    private mutating func write(_ records: FetchedRecords?, into output: inout ByteWriter) throws -> FileRead? {
+    /// Copies the records that are not sent from their file.
+    private func copy(_ records: FetchedRecords?, into output: inout ByteWriter) throws {
         switch records {
         case nil: break
         case .memory(let read): for slice in read.slices { output.write(slice) }
         case .file(let read):
             let file = read.segment.file
-            if read.count >= HostedPartition.fileThreshold, let descriptor = file.descriptor {
-                fileBytes += read.count
-                return (file, descriptor, read.position, read.count)
-            }
-            try output.append(atMost: read.count) { destination throws in
-                let count = try file.read(into: destination, at: read.position)
+            try output.append(atMost: read.count - sentBytes) { destination throws in
+                let count = try file.read(into: destination, at: read.position + Int64(sentBytes))
                 guard count == destination.count else { throw FileError("read", file.path, code: 5) }
                 return count
             }
         }
-        return nil
     }
 }

@@ -19,12 +19,12 @@ struct StagedWrite {
 
     var end: Int64 { position + byteCount }
 
-    /// The capacity of `pieces` once there is a second one.
+    /// The initial capacity of `pieces`.
     private static let usualPieces = 16
 
     mutating func append(_ batch: UnsafeRawBufferPointer) {
-        if pieces.count == 1 { pieces.reserveCapacity(StagedWrite.usualPieces) }
-        if pieces.isEmpty { pieces = [batch] } else { pieces.append(batch) }
+        if pieces.isEmpty { pieces.reserveCapacity(StagedWrite.usualPieces) }
+        pieces.append(batch)
         byteCount += Int64(batch.count)
     }
 }

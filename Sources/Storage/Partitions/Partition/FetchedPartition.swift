@@ -11,6 +11,8 @@ public struct FetchedPartition: Sendable {
     public private(set) var records: FetchedRecords?
     /// The size of the records.
     public private(set) var byteCount = 0
+    /// How many bytes at their beginning the kernel could send from a file.
+    public private(set) var sendableCount = 0
     /// Whether there was something to read, but no space for it in the response.
     public private(set) var wasLeftOut = false
     /// Where the reader's feed ended; -1 with an error.
@@ -25,14 +27,17 @@ public struct FetchedPartition: Sendable {
         header = FetchResponsePartition(index: index, errorCode: error, abortedTransactions: [])
     }
 
-    mutating func add(_ read: LogRead) { (byteCount, records) = (read.count, .file(read)) }
+    mutating func add(_ read: LogRead) {
+        (byteCount, records) = (read.count, .file(read))
+        sendableCount = read.storedFile.descriptor == nil ? 0 : read.storedCount
+    }
 
     mutating func add(_ read: TailRead) { (byteCount, records) = (read.byteCount, .memory(read)) }
 
     /// Drops the records, because the response has no space for them.
     public mutating func leaveOut() {
         records = nil
-        byteCount = 0
+        (byteCount, sendableCount) = (0, 0)
         wasLeftOut = true
     }
 }

@@ -4,6 +4,7 @@ import Files
 public import KafkaProtocol
 import LogStorage
 import MartletLogging
+import Records
 import Replication
 
 extension HostedPartition {
@@ -79,12 +80,13 @@ public struct PartitionReader {
             noteProgress(of: follower, wanted.fetchOffset)
             fetched.readableEnd = feedEnd
         }
-        let bound = bound(of: fetched)
+        let bound = bound(of: &fetched)
         guard wanted.fetchOffset < bound else {
             hosted.tail.visited()
             return nil
         }
-        if let follower, ReplicationThrottle(hosted: hosted).mustWait(follower) {
+        let isThrottled = follower.map { ReplicationThrottle(hosted: hosted).mustWait($0) } ?? false
+        if isThrottled || byteLimit < RecordBatchHeader.size && !atLeastOneBatch {
             fetched.leaveOut()
             return nil
         }
@@ -207,7 +209,7 @@ public struct PartitionReader {
     }
 
     /// The offset at which the client has to stop.
-    private func bound(of fetched: borrowing FetchedPartition) -> Int64 {
+    private func bound(of fetched: inout FetchedPartition) -> Int64 {
         if follower != nil { return log.writtenOffset }
         return options.readsCommitted ? fetched.header.lastStableOffset : fetched.header.highWatermark
     }
@@ -242,7 +244,7 @@ public struct PartitionReader {
 
     private func add(_ read: LogRead, to fetched: inout FetchedPartition) {
         // The reader has caught up, and comes back for what is written next.
-        if read.nextOffset >= bound(of: fetched) { hosted.tail.visited() }
+        if read.nextOffset >= bound(of: &fetched) { hosted.tail.visited() }
         fetched.add(read)
         noteRecords(in: &fetched, upTo: read.nextOffset)
     }
