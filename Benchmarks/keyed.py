@@ -25,6 +25,13 @@ PARTITIONS = [1, 16, 256, 2048]
 PACE, CLIENT_PACE = 16_384_000, 8_192_000
 KAFKA_HEAP = ["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]
 KAFKA_WARM_UP_SECONDS = 30
+# How many there are, kcat's options, and the seconds until they have found their offsets.
+CONSUMERS = {
+    "": (0, [], 0),
+    "a group of 8 at the end": (8, ["-o", "end", "-G", "group-{time}"], 5),
+    "8 consumers of everything at the end": (8, ["-o", "end", "-C", "-t"], 2),
+    "a consumer from the beginning": (1, ["-o", "beginning", "-C", "-t"], 0),
+}
 
 
 @dataclass(frozen=True)
@@ -33,8 +40,8 @@ class Load:
     partitions: int
     # Bytes a second; 0 for as many as are taken.
     pace: int = 0
-    # Where consumers begin that read meanwhile, one for each entry.
-    consumers: tuple[str, ...] = ()
+    # A key of CONSUMERS: who reads meanwhile.
+    consumers: str = ""
 
     @property
     def topic(self):
@@ -44,7 +51,7 @@ class Load:
 GROUPS = {
     "partitions": [Load("c", partitions, pace) for partitions in PARTITIONS for pace in (0, PACE)],
     "clients": [Load(client, 256, pace) for client in ("java", "librdkafka") for pace in (0, CLIENT_PACE)],
-    "consumers": [Load("c", 256, PACE, consumers) for consumers in (("end",) * 8, ("beginning",))],
+    "consumers": [Load("c", 256, PACE, consumers) for consumers in CONSUMERS if consumers],
 }
 
 
@@ -98,11 +105,12 @@ class Clients:
 
 @contextlib.contextmanager
 def consuming(broker, load):
-    processes = [
-        subprocess.Popen(["kcat", "-C", "-q", "-b", broker.address, "-t", load.topic, "-o", start, "-f", ""]) for start in load.consumers]
+    count, options, pause = CONSUMERS[load.consumers]
+    # With the lowest priority: they stand for other machines, and would otherwise take the broker's core.
+    command = ["nice", "-n", "19", "kcat", "-q", "-b", broker.address, "-f", "", *(word.format(time=time.time()) for word in options), load.topic]
+    processes = [subprocess.Popen(command) for _ in range(count)]
     try:
-        # They look up their offsets first.
-        time.sleep(2 if "end" in load.consumers else 0)
+        time.sleep(pause)
         yield
         if any(process.poll() is not None for process in processes):
             sys.exit("a consumer has failed")

@@ -18,8 +18,7 @@ def title(load):
     words = [f"{CLIENTS[load.client]}{load.partitions:,} partition{'s' * (load.partitions > 1)}"]
     words.append(f"{load.pace / 1e6:.0f} MB/s" if load.pace else "flat out")
     if load.consumers:
-        count = len(load.consumers)
-        words.append(f"{count} consumer{'s' * (count > 1)} from the {load.consumers[0]}")
+        words.append(load.consumers)
     return ", ".join(words)
 
 

@@ -47,8 +47,8 @@ class Raw:
         error, count = struct.unpack_from(">hi", response)
         return error, {struct.unpack_from(">h", response, 6 + 6 * row)[0] for row in range(count)}
 
-    def send_produce(self, topic, records):
-        """Produce version 8, with one batch of these keys and values for partition 0."""
+    def send_produce(self, topic, records, partition=0):
+        """Produce version 8, with one batch of these keys and values."""
         builder = MemoryRecordsBuilder(magic=2, compression_type=0, batch_size=1 << 20)
         for key, value in records:
             builder.append(None, key, value)
@@ -56,7 +56,7 @@ class Raw:
         batch = bytes(builder.buffer())
         self.send(
             self.PRODUCE, 8,
-            struct.pack(">hhii", -1, -1, 30_000, 1) + string(topic) + struct.pack(">iii", 1, 0, len(batch)) + batch)
+            struct.pack(">hhii", -1, -1, 30_000, 1) + string(topic) + struct.pack(">iii", 1, partition, len(batch)) + batch)
 
     def receive_produce(self):
         """The error code, the base offset, and the messages of the record errors by their indexes."""

@@ -7,6 +7,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 
 import clusters
+import raw
 from brokers import BINARY
 from transactions import wait_until
 
@@ -76,6 +77,19 @@ def test_records_that_only_the_write_ahead_log_has_are_shown_and_replayed(broker
     broker.start()
     assert re.search(r"replayed the write-ahead log .*segments=[1-9]", broker.log_text())
     check_rounds(broker.address, rounds)
+
+
+def test_one_fetch_returns_what_is_stored_and_what_is_still_buffered(broker):
+    clusters.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
+    # Large enough to be sent from its file.
+    connection = raw.Raw(broker)
+    connection.send_produce("keyed", [(None, b"s" * 100_000)])
+    assert connection.receive_produce()[0] == 0
+    rounds = produce_until_logged(broker.address, broker)
+    error, records = connection.fetch("keyed", 0, 0)
+    assert error == 0 and [first for first, _, _ in raw.batch_spans(records)] == list(range(rounds + 1))
+    assert broker.stop() == 0
+    assert records == (broker.data / "keyed-0" / "00000000000000000000.log").read_bytes()
 
 
 def test_a_clean_stop_leaves_only_kafkas_files(broker):

@@ -83,6 +83,8 @@ public struct BrokerConfiguration: Sendable {
         public let requestProgressTimeout: Int64?
         public let maximumFetchBytes: Int
         public let fetchSessionSlots: Int
+        /// How many partitions a shard reads for consumers in one tick.
+        public let fetchedPartitionsInTick: Int
         public let partitionsPerDescribePage: Int
     }
 
@@ -277,6 +279,7 @@ extension BrokerConfiguration.Network {
         requestProgressTimeout = settings.limit("martlet.connection.request.progress.timeout.ms")
         maximumFetchBytes = Int(settings.number("fetch.max.bytes"))
         fetchSessionSlots = Int(settings.number("max.incremental.fetch.session.cache.slots"))
+        fetchedPartitionsInTick = Int(settings.number("martlet.fetch.tick.partitions"))
         partitionsPerDescribePage = Int(settings.number("max.request.partition.size.limit"))
     }
 }

@@ -39,6 +39,9 @@ extension BrokerKeys {
                 broker stops reading requests. -1: 320 MiB.
                 """),
         int(
+            "martlet.fetch.tick.partitions", 128, .atLeast(1),
+            about: "Partitions that a shard reads for consumers before it serves other requests again."),
+        int(
             "martlet.connection.first.request.timeout.ms", 30_000,
             about: "Milliseconds in which a new connection must send a whole request, or it is closed; -1: no limit."),
         int(

@@ -45,7 +45,7 @@ final class FetchOperation: ParkedFetch {
     var isOfFollower: Bool { request.options.replicaID >= 0 }
 
     func start() {
-        if isOfFollower || manager.hasTime {
+        if isOfFollower || manager.queue.hasTime {
             read()
         } else {
             state = .parked
@@ -85,7 +85,7 @@ final class FetchOperation: ParkedFetch {
             }
             bytes += reads[place].fetched.byteCount
         }
-        manager.noteRead(partitions: reads.count, bytes: bytes)
+        manager.queue.noteRead(by: self, partitions: reads.count, bytes: bytes)
         guard !later.isEmpty else { return finishReading(&reads) }
         swap(&unfinished, &reads)
         outstanding = later.count
@@ -258,8 +258,12 @@ final class FetchOperation: ParkedFetch {
         }
         var included = 0
         if head.throttleMs == 0 {
+            // Partitions whose records did not fit come first in the next response, in the order in which they were read.
+            for place in reads.indices where reads[place].fetched.wasLeftOut {
+                context.markDirty(reads[place].interest)
+            }
             included = request.isFull ? reads.count : reads.moveChangesToFront()
-            if context.isSession { remember(&reads) }
+            for place in reads.indices where context.isSession { remember(&reads[place]) }
         } else if request.isFull {
             // A client that is over its quota gets no partitions. No session is opened, and it requests one again.
             head.sessionID = 0
@@ -291,13 +295,7 @@ final class FetchOperation: ParkedFetch {
         return key.isByID ? topics[key.topicID] : topics[key.name.text]
     }
 
-    /// Records in the session the offsets sent to the client, and which partitions the next response has to include.
-    private func remember(_ reads: inout [PartitionRead]) {
-        // Partitions whose records did not fit come first in the next response.
-        for place in reads.indices where reads[place].fetched.wasLeftOut { context.markDirty(reads[place].interest) }
-        for place in reads.indices { remember(&reads[place]) }
-    }
-
+    /// Records in the session the offsets sent to the client, and whether the next response has to include the partition.
     private func remember(_ read: inout PartitionRead) {
         let interest = read.interest
         interest.sentHighWatermark = read.fetched.header.errorCode == .none ? read.fetched.header.highWatermark : -1

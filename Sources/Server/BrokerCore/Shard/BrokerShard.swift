@@ -47,7 +47,7 @@ package final class BrokerShard {
         writer = PartitionWriter(loop: loop, pool: context.pool, shard: index)
         fetches = FetchManager(
             loop: loop, host: partitions, relays: PartitionRelays(partitions, mesh.peers { $0.fetches.relays }),
-            sessionSlots: configuration.network.fetchSessionSlots)
+            settings: configuration.network)
         followers = ReplicaFetcherManager(loop: loop, context: context)
         controllerChannel = ControllerChannel(loop: loop, autoCreatesTopics: configuration.topics.autoCreates)
         self.context = ShardContext(

@@ -69,6 +69,24 @@ extension WriteAheadContents {
 }
 
 @Suite struct WriteAheadLogTests {
+    /// Frames are put together in a buffer of 64 KiB or 2 MiB.
+    @Test(arguments: [4 << 10, 64 << 10, 2 << 20, 4 << 20])
+    func aFrameMayEndAnywhereInItsBuffer(frameSize: Int) throws {
+        var harness = try Harness(limit: 40 << 20)
+        let fitting = frameSize - FrameHeader.size - WriteAheadEntry.writeHeaderSize
+        let sizes = frameSize > 2 << 20 ? [fitting + 1] : [fitting - 1, fitting, fitting + 1]
+        let cycle = Array(1...251 as ClosedRange<UInt8>)
+        var bytes = cycle
+        while bytes.count <= frameSize { bytes += bytes }
+        for (number, size) in sizes.enumerated() {
+            try harness.append(Harness.write(Int64(number + 1), batches: Array(bytes[..<size])))
+        }
+        let found = try harness.contents().writes[Harness.log]?.map(\.batches.bytes) ?? []
+        #expect(found.map(\.count) == sizes)
+        let areEqual = found.allSatisfy { $0 == Array(bytes[..<$0.count]) }
+        #expect(areEqual)
+    }
+
     @Test func aDirectoryWithoutOneHasNothingToReplay() throws {
         #expect(try WriteAheadContents(WriteAheadFiles(in: "/data", SimulatedFileSystem())) == nil)
     }

@@ -53,6 +53,16 @@ struct RealFileSystemTests {
         #expect(try contents(file, at: 16, count: 4) == [])
     }
 
+    @Test func aFileThatBypassesThePageCacheStillTakesAnyWrite() throws {
+        let file = try fileSystem.open(directory("direct"), .readWriteCreate)
+        file.bypassPageCache()
+        let block = AlignedBuffer(count: 4_096)
+        block.bytes.initializeMemory(as: UInt8.self, repeating: 7)
+        try withExtendedLifetime(block) { try file.writeAll([UnsafeRawBufferPointer(block.bytes)], at: 0) }
+        try file.writeAll([1, 2, 3], at: 4_095)
+        #expect(try contents(fileSystem.open(directory("direct"), .read), at: 4_093, count: 100) == [7, 7, 1, 2, 3])
+    }
+
     @Test func writesMorePiecesThanOneCallTakes() throws {
         let file = try fileSystem.open(directory("many"), .readWriteCreate)
         let bytes = (0..<5000).map { UInt8(truncatingIfNeeded: $0) }
