@@ -169,7 +169,7 @@ test-acceptance: build test-tools java-packages ## Run real clients and tools ag
 test-examples: build test-tools java-packages all-examples ## Run the applications in Examples, and kill their parts
 	$(PYTEST) Tests/Examples -n 2 $(PYTEST_FLAGS)
 
-bench: build kafka-home java-packages .build/bench/installed ## Measure producers with keys beside Apache Kafka, and write the results to docs/PERFORMANCE.md (12 minutes)
+bench: build kafka-home java-packages .build/bench/installed ## Measure producers with keys beside Apache Kafka, and write the results to docs/PERFORMANCE.md (15 minutes)
 	KAFKA_HOME='$(KAFKA_HOME)' .build/bench/bin/python -B Benchmarks/keyed.py $(BENCH_FLAGS)
 
 .build/bench/installed: Benchmarks/requirements.txt | test-packages

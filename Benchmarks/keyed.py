@@ -42,6 +42,8 @@ class Load:
     pace: int = 0
     # A key of CONSUMERS: who reads meanwhile.
     consumers: str = ""
+    # The most unacknowledged records of a real client, which then has linger.ms=0. Without a limit it fills large batches.
+    window: int = 0
 
     @property
     def topic(self):
@@ -50,7 +52,9 @@ class Load:
 
 GROUPS = {
     "partitions": [Load("c", partitions, pace) for partitions in PARTITIONS for pace in (0, PACE)],
-    "clients": [Load(client, 256, pace) for client in ("java", "librdkafka") for pace in (0, CLIENT_PACE)],
+    "clients": [
+        load for client in ("java", "librdkafka")
+        for load in (Load(client, 256, window=320), Load(client, 256), Load(client, 256, CLIENT_PACE))],
     "consumers": [Load("c", 256, PACE, consumers) for consumers in CONSUMERS if consumers],
 }
 
@@ -76,7 +80,7 @@ class Clients:
         return map(float, subprocess.check_output([self.program, *map(str, words)], text=True).split())
 
     def java(self, broker, load, seconds):
-        print(broker.port, load.topic, seconds, load.pace / 1024, file=self.process.stdin, flush=True)
+        print(broker.port, load.topic, seconds, load.pace / 1024, load.window, file=self.process.stdin, flush=True)
         return map(float, (self.process.stdout.readline() or sys.exit("Java's producer has failed")).split())
 
     def librdkafka(self, broker, load, seconds):
@@ -85,14 +89,14 @@ class Clients:
         def delivered(error, message):
             times.append(sys.exit(f"librdkafka: {error}") if error else message.latency() * 1e3)
 
-        producer = confluent_kafka.Producer({"bootstrap.servers": broker.address, "on_delivery": delivered})
+        producer = confluent_kafka.Producer({"bootstrap.servers": broker.address, "on_delivery": delivered} | ({"linger.ms": 0} if load.window else {}))
         # The first record waits for the topic's metadata.
         producer.produce(load.topic, value, b"first")
         producer.flush()
         times.clear()
         start, number = time.monotonic(), 0
         while (elapsed := time.monotonic() - start) < seconds:
-            due = int(elapsed * load.pace / len(value)) if load.pace else number + min(1_000, 50_000 - len(producer))
+            due = int(elapsed * load.pace / len(value)) if load.pace else number + min(1_000, (load.window or 50_000) - len(producer))
             for key in range(number, due):
                 producer.produce(load.topic, value, b"%d" % key)
             producer.poll(0 if due > number else 0.001)
@@ -137,7 +141,7 @@ def prepare(broker, clients, loads, warm_up_seconds):
             check=True, stdout=subprocess.DEVNULL)
         # Kafka responds before the partitions have their logs.
         subprocess.run(["kcat", "-C", "-q", "-e", "-b", broker.address, "-t", topic], check=True)
-    kinds = dict.fromkeys(Load(load.client, load.partitions) for load in loads)
+    kinds = dict.fromkeys(Load(load.client, load.partitions, window=load.window) for load in loads)
     for load in kinds:
         clients.produce(broker, load, max(1, warm_up_seconds / len(kinds)))
 

@@ -16,7 +16,7 @@ def rounded(value):
 
 def title(load):
     words = [f"{CLIENTS[load.client]}{load.partitions:,} partition{'s' * (load.partitions > 1)}"]
-    words.append(f"{load.pace / 1e6:.0f} MB/s" if load.pace else "flat out")
+    words.append(f"{load.pace / 1e6:.0f} MB/s" if load.pace else f"{load.window} records under way" if load.window else "flat out")
     if load.consumers:
         words.append(load.consumers)
     return ", ".join(words)

@@ -48,6 +48,20 @@ def test_a_quiet_partition_gets_its_turn_among_busy_ones(broker):
     assert served.count(2) >= 2, served
 
 
+def test_a_fetch_goes_on_behind_partitions_that_need_the_disk(broker):
+    clusters.call(broker, "topic", "create", "t", "--partitions", "8")
+    connection = raw.Raw(broker)
+    for partition in range(8):
+        connection.send_produce("t", [(None, bytes(100_000 if partition % 3 else 100))], partition)
+        assert connection.receive_produce()[0] == 0
+    for maximum_bytes, served in ((1 << 20, range(8)), (250_000, (0, 1, 2, 3, 6))):
+        # After a start, checksums are compared on the pool.
+        assert broker.stop() == 0
+        connection = raw.Raw(broker.start())
+        connection.send(raw.Raw.FETCH, 7, request(dict.fromkeys(range(8), 0), maximum_bytes=maximum_bytes))
+        assert next_offsets(connection.receive()[1])[1] == dict.fromkeys(served, 1)
+
+
 def test_consumers_that_do_not_fit_into_a_tick_are_served_in_later_ones(broker):
     clusters.call(broker, "topic", "create", "t", "--partitions", "200")
     consumers = [raw.Raw(broker) for _ in range(20)]

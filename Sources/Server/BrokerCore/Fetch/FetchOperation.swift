@@ -62,7 +62,8 @@ final class FetchOperation: ParkedFetch {
 
     /// A read that cannot be done at once.
     private enum LaterRead {
-        case disk(PendingRead)
+        /// - Parameter bytesBefore: what the partitions in front of it have.
+        case disk(PendingRead, bytesBefore: Int)
         case shard(ShardIndex, topicID: UUID, budget: Int)
     }
 
@@ -76,24 +77,34 @@ final class FetchOperation: ParkedFetch {
         } else {
             context.takeDirty(into: &reads)
         }
+        readOn(&reads, from: 0, bytes: 0)
+    }
+
+    /// Stops at a partition that needs the disk, and goes on when that is read. So a consumer that catches up on many partitions reads no
+    /// more than its response has space for, and the syncs of producers wait behind one read of it.
+    ///
+    /// - Parameter bytes: what the partitions before `first` have.
+    private func readOn(_ reads: inout [PartitionRead], from first: Int, bytes bytesBefore: Int) {
         var later: [(place: Int, read: LaterRead)] = []
-        var bytes = 0
-        for place in reads.indices {
-            let budget = max(request.limits.maximumBytes - bytes, 0)
-            if let read = begin(&reads[place], budget: budget, atLeastOneBatch: bytes == 0) {
-                later.append((place, read))
-            }
+        var (place, bytes) = (first, bytesBefore)
+        while place < reads.count {
+            let read = begin(&reads[place], bytesBefore: bytes)
             bytes += reads[place].fetched.byteCount
+            place += 1
+            guard let read else { continue }
+            later.append((place - 1, read))
+            if case .disk = read { break }
         }
-        manager.queue.noteRead(by: self, partitions: reads.count, bytes: bytes)
-        guard !later.isEmpty else { return finishReading(&reads) }
+        manager.queue.noteRead(by: self, partitions: place - first, bytes: bytes - bytesBefore)
+        outstanding += later.count
+        guard outstanding > 0 else { return finishReading(&reads) }
         swap(&unfinished, &reads)
-        outstanding = later.count
         for (place, read) in later { finish(read, at: place) }
     }
 
     /// Reads a partition if its records are on this shard and in memory.
-    private func begin(_ read: inout PartitionRead, budget: Int, atLeastOneBatch: Bool) -> LaterRead? {
+    private func begin(_ read: inout PartitionRead, bytesBefore: Int) -> LaterRead? {
+        let budget = max(request.limits.maximumBytes - bytesBefore, 0)
         let wanted = read.interest.target.wanted
         if session.identity.isRestricted, !isOfFollower, !mayRead(read.interest.target.key) {
             read.fetched = FetchedPartition(index: wanted.index, unread: .topicAuthorizationFailed)
@@ -106,9 +117,9 @@ final class FetchOperation: ParkedFetch {
         case .here(let hosted):
             read.source = .here(hosted)
             // The partition is read even if the byte budget is used up: the response needs its offsets and errors.
-            let reader = hosted.reader(wanted, request.options, budget: budget, atLeastOneBatch: atLeastOneBatch)
+            let reader = hosted.reader(wanted, request.options, budget: budget, atLeastOneBatch: bytesBefore == 0)
             guard let pending = reader.read(into: &read.fetched, rack: request.rack) else { return nil }
-            return .disk(pending)
+            return .disk(pending, bytesBefore: bytesBefore)
         case .shard(let owner):
             read.source = .shard(owner, PartitionKey(topicID: topicID, partition: wanted.index))
             return .shard(owner, topicID: topicID, budget: budget)
@@ -118,7 +129,12 @@ final class FetchOperation: ParkedFetch {
 
     private func finish(_ read: LaterRead, at place: Int) {
         switch read {
-        case .disk(let pending): pending.finish { [self] in received($0, at: place) }
+        case .disk(let pending, let bytesBefore):
+            pending.finish { [self] fetched in
+                guard receive(fetched, at: place) else { return }
+                var reads = exchange(&unfinished, with: [])
+                readOn(&reads, from: place + 1, bytes: bytesBefore + fetched.byteCount)
+            }
         case .shard(let owner, let topicID, let budget):
             let (wanted, options, rack) = (unfinished[place].interest.target.wanted, request.options, request.rack)
             manager.host.call(
@@ -130,7 +146,12 @@ final class FetchOperation: ParkedFetch {
                             rack: rack, then: reply)
                     case .failure(let refused): reply(FetchedPartition(index: wanted.index, error: refused.error))
                     }
-                }, then: { [self] in received($0, at: place) })
+                },
+                then: { [self] fetched in
+                    guard receive(fetched, at: place), outstanding == 0 else { return }
+                    var reads = exchange(&unfinished, with: [])
+                    finishReading(&reads)
+                })
         }
     }
 
@@ -140,13 +161,12 @@ final class FetchOperation: ParkedFetch {
         return key.isByID || access.may(.read, .topic(key.name.text), in: .fetch)
     }
 
-    private func received(_ fetched: FetchedPartition, at place: Int) {
-        guard state == .reading else { return }
+    /// False if the fetch has ended meanwhile.
+    private func receive(_ fetched: FetchedPartition, at place: Int) -> Bool {
+        guard state == .reading else { return false }
         unfinished[place].fetched = fetched
         outstanding -= 1
-        guard outstanding == 0 else { return }
-        var reads = exchange(&unfinished, with: [])
-        finishReading(&reads)
+        return true
     }
 
     private func finishReading(_ reads: inout [PartitionRead]) {

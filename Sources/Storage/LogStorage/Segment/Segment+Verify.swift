@@ -4,8 +4,9 @@ import Records
 
 /// Compares the checksums of what is read from the disk, once for each block until `Log.forgetVerification`.
 extension Segment {
-    /// The most blocks whose checksums a shard compares on its own thread; more are left to the pool.
-    private static let inlineBlocks = 4
+    /// The most bytes whose checksums a shard compares on its own thread; more are left to the pool. One fetch may do that for
+    /// hundreds of partitions.
+    private static let inlineBytes: Int64 = 64 << 10
 
     /// Compares the checksums of all batches in the range that were not compared yet, and their leader epochs, which
     /// the checksums do not cover. Throws `damaged` at the first bad batch.
@@ -13,8 +14,8 @@ extension Segment {
         _ positions: Range<Int64>, _ epochs: LeaderEpochCache, _ place: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) {
         let blocks = verified.missing(in: positions)
-        if blocks.isEmpty { return }
-        if mode == .cached, blocks.count > Segment.inlineBlocks { throw .needsDisk }
+        guard let first = blocks.first else { return }
+        if mode == .cached, verified.end - first * VerifiedBlocks.blockSize > Segment.inlineBytes { throw .needsDisk }
         for block in blocks {
             try verify(block, epochs, place, mode)
             verified.insert(block)

@@ -145,7 +145,8 @@ public struct PartitionReader {
             guard isCached(read) else { return PendingRead(self, .ready(.bytes(read))) }
             add(read, to: &fetched)
         case .ready(let outcome): add(outcome, to: &fetched)
-        case let result: return PendingRead(self, result)
+        case .failed(let error): fetched = failed(error)
+        case .needsDisk(let job): return PendingRead(self, .needsDisk(job))
         }
         return nil
     }
@@ -267,6 +268,6 @@ public final class PendingRead {
         (self.reader, self.query) = (reader, query)
     }
 
-    /// Reads on the blocking pool. After an error `then` may be called at once.
+    /// Reads on the blocking pool. `then` is never called at once.
     public func finish(then: @escaping (FetchedPartition) -> Void) { reader.finish(query, then: then) }
 }
