@@ -139,8 +139,11 @@ def prepare(broker, clients, loads, warm_up_seconds):
         subprocess.run(
             [brokers.BINARY, "topic", "create", topic, "--partitions", str(partitions), "--bootstrap", broker.address, "--timeout", "120"],
             check=True, stdout=subprocess.DEVNULL)
-        # Kafka responds before the partitions have their logs.
-        subprocess.run(["kcat", "-C", "-q", "-e", "-b", broker.address, "-t", topic], check=True)
+        # Kafka responds before its broker knows the topic, and that before the partitions have their logs.
+        deadline = time.monotonic() + 120
+        while (read := subprocess.run(["kcat", "-C", "-q", "-e", "-b", broker.address, "-t", topic], capture_output=True)).returncode:
+            if time.monotonic() > deadline:
+                sys.exit(read.stderr.decode())
     kinds = dict.fromkeys(Load(load.client, load.partitions, window=load.window) for load in loads)
     for load in kinds:
         clients.produce(broker, load, max(1, warm_up_seconds / len(kinds)))
