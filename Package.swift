@@ -12,13 +12,13 @@ let strict: [SwiftSetting] = [
 let variant = Context.environment["MARTLET_BUILD"]
 /// Targets that do nothing for each record or request. A release compiles them without optimization, in a quarter of the time.
 let unoptimized: Set = [
-    "Admin", "ArgumentParsing", "Broker", "CommandSession", "ControlPlane", "Controller", "Diagnostics", "EtcdGateway",
+    "ArgumentParsing", "Broker", "CommandSession", "ControlPlane", "Controller", "Diagnostics", "EtcdGateway",
     "EtcdStore", "HTTPClient", "MartletConfiguration", "MirrorService", "OfflineTools", "SASL", "SchemaClient",
     "martlet",
 ]
 /// Targets that are not on the path of a plain produce or fetch. Optimizing them for size takes less time, and less memory when they run.
 let optimizedForSize: Set = [
-    "AvroSchemas", "EmbeddedStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages", "Metadata",
+    "Admin", "AvroSchemas", "ConsoleService", "EmbeddedStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages", "Metadata",
     "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryService", "SchemaRegistry",
 ]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
@@ -211,7 +211,7 @@ let serverTargets: [Target] = [
     library(
         "Server/Broker",
         [
-            "BrokerCore", "Bytes", "ControlPlane", "DiskScheduler", "EtcdGateway", "EtcdStore", "Files", "GroupService",
+            "BrokerCore", "Bytes", "ConsoleService", "ControlPlane", "DiskScheduler", "EtcdGateway", "EtcdStore", "Files", "GroupService",
             "HTTPServer", "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
             "MirrorService", "Partitions", "RegistryService", "Replication", "Runtime", "SASL", "SchemaRegistry", "TLS",
             "TransactionService",
@@ -228,6 +228,8 @@ let serverTargets: [Target] = [
 
 /// What the broker offers besides Produce and Fetch.
 let featuresTargets: [Target] = [
+    cLibrary("Features/Console/CConsoleFiles", exclude: ["openapi.json", "web"]),
+    library("Features/Console/ConsoleService", ["Admin", "Authorization", "BrokerCore", "Bytes", "CConsoleFiles", "Controller", "Cryptography", "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "RegistryService", "Runtime", "SASL", "SchemaClient", "SchemaRegistry", "TextFormats", "TopicRecords"]),
     library(
         "Features/Groups/GroupCoordinator",
         [
@@ -331,6 +333,7 @@ let clientTargets: [Target] = [
             "Bytes", "HTTPClient", "KafkaConnections", "PlainText", "Runtime", "SASL", "SchemaCore", "SchemaRegistry",
             "TLS", "TextFormats",
         ]),
+    library("Client/TopicRecords", ["Admin", "Bytes", "CMartletSystem", "KafkaClientCore", "KafkaConnections", "KafkaProtocol", "ProtobufSchemas", "Records", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TextFormats"]),
     library(
         "Client/MirrorTools",
         [
@@ -356,7 +359,7 @@ let cliTargets: [Target] = [
         "CLI/RecordStreams",
         [
             "Admin", "ArgumentParsing", "Bytes", "CommandSession", "KafkaClientCore", "KafkaProtocol", "PlainText",
-            "ProtobufSchemas", "Records", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TextFormats",
+            "Records", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TextFormats", "TopicRecords",
         ]),
     library(
         "CLI/OfflineTools",
@@ -380,7 +383,7 @@ let cliTargets: [Target] = [
             "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration",
             "MartletLogging", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "RecordStreams",
             "Records", "RegularExpressions", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TLS",
-            "TextFormats",
+            "TextFormats", "TopicRecords",
         ] + (variant == "thread" ? ["CThreadSanitizer"] : []), exclude: ["README.md"]),
     tests(
         "CLI/martlet",

@@ -14,6 +14,7 @@ public struct AdminClient {
     public var survey: SourceSurvey { SourceSurvey(client: client) }
     public var topics: TopicAdmin { TopicAdmin(client: client) }
     public var transactions: TransactionAdmin { TransactionAdmin(client: client) }
+    package var usage: UsageAdmin { UsageAdmin(client: client) }
     public var users: UserAdmin { UserAdmin(client: client) }
 }
 

@@ -39,6 +39,11 @@ extension Result {
     }
 }
 
+extension Sequence {
+    /// Does not trap, whatever a broker has sent.
+    package func sum<Number: FixedWidthInteger>(_ number: (Element) -> Number) -> Number { reduce(0) { $0 &+ number($1) } }
+}
+
 extension Array {
     func chunks(ofCount size: Int) -> [[Element]] {
         stride(from: 0, to: count, by: size).map { Array(self[$0...].prefix(size)) }

@@ -80,17 +80,22 @@ struct LoginExchange: Sendable {
     }
 
     private func send<Request: KafkaRequest>(_ request: Request) -> Step {
-        let header = RequestHeader(
-            apiKey: Request.apiKey, version: Self.version, correlationId: Self.correlationId, clientId: "martlet")
-        var writer = ByteWriter()
-        writer.write(Int32(0))
         do throws(EncodeError) {
-            try header.encode(into: &writer)
-            try request.encode(into: &writer, version: Self.version)
+            return .send(try request.frame(version: Self.version, correlationId: Self.correlationId, clientId: "martlet").bytes, self)
         } catch {
             return .refused("the login cannot be written: \(error)")
         }
+    }
+}
+
+extension KafkaRequest {
+    /// The request with its length and header, for a connection that has not agreed on versions.
+    package func frame(version: Int16, correlationId: Int32, clientId: String) throws(EncodeError) -> ByteWriter {
+        var writer = ByteWriter()
+        writer.write(Int32(0))
+        try RequestHeader(apiKey: Self.apiKey, version: version, correlationId: correlationId, clientId: clientId).encode(into: &writer)
+        try encode(into: &writer, version: version)
         writer.overwrite(Int32(clamping: writer.count - 4), at: 0)
-        return .send(writer.bytes, self)
+        return writer
     }
 }

@@ -30,6 +30,11 @@ extension RegistryClient {
         return schemas
     }
 
+    /// The names of the subjects in all contexts.
+    package func subjects() throws -> [String] {
+        try send("GET", ["subjects"], ["subjectPrefix": ":*:"]).elements?.compactMap(\.stringValue) ?? []
+    }
+
     /// The numbers of a subject's versions, oldest first.
     package func versions(of subject: String) throws -> [String] {
         try send("GET", ["subjects", subject, "versions"]).elements?.map(\.description) ?? []

@@ -1,5 +1,4 @@
 import Bytes
-import HTTPClient
 import PlainText
 import Runtime
 import SchemaCore
@@ -60,36 +59,27 @@ package struct RegisteredSchema {
 
 /// A client for any registry with Confluent's REST API. Each call waits for its response.
 package struct RegistryClient {
-    let url: String
-    package let timeout: Interval
-    let access: RegistryAccess
+    /// Carries a request to a registry, and returns the status and the body of the response.
+    package typealias Transport = (_ method: String, _ path: [String], _ query: [String: String], _ body: JSON?) throws -> (
+        status: Int, json: JSON
+    )
+
+    private let transport: Transport
 
     package init(url: String, timeout: Interval, access: RegistryAccess) {
-        self.url = url
-        self.timeout = timeout
-        self.access = access
+        transport = HTTPTransport(url: url, timeout: timeout, access: access).send
     }
 
-    /// - Parameter path: its segments, which are escaped here.
+    /// For a registry in this process.
+    package init(transport: @escaping Transport) { self.transport = transport }
+
+    /// - Parameter path: its segments, without escapes.
     @discardableResult
-    func send(_ method: String, _ path: [String], _ query: [String: String] = [:], body: JSON? = nil) throws
-        -> JSON
-    {
-        let parameters = query.map { "\($0.key)=\($0.value.percentEncoded)" }.sorted().joined(separator: "&")
-        let target = path.map(\.percentEncoded).joined(separator: "/") + (query.isEmpty ? "" : "?" + parameters)
-        var request = HTTPClientRequest(
-            url: url + (url.hasSuffix("/") ? "" : "/") + target, body: body?.serialized, timeout: timeout)
-        (request.method, request.connectTimeout) = (method, timeout)
-        request.headers = [("Content-Type", "application/vnd.schemaregistry.v1+json")]
-        try access.prepare(&request)
-        let response = try exchange(request)
-        guard let json = try? JSON(response.body) else {
-            throw SchemaFailure(
-                "\(place) responds with status \(response.status) and no JSON: is it a schema registry?")
-        }
-        guard response.status == 200 else {
+    func send(_ method: String, _ path: [String], _ query: [String: String] = [:], body: JSON? = nil) throws -> JSON {
+        let (status, json) = try transport(method, path, query, body)
+        guard status == 200 else {
             let code = json["error_code"]?.integerValue.flatMap(RegistryError.Code.init)
-            let lines = (json["message"]?.stringValue ?? "status \(response.status)").split(separator: "\n")
+            let lines = (json["message"]?.stringValue ?? "status \(status)").split(separator: "\n")
             throw SchemaFailure(
                 lines: lines.map(String.init), code: code)
         }
@@ -110,31 +100,6 @@ package struct RegistryClient {
             } catch let failure as SchemaFailure where failure.code == .schemaTooLarge && limit > 1 {
                 limit /= 10
             }
-        }
-    }
-
-    /// The address without a password that it may contain.
-    private var place: Substring { url.split(separator: "@").last ?? "" }
-
-    private func exchange(_ request: HTTPClientRequest) throws -> HTTPClientResponse {
-        var outcome: Result<HTTPClientResponse, HTTPClientError>?
-        try EventLoop.run(name: "registry") { eventLoop in
-            do throws(HTTPClientError) {
-                let client = try HTTPClient(on: eventLoop)
-                eventLoop.onEnd(client.close)
-                _ = client.send(request) {
-                    outcome = $0
-                    eventLoop.stop()
-                }
-            } catch {
-                outcome = .failure(error)
-                eventLoop.stop()
-            }
-        }
-        switch outcome {
-        case .success(let response): return response
-        case .failure(let error): throw SchemaFailure("the schema registry at \(place) does not respond: \(error)")
-        case nil: preconditionFailure("the loop is stopped by the outcome")
         }
     }
 

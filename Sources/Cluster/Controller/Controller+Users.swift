@@ -45,9 +45,15 @@ extension Controller {
         return ControllerResult(records: withSecret(records, using: &random), reply: response)
     }
 
+    /// Creates `Accounts.secret`, unless it exists.
+    public func createSecret(using random: inout some RandomNumberGenerator) -> ControllerResult<Void> {
+        guard image.accounts.secret == nil else { return ControllerResult(reply: ()) }
+        return ControllerResult(records: [.account(.secret((0...Accounts.secretBytes).map { _ in random.next() }))], reply: ())
+    }
+
     /// The records for `martlet.sasl.initial.credentials`; none if the cluster has ever had a user.
     public func initialUsers(using random: inout some RandomNumberGenerator) -> [MetadataRecord] {
-        guard image.accounts.secret == nil else { return [] }
+        guard !image.accounts.hasHadUsers else { return [] }
         return withSecret(
             configuration.sasl.initialCredentials.map { .credential(user: Name($0.user), $0.credential) },
             using: &random)
@@ -57,8 +63,9 @@ extension Controller {
         -> [MetadataRecord]
     {
         var records = records
-        if image.accounts.secret == nil, !records.isEmpty {
-            records.append(.secret((0..<32).map { _ in random.next() }))
+        if !image.accounts.hasHadUsers, !records.isEmpty {
+let secret = image.accounts.secret?.dropLast() ?? (0..<Accounts.secretBytes).map { _ in random.next() }
+records.append(.secret(secret))
         }
         return records.map { .account($0) }
     }

@@ -5,7 +5,10 @@ import SASL
 
 /// The users and delegation tokens of a cluster.
 public struct Accounts: Sendable, Equatable {
-    /// Random bytes from which the salts of unknown users are made. Nil if there has never been a user.
+    public static let secretBytes = 32
+
+    /// Random bytes from which the salts of unknown users and the key of the HTTP API are made. Nil until one of them is needed.
+    /// It has one byte more than `secretBytes` while there has never been a user; earlier versions can read that, but no new record.
     public private(set) var secret: [UInt8]?
     /// Each user has at least one credential.
     public private(set) var users: PersistentMap<Name, [ScramMechanism: ScramCredential]> = [:]
@@ -13,6 +16,8 @@ public struct Accounts: Sendable, Equatable {
     public private(set) var tokens: PersistentMap<Name, DelegationToken> = [:]
     /// How many credentials have each style.
     private var styles: [ScramMechanism: [ScramSalting.Style: Int]] = [.sha256: [:], .sha512: [:]]
+
+    public var hasHadUsers: Bool { secret.map { $0.count <= Self.secretBytes } ?? false }
 
     /// The user's credential, or else one that no password matches. Its salting looks like that of some real user, and is the
     /// same on every broker. It is made in both cases, so that they take the same time.

@@ -69,6 +69,13 @@ extension AclOperation {
 }
 
 extension ResourcePattern {
+    /// Parses `text`; nil if it is empty, or has `*` before its end.
+    public init?(_ type: ResourceType, text: String) {
+        guard !text.isEmpty, !text.dropLast().contains("*") else { return nil }
+        let isPrefix = text != "*" && text.last == "*"
+        self.init(type, Name(isPrefix ? String(text.dropLast()) : text), isPrefix ? .prefixed : .literal)
+    }
+
     /// The name; a prefix has `*` at its end.
     public var text: String { kind == .prefixed ? "\(name)*" : name.text }
 }

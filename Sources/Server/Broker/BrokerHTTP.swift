@@ -1,21 +1,24 @@
 import BrokerCore
+import ConsoleService
 import HTTPServer
 import MartletConfiguration
 import MartletMetrics
 import Partitions
 import Runtime
 
-/// Serves the broker's health and metrics over HTTP.
+/// Serves the broker's health and metrics, the console and the API over HTTP.
 enum BrokerHTTP {
     /// Starts the HTTP server on the configured addresses. Returns nil if there are none.
     static func start(
         _ configuration: BrokerConfiguration.Observability, _ status: BrokerStatus, _ security: HTTPSecurity,
-        _ limits: HTTPLimits
+        _ limits: HTTPLimits, _ console: ConsoleHTTP?
     ) throws(StartupError) -> HTTPServer? {
         guard !configuration.httpListeners.isEmpty else { return nil }
+        var (routes, limits) = (routes(status), limits)
+        console?.add(to: &routes, &limits)
         do {
             return try security.serve(
-                routes(status), on: configuration.httpListeners, limits, saying: "metrics and health are served")
+                routes, on: configuration.httpListeners, limits, saying: "metrics and health are served")
         } catch {
             throw StartupError(.environment, "\(error)")
         }

@@ -1,5 +1,6 @@
 import BrokerCore
 import Bytes
+import ConsoleService
 import ControlPlane
 import DiskScheduler
 import Files
@@ -75,7 +76,8 @@ struct BrokerStartup {
         _ then: @escaping @Sendable (StartedBroker.Outcome) -> Void
     ) throws -> StartedBroker {
         let status = BrokerStatus(failed: failed)
-        threads.http = try BrokerHTTP.start(configuration.observability, status, https, descriptors.http)
+        let console = ConsoleHTTP(configuration, descriptors.http)
+        threads.http = try BrokerHTTP.start(configuration.observability, status, https, descriptors.http, console)
         // An audit that cannot be written is better noticed now.
         if let path = configuration.settings.auditFile { _ = try fileSystem.open(path, .readWriteCreate) }
         if let topic = configuration.settings.auditTopic,
@@ -100,6 +102,7 @@ struct BrokerStartup {
                 shards[0].post(
                     .call { shard in
                         shard.startServices()
+if let console { shard.context.service(ConsoleManager.self).serve(console) }
                         do throws(StartupError) { try https.keepRenewed(shard.view, shard.loop) } catch {
                             return then(.failure(error))
                         }

@@ -1,4 +1,5 @@
 import BrokerCore
+import ConsoleService
 import ControlPlane
 import GroupService
 import MirrorService
@@ -13,4 +14,5 @@ let brokerServices: [any ShardService.Type] = [
     TransactionManager.self,
     SchemaManager.self,
     MirrorManager.self,
+    UsageMonitor.self, ConsoleManager.self,
 ]

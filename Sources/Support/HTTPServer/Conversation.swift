@@ -103,7 +103,7 @@ final class Conversation {
             if core.reserve(body.count) {
                 reservedBytes = body.count
             } else {
-                response = .text("Too many large responses are being sent.\n", status: .serviceUnavailable)
+                response = core.routes.refusal(.serviceUnavailable, "Too many large responses are being sent.")
             }
         }
         return connection.send(response, closing: core.isStopping)
@@ -113,7 +113,7 @@ final class Conversation {
         _ status: HTTPStatus, _ connection: LibraryConnection, _ headers: [(name: String, value: String)] = []
     ) -> Bool {
         state = .refused
-        var response = HTTPResponse.text(status.reason + "\n", status: status)
+        var response = core.routes.refusal(status, status.reason)
         if status == .contentTooLarge, let own = core.routes.bodyTooLarge { response = own }
         for line in headers { response.headers.add(line.name, line.value) }
         return connection.send(response, closing: core.isStopping)

@@ -39,6 +39,8 @@ public final class HTTPBodyStream: Sendable {
         state.withLock { state in
             if state.isClosed || state.isFinished { return .closed }
             if state.count >= capacity { return .full }
+            // A client that always stays a little behind never lets the array become empty.
+            if state.position >= capacity { state.bytes.removeFirst(exchange(&state.position, with: 0)) }
             state.bytes.append(contentsOf: bytes)
             state.resume()
             return .accepted

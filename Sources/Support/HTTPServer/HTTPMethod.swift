@@ -4,6 +4,7 @@ public enum HTTPMethod: String, Sendable, CaseIterable {
     case head = "HEAD"
     case post = "POST"
     case put = "PUT"
+    case patch = "PATCH"
     case delete = "DELETE"
     case options = "OPTIONS"
 }

@@ -6,6 +6,8 @@ public struct HTTPRoutes: Sendable {
 
     /// The response to a request whose body is too large, instead of status 413 with a sentence.
     public var bodyTooLarge: HTTPResponse?
+    /// Makes the response to a request that reaches no handler.
+    public var refusal: @Sendable (HTTPStatus, _ reason: String) -> HTTPResponse = { .text($1 + "\n", status: $0) }
     private var routes: [HTTPRoute] = []
 
     public init() {}

@@ -1,3 +1,4 @@
+import Glibc
 import Synchronization
 
 /// A connection that was accepted and belongs to no event loop yet. If nobody adopts it, it is closed with the last reference.
@@ -8,6 +9,16 @@ public final class ConnectionHandoff: Sendable {
     init(descriptor: Int32, peer: SocketAddress) {
         self.descriptor = Mutex(descriptor)
         self.peer = peer
+    }
+
+    /// The two ends of a connection within this process. Both claim `peer` as the address of the other.
+    ///
+    /// - Throws: if the process has no descriptors left.
+    public static func pair(peer: SocketAddress) throws(SystemError) -> (ConnectionHandoff, ConnectionHandoff) {
+        var ends: [Int32] = [-1, -1]
+        let type = Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
+        guard socketpair(AF_UNIX, type, 0, &ends) == 0 else { throw SystemError("socketpair", code: errno) }
+        return (ConnectionHandoff(descriptor: ends[0], peer: peer), ConnectionHandoff(descriptor: ends[1], peer: peer))
     }
 
     deinit {

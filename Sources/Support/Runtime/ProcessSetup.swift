@@ -6,6 +6,9 @@ public enum ProcessSetup {
     /// A write to a connection that the peer has closed is an error, not the end of the process.
     public static func ignoreBrokenPipes() { signal(SIGPIPE, SIG_IGN) }
 
+    /// Lets other threads go before the calling one. On Linux `nice` affects only that thread.
+    public static func lowerThreadPriority() { _ = nice(10) }
+
     /// Raises the number of descriptors that the process may open to what it is allowed; that number.
     @discardableResult
     public static func raiseDescriptorLimit() -> Int {

@@ -21,3 +21,7 @@ int martlet_syncfs(int fd) { return syncfs(fd); }
 int martlet_accept4(int fd, struct sockaddr *address, socklen_t *length, int flags) {
     return accept4(fd, address, length, flags);
 }
+
+bool martlet_contains(const void *bytes, size_t count, const void *part, size_t part_count) {
+    return memmem(bytes, count, part, part_count) != NULL;
+}

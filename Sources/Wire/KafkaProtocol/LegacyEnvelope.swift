@@ -9,6 +9,9 @@ public enum LegacyEnvelope {
     /// A compact null, a compact empty array or byte string, and the end of a structure without tagged fields.
     private static let (null, empty, noTags): (UInt8, UInt8, UInt8) = (0, 1, 0)
 
+    /// Whether an API is old enough to have this form.
+    public static func carries(_ key: ApiKey) -> Bool { key == .manageMirrors || key == .forwardSchema }
+
     // MARK: For a broker
 
     /// Finds the request in the body of an envelope. It decodes and allocates nothing, so the handler can check the right first.

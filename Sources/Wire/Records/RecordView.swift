@@ -33,6 +33,9 @@ public struct RecordHeaders {
     public let count: Int
     @usableFromInline let bytes: UnsafeRawBufferPointer
 
+    /// The size of the encoded headers.
+    @inlinable public var byteCount: Int { bytes.count }
+
     /// Reads the count, and checks that as many headers follow and nothing else.
     @inlinable
     @inline(__always)

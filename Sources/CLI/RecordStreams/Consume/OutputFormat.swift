@@ -5,6 +5,7 @@ import PlainText
 import Records
 import SchemaRegistry
 import TextFormats
+import TopicRecords
 
 /// The format in which records are printed.
 package enum OutputFormat {
@@ -33,6 +34,7 @@ package enum OutputFormat {
             output.append(decoded[.value], or: record.value, null: [])
         case .json:
             output.appendJSON(record, partition, decoded)
+            output.append(UInt8(ascii: "\n"))
         case .template(let template):
             template.append(record, partition, decoded, null: null, to: &output)
         }
@@ -105,8 +107,8 @@ extension [UInt8] {
         if let bytes { append(contentsOf: bytes) } else { append(contentsOf: null) }
     }
 
-    fileprivate mutating func append(_ decoded: JSON?, or bytes: UnsafeRawBufferPointer?, null: [UInt8]) {
-        if let decoded { appendJSON(value: decoded) } else { append(bytes: bytes, null: null) }
+    fileprivate mutating func append(_ decoded: DecodedPart?, or bytes: UnsafeRawBufferPointer?, null: [UInt8]) {
+        if let decoded { appendJSON(value: decoded.json) } else { append(bytes: bytes, null: null) }
     }
 
     fileprivate mutating func append(headers: RecordHeaders, null: [UInt8]) {
@@ -115,38 +117,6 @@ extension [UInt8] {
             append(contentsOf: header.key)
             append(UInt8(ascii: "="))
             append(bytes: header.value, null: null)
-        }
-    }
-
-    fileprivate mutating func appendJSON(_ record: ConsumedRecord, _ partition: TopicPartition, _ decoded: DecodedParts)
-    {
-        append(contentsOf: "{\"topic\":".utf8)
-        appendJSON(partition.topic.utf8)
-        let numbers =
-            ",\"partition\":\(partition.partition),\"offset\":\(record.offset),\"timestamp\":\(record.timestamp)"
-        append(contentsOf: numbers.utf8)
-        appendJSON(member: "key", record.key, decoded[.key])
-        appendJSON(member: "value", record.value, decoded[.value])
-        append(contentsOf: ",\"headers\":[".utf8)
-        for (index, header) in record.headers.enumerated() {
-            append(contentsOf: (index > 0 ? ",{\"key\":" : "{\"key\":").utf8)
-            appendJSON(String(decoding: header.key, as: UTF8.self).utf8)
-            appendJSON(member: "value", header.value)
-            append(UInt8(ascii: "}"))
-        }
-        append(contentsOf: "]}\n".utf8)
-    }
-
-    /// Appends a further member. Bytes that are valid UTF-8 become a string, others become base64 under the name with
-    /// `Base64` appended.
-    private mutating func appendJSON(member name: String, _ bytes: UnsafeRawBufferPointer?, _ decoded: JSON? = nil) {
-        if let decoded { return append(contentsOf: ",\"\(name)\":\(decoded)".utf8) }
-        guard let bytes else { return append(contentsOf: ",\"\(name)\":null".utf8) }
-        if String(validating: bytes, as: UTF8.self) != nil {
-            append(contentsOf: ",\"\(name)\":".utf8)
-            appendJSON(bytes)
-        } else {
-            append(contentsOf: ",\"\(name)Base64\":\"\(Base64.encode(bytes))\"".utf8)
         }
     }
 }

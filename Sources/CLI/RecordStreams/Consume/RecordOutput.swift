@@ -1,5 +1,6 @@
 import Bytes
 import KafkaClientCore
+import TopicRecords
 
 /// Collects output, so that many records are written at once.
 package struct RecordOutput {

@@ -6,6 +6,7 @@ import KafkaClientCore
 import KafkaProtocol
 import PlainText
 import Runtime
+import TopicRecords
 
 /// Reads lines from standard input and writes them as records until the input ends.
 package final class ProduceRun {

@@ -47,7 +47,8 @@ extension AclAdmin {
         }
     }
 
-    private func rules(
+    /// - Parameter withSubjects: only for brokers of Martlet.
+    package func rules(
         withSubjects: Bool, suggestedBy broker: Int32? = nil, completion: @escaping AdminCompletion<[AclBinding]>
     ) {
         let found = orFail(completion) { (rules: [AclBinding]) in

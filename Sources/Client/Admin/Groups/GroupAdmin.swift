@@ -32,7 +32,7 @@ public struct GroupAdmin {
                 completion(.failure(ClientError(response.errorCode, doing: "listing the groups of broker \(node)")))
             case .success(let response):
                 client?.admin.groups.list(
-                    at: nodes.dropFirst(), known + response.groups.map(ListedGroup.init), completion: completion)
+                    at: nodes.dropFirst(), known + response.groups.map { ListedGroup($0, coordinator: node) }, completion: completion)
             }
         }
     }
@@ -164,7 +164,8 @@ public struct GroupAdmin {
 }
 
 extension ListedGroup {
-    fileprivate init(_ row: ListGroupsResponse.ListedGroup) {
+    fileprivate init(_ row: ListGroupsResponse.ListedGroup, coordinator: Int32) {
+        self.coordinator = coordinator
         name = row.groupId
         protocolType = row.protocolType
         state = row.groupState.isEmpty ? nil : row.groupState

@@ -10,6 +10,8 @@ public struct ListedGroup: Sendable, Equatable {
     public let state: String?
     /// `classic`, `consumer`, `share`, `streams`; nil from brokers before Kafka 3.8.
     public let type: String?
+    /// The broker that has listed it.
+    var coordinator: Int32 = -1
 }
 
 /// A group and its members.

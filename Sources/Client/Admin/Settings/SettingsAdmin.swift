@@ -84,12 +84,11 @@ public struct SettingsAdmin {
             return entry
         }
         client.send(request, to: resources.first?.destination ?? .any) { result in
+            let byName = result.map { Dictionary(grouping: $0.results, by: \.resourceName) }
             completion(
                 resources.map { resource in
-                    result.flatMap { response -> Result<[DescribedSetting], ClientError> in
-                        let found = response.results.first {
-                            $0.resourceType == resource.type && $0.resourceName == resource.name
-                        }
+                    byName.flatMap { rows -> Result<[DescribedSetting], ClientError> in
+let found = rows[resource.name]?.first { $0.resourceType == resource.type }
                         guard let found else { return .failure(.leftOut("\(resource)")) }
                         guard found.errorCode == 0 else {
                             return .failure(

@@ -22,6 +22,22 @@ extension TopicAdmin {
             outcome: { $0.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
 
+    /// The selected partitions, sorted. It fails if the topic or one of them does not exist.
+    package func find(_ selection: PartitionSelection, completion: @escaping AdminCompletion<[TopicPartition]>) {
+        let unknown = ErrorCode.unknownTopicOrPartition
+        let found = orFail(completion) { (cluster: ClusterMetadata) in
+            guard cluster.topics[selection.topic] != nil else {
+                let code = cluster.topicErrors[selection.topic] ?? unknown
+                return completion(.failure(ClientError(code.rawValue, doing: "finding topic \(selection.topic)")))
+            }
+            if let missing = selection.namedPartitions?.first(where: { cluster.partition($0) == nil }) {
+                return completion(.failure(ClientError(unknown.rawValue, doing: "finding partition \(missing)")))
+            }
+            completion(.success(Set(selection.namedPartitions ?? cluster.allPartitions).sorted()))
+        }
+        client.describeCluster(topics: [selection.topic], completion: found)
+    }
+
     /// Looks up the offset of a position in each partition. It fails if one of them fails.
     package func offsets(
         of partitions: some Sequence<TopicPartition>, at position: StartPosition,

@@ -3,6 +3,7 @@ import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import Runtime
+import TextFormats
 
 /// A topic to be created.
 public struct NewTopic: Sendable {
@@ -31,6 +32,15 @@ public struct CreatedTopic: Sendable, Equatable {
     public let id: UUID
     public let partitionCount: Int32
     public let replicationFactor: Int16
+}
+
+extension CreatedTopic: JSONRepresentable {
+    package var json: JSON {
+        JSON(members: [
+            "topic": .string(name), "id": .string("\(id)"), "partitions": .integer(partitionCount),
+            "replicationFactor": .integer(replicationFactor),
+        ])
+    }
 }
 
 /// Creates, extends and deletes topics.

@@ -3,19 +3,13 @@ import KafkaClientCore
 import KafkaProtocol
 import TextFormats
 
-/// A topic in a list of all.
-package struct TopicSummary {
-    package let name: String
-    package let id: UUID
-    package let partitionCount: Int
-    package let isInternal: Bool
-}
-
 /// A topic with its partitions and settings.
 package struct TopicDescription {
     package let topic: ClusterMetadata.Topic
     /// The settings that are set for the topic itself.
     package fileprivate(set) var settings: [DescribedSetting] = []
+    /// Sizes, offsets and rates; nil if no broker has reported them.
+    package fileprivate(set) var summary: TopicSummary?
     /// Why the settings are missing.
     package fileprivate(set) var settingsError: ClientError?
     /// The brokers that each partition without a leader waits for.
@@ -26,29 +20,18 @@ extension TopicAdmin {
     /// The number of topics whose settings are requested at a time. A broker returns about forty settings for each.
     private static let topicsPerRequest = 200
 
-    /// Lists all topics, sorted by name.
-    package func list(completion: @escaping AdminCompletion<[TopicSummary]>) {
-        client.describeCluster { result in
-            completion(
-                result.map { cluster in
-                    cluster.topics.values.sorted { $0.name < $1.name }.map {
-                        TopicSummary(
-                            name: $0.name, id: $0.id, partitionCount: $0.partitions.count, isInternal: $0.isInternal)
-                    }
-                })
-        }
-    }
-
     /// Describes the named topics in that order, or with nil all, sorted by name.
     package func describe(
         _ names: [String]?, withAwaitedBrokers: Bool,
         completion: @escaping AdminCompletion<[Result<TopicDescription, ClientError>]>
     ) {
+        var summaries: [TopicSummary] = []
         let found = orFail(completion) { (cluster: ClusterMetadata) in
             let existing = cluster.topics.keys.sorted()
             addSettings(of: existing[...], to: cluster.topics.mapValues { TopicDescription(topic: $0) }) { described in
                 awaitedBrokers(of: withAwaitedBrokers ? cluster.offlineTopics : []) { awaited in
                     var described = described
+for summary in summaries { described[summary.name]?.summary = summary }
                     for (partition, brokers) in awaited {
                         described[partition.topic]?.awaitedBrokers[partition] = brokers
                     }
@@ -61,7 +44,11 @@ extension TopicAdmin {
                 }
             }
         }
-        client.describeCluster(topics: names, completion: found)
+        let listed = orFail(completion) { (list: PartialList<TopicSummary>) in
+summaries = list.items
+client.describeCluster(topics: names, completion: found)
+}
+list(names, withPartitions: true, completion: listed)
     }
 
     /// Reads min.insync.replicas of topics. Those whose settings cannot be read are left out.
@@ -97,29 +84,23 @@ extension TopicAdmin {
     }
 }
 
-extension TopicSummary: JSONRepresentable {
-    package var json: JSON {
-        JSON(members: [
-            "topic": .string(name), "id": .string("\(id)"), "partitions": .integer(partitionCount),
-            "internal": .bool(isInternal),
-        ])
-    }
-}
-
 extension TopicDescription: JSONRepresentable {
     package var json: JSON {
         func list(_ ids: [Int32]) -> JSON { .array(ids.map { .integer($0) }) }
         let partitions = topic.partitions.map {
-            JSON(members: [
+let extent = summary?.partitions[$0.index]
+return JSON(members: [
                 "partition": .integer($0.index), "leader": .nullable($0.leader),
                 "leaderEpoch": .integer($0.leaderEpoch),
                 "replicas": list($0.replicas), "inSync": list($0.inSyncReplicas),
+"startOffset": .nullable(extent?.start), "endOffset": .nullable(extent?.end),
+"records": .nullable(extent?.records), "size": .nullable(extent?.size),
             ])
         }
         return JSON(members: [
             "topic": .string(topic.name), "id": .string("\(topic.id)"), "internal": .bool(topic.isInternal),
             "config": .object(settings.map { JSON.Member($0.name, .nullable($0.value)) }),
-            "partitions": .array(partitions),
-        ])
+            "partitions": .array(partitions), "size": .nullable(summary?.size), "records": .nullable(summary?.records),
+]).merging(.rates(summary?.rates))
     }
 }

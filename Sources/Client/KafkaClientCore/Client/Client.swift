@@ -32,7 +32,7 @@ public final class Client {
     private var connections: [ConnectionKey: BrokerConnection] = [:]
     private var isClosed = false
     private var metadataState: MetadataState
-    private var observers: [() -> Void] = []
+    private var observers: [(isNeeded: () -> Bool, handler: () -> Void)] = []
     /// Where coordinators were last found.
     var coordinators: [CoordinatorKey: Int32] = [:]
     /// Called when a connection's state changes. Requests are retried regardless, so this is only for display.
@@ -188,8 +188,11 @@ extension Client {
         }
     }
 
-    /// Calls `handler` whenever metadata arrived.
-    package func observeMetadata(_ handler: @escaping () -> Void) { observers.append(handler) }
+    /// Calls `handler` whenever metadata arrived, for as long as `owner` exists.
+    package func observeMetadata(for owner: AnyObject, _ handler: @escaping () -> Void) {
+        observers.removeAll { !$0.isNeeded() }
+        observers.append(({ [weak owner] in owner != nil }, handler))
+    }
 
     /// Includes `topic` in metadata requests from now on.
     func track(topic: String) { track(topics: CollectionOfOne(topic)) }
@@ -284,7 +287,7 @@ extension Client {
         metadataState.failure = nil
         metadataState.foundTopics.formUnion(metadataState.topics.filter { metadata.topics[$0] != nil })
         pruneConnections()
-        for observer in observers { observer() }
+        for observer in observers { observer.handler() }
     }
 
     /// Applies a leader that a response named; refreshes the metadata if its address is unknown.

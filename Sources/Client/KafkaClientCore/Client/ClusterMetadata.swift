@@ -101,7 +101,7 @@ public struct ClusterMetadata: Sendable {
         let isSameTopic = known.map { $0.id == topic.topicId } ?? false
         let partitions = topic.partitions.map { partition in
             let fresh = Partition(partition)
-            let earlier = isSameTopic ? known?.partitions.first { $0.index == fresh.index } : nil
+            let earlier = isSameTopic ? self.partition(TopicPartition(topic: name, partition: fresh.index)) : nil
             if let earlier, fresh.leaderEpoch >= 0, fresh.leaderEpoch < earlier.leaderEpoch { return earlier }
             return fresh
         }

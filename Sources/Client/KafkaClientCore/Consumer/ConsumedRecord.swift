@@ -14,4 +14,7 @@ public struct ConsumedRecord {
     public let headers: RecordHeaders
     /// Whether its transaction was aborted. Only known with `ConsumerConfiguration.deliversAborted`.
     public let isAborted: Bool
+
+    /// The bytes of its key, value and headers.
+    @inlinable public var size: Int { (key?.count ?? 0) + (value?.count ?? 0) + headers.byteCount }
 }

@@ -6,6 +6,7 @@ extension Consumer {
     /// Hands over the records of one partition of a response, from the position on.
     func deliver(_ partition: TopicPartition, _ partitionResponse: FetchResponseView.Partition) {
         let records = partitionResponse.records ?? UnsafeRawBufferPointer(start: nil, count: 0)
+        defer { scratch.trim() }
         do throws(DamagedLegacyMessage) {
             let limit = configuration.maximumDecompressedBytes
             guard let upgraded = try LegacyMessages.upgrade(records, scratch: scratch, limit: limit) else {
@@ -82,6 +83,7 @@ extension Consumer {
         _ records: inout RecordIterator, of header: RecordBatchHeader, of partition: TopicPartition,
         from position: Int64, isAborted: Bool
     ) throws(DecodeError) -> Bool {
+        let delegate = delegate
         while let record = try records.next() {
             let offset = header.offset(of: record)
             guard offset >= position else { continue }

@@ -48,7 +48,7 @@ public final class Consumer {
     public init(client: Client, configuration: ConsumerConfiguration = ConsumerConfiguration()) {
         self.client = client
         self.configuration = configuration
-        client.observeMetadata { [weak self] in self?.scheduleStep() }
+        client.observeMetadata(for: self) { [weak self] in self?.scheduleStep() }
     }
 
     /// Starts to read a partition, or to read it from elsewhere.

@@ -1,43 +1,86 @@
 import Bytes
 import KafkaConnections
+import KafkaProtocol
 import Runtime
 
-/// Reads the committed records of some ranges of offsets, once. It reads only while it is retained.
+/// Offsets by partition.
+public typealias OffsetRanges = [TopicPartition: Range<Int64>]
+
+/// Reads the records of some ranges of offsets, once. It reads only while it is retained.
 public final class RangeReader: ConsumerDelegate {
+    /// What has not been read yet, without empty ranges. Not up to date while `visit` runs.
+    public private(set) var rest: OffsetRanges
+    /// How many offsets of the ranges were deleted before they could be read.
+    public private(set) var deletedCount: Int64 = 0
     private let consumer: Consumer
-    private var rest: [TopicPartition: Range<Int64>]
     private let visit: (ConsumedRecord, TopicPartition) -> Bool
     private var completion: ((Result<Void, ClientError>) -> Void)?
+    /// The end of the range whose records are being delivered, which saves a lookup for each.
+    private var currentEnd: Int64?
+    /// Partitions whose position was not in the log.
+    private var resetting: Set<TopicPartition> = []
 
-    /// - Parameter take: returns false to end the reading.
+    /// - Parameters:
+    ///   - fetchBytes: of one partition in a response, which has at most twice as many, or 1 MiB.
+    ///   - visit: returns false to end the reading before this record.
     public init(
-        _ ranges: [TopicPartition: Range<Int64>], client: Client,
-        visit: @escaping (ConsumedRecord, TopicPartition) -> Bool,
-        completion: @escaping (Result<Void, ClientError>) -> Void
+        _ ranges: OffsetRanges, client: Client, isolationLevel: IsolationLevel = .readCommitted, fetchBytes: Int32 = 1 << 20,
+        visit: @escaping (ConsumedRecord, TopicPartition) -> Bool, completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         var configuration = ConsumerConfiguration()
-        (configuration.isolationLevel, configuration.offsetReset) = (.readCommitted, .earliest)
-        configuration.maximumWait = .milliseconds(100)
+        (configuration.isolationLevel, configuration.offsetReset) = (isolationLevel, .earliest)
+        (configuration.partitionMaximumBytes, configuration.maximumBytes) = (fetchBytes, max(2 * fetchBytes, 1 << 20))
         consumer = Consumer(client: client, configuration: configuration)
         (rest, self.visit, self.completion) = (ranges.filter { !$0.value.isEmpty }, visit, completion)
         consumer.delegate = self
         for (partition, range) in rest { consumer.assign(partition, from: .offset(range.lowerBound)) }
-        if rest.isEmpty { client.loop.atEndOfTick { [weak self] in self?.finish(.success(())) } }
+        if rest.isEmpty { client.loop.atEndOfTick { [weak self] in self?.stop() } }
     }
 
+    /// Ends the reading with a success, unless it has ended.
+    public func stop() { finish(.success(())) }
+
     public func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition) {
-        if rest[partition]?.contains(record.offset) == true, !visit(record, partition) { finish(.success(())) }
+        if currentEnd == nil {
+            finishReset(of: partition)
+            currentEnd = completion == nil ? nil : rest[partition]?.upperBound
+        }
+        guard let currentEnd else { return }
+        guard record.offset < currentEnd else { return advance(partition, to: currentEnd) }
+        guard !visit(record, partition) else { return }
+        advance(partition, to: record.offset)
+        stop()
     }
 
     public func consumer(_ consumer: Consumer, reached position: Int64, end: Int64, of partition: TopicPartition) {
-        guard let range = rest[partition], position >= range.upperBound else { return }
-        rest[partition] = nil
-        consumer.unassign(partition)
-        if rest.isEmpty { finish(.success(())) }
+        finishReset(of: partition)
+        advance(partition, to: position)
+    }
+
+    public func consumer(_ consumer: Consumer, lost position: Int64, of partition: TopicPartition) {
+        resetting.insert(partition)
     }
 
     public func consumer(_ consumer: Consumer, failed partition: TopicPartition, with error: ClientError) {
         finish(.failure(error))
+    }
+
+    private func finishReset(of partition: TopicPartition) {
+        guard resetting.remove(partition) != nil, let range = rest[partition], let start = consumer.position(of: partition)
+        else { return }
+        guard start >= range.lowerBound else {
+            let message = "\(partition) ends before offset \(range.lowerBound) now"
+            return finish(.failure(ClientError(.broker(.offsetOutOfRange), message)))
+        }
+        deletedCount &+= min(start, range.upperBound) - range.lowerBound
+    }
+
+    private func advance(_ partition: TopicPartition, to position: Int64) {
+        currentEnd = nil
+        guard let end = rest[partition]?.upperBound, completion != nil else { return }
+        rest[partition] = position < end ? position..<end : nil
+        if position >= end { consumer.unassign(partition) }
+        if rest.isEmpty { stop() }
     }
 
     private func finish(_ result: Result<Void, ClientError>) {

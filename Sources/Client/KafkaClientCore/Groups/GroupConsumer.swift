@@ -57,7 +57,7 @@ public final class GroupConsumer {
     public func start() {
         consumer.delegate = self
         client.track(topics: configuration.topics)
-        client.observeMetadata { [weak self] in self?.metadataChanged() }
+        client.observeMetadata(for: self) { [weak self] in self?.metadataChanged() }
         scheduleCommit()
         perform(membership.begin())
     }

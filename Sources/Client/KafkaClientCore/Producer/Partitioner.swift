@@ -1,5 +1,5 @@
 /// Chooses partitions as Kafka's own producer does, so that a key lands on the same partition with either client.
-struct Partitioner {
+package struct Partitioner {
     /// Records without a key stay on one partition until it got this many bytes, so that batches fill up.
     private let stickyBytes: Int
     private var sticky: [String: (partition: Int32, bytesLeft: Int)] = [:]
@@ -7,7 +7,7 @@ struct Partitioner {
     init(stickyBytes: Int) { self.stickyBytes = max(1, stickyBytes) }
 
     /// The partition of a key among `count`.
-    static func partition(ofKey key: [UInt8], count: Int) -> Int32 {
+    package static func partition(ofKey key: [UInt8], count: Int) -> Int32 {
         precondition(count > 0, "a topic has a partition")
         let positive = murmur2(key) & 0x7FFF_FFFF
         return Int32(truncatingIfNeeded: Int(positive) % count)

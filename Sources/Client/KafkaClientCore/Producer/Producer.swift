@@ -71,7 +71,7 @@ public final class Producer {
             compression: configuration.compression, level: configuration.compressionLevel, scratch: CodecScratch(),
             isTransactional: configuration.transactionalId != nil)
         partitioner = Partitioner(stickyBytes: configuration.batchSize)
-        client.observeMetadata { [weak self] in self?.metadataArrived() }
+        client.observeMetadata(for: self) { [weak self] in self?.metadataArrived() }
     }
 
     /// Whether so much waits for delivery that no more should be sent until `onSpaceAvailable`.
@@ -106,6 +106,13 @@ public final class Producer {
         if isFull { wasFull = true }
         accept(UnroutedRecord(ordinal: ordinal, record: record, delivery: delivery, acceptedAt: client.loop.now))
         scheduleDrain()
+    }
+
+    /// Sends records without waiting for more, and reports their outcomes in the same order.
+    public func send(all records: [ProducerRecord], completion: @escaping ([Result<RecordMetadata, ClientError>]) -> Void) {
+        let outcomes = ResultCollector<Result<RecordMetadata, ClientError>>(count: records.count, then: completion)
+        for (place, record) in records.enumerated() { send(record) { outcomes.put($0, at: place) } }
+        flush {}
     }
 
     /// Calls back when every record that was accepted so far, and any that is until then, has been reported. Batches do not

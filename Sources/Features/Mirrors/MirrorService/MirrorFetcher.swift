@@ -52,7 +52,7 @@ final class MirrorFetcher {
         (self.settings, self.environment) = (settings, environment)
         hasSourceRetention = settings.topicOverrides[TopicKey.deleteRetentionMs.name] == nil
         client = try Client(source: settings, of: mirror, node: node, callTimeout: .seconds(2), on: environment.links)
-        client.observeMetadata { [weak self] in self?.scheduleStep() }
+        client.observeMetadata(for: self) { [weak self] in self?.scheduleStep() }
     }
 
     private var loop: EventLoop { environment.writer.loop }

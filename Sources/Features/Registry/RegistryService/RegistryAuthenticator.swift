@@ -1,13 +1,11 @@
 import Authorization
 import BrokerCore
 import Bytes
-import Cryptography
 import MartletConfiguration
 import Metadata
 import Runtime
 import SASL
 import SchemaRegistry
-import TextFormats
 
 /// The credentials and origin of an HTTP request.
 struct RegistryCaller: Sendable {
@@ -15,21 +13,6 @@ struct RegistryCaller: Sendable {
     let authorization: String?
     let peer: SocketAddress
     let isSecure: Bool
-
-    fileprivate var credentials: SaslCredentials? {
-        guard let words = authorization?.split(separator: " "), words.count == 2 else { return nil }
-        if words[0].lowercased() == "bearer" { return .bearer(token: String(words[1])) }
-        guard words[0].lowercased() == "basic", let bytes = Base64.decode(String(words[1])),
-            let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
-        else { return nil }
-        return .plain(
-            user: String(decoding: bytes[..<colon], as: UTF8.self),
-            password: String(decoding: bytes[(colon + 1)...], as: UTF8.self))
-    }
-
-    fileprivate func audited(as principal: Principal) -> AuditedClient {
-        AuditedClient(principal: principal, host: peer.hostText, listener: "registry")
-    }
 }
 
 /// Logs the senders of requests in, gives the requests their rights, and audits them. Belongs to shard 0.
@@ -37,25 +20,19 @@ final class RegistryAuthenticator {
     /// Runs something on shard 0, from any thread.
     typealias Post = @Sendable (@escaping @Sendable (AccessManager) -> Void) -> Void
 
-    /// For how long a password that was changed still works.
-    private static let memory = Interval.seconds(10)
-    private static let maximumRemembered = 4_096
-
-    private let loop: EventLoop
     private let service: RegistryServer
     private let access: AccessManager
-    private let logins: LoginManager
+    private let logins: HTTPAuthenticator
     private let post: Post
     private let needsTLS: Bool
     private let admitsAnonymous: Bool
-    /// By the digest of the header.
-    private var remembered: [[UInt8]: (login: Login, until: MonotonicTime)] = [:]
 
     init(
         _ loop: EventLoop, _ configuration: BrokerConfiguration, _ service: RegistryServer, _ access: AccessManager,
         _ logins: LoginManager, post: @escaping Post
     ) {
-        (self.loop, self.service, self.access, self.logins, self.post) = (loop, service, access, logins, post)
+        (self.service, self.access, self.post) = (service, access, post)
+        self.logins = HTTPAuthenticator(loop, logins, access.audit, listener: "registry")
         admitsAnonymous = configuration.admitsAnonymous
         needsTLS = configuration.settings.value(of: "martlet.sasl.plain.without.tls") != .boolean(true)
     }
@@ -66,25 +43,16 @@ final class RegistryAuthenticator {
             case .failure(let error): then(RegistryResponse(error))
             case .success(let login):
                 var operation = operation
-                operation.rights = rights(of: login, caller)
+                let client = logins.client(login.principal, caller.peer)
+                operation.rights = CallerRights(login.requester(at: caller.peer), client, access, post: post)
                 let changed = { [audit = access.audit] (change: String, isConfirmed: Bool) in
                     guard audit.isComplete else { return }
                     audit.write(
                         [.changed(change, request: "registry", [], isConfirmed: isConfirmed)],
-                        by: caller.audited(as: login.principal))
+                        by: client)
                 }
                 service.serve(operation, changed: changed, then: then)
             }
-        }
-    }
-
-    private func rights(of login: Login, _ caller: RegistryCaller) -> CallerRights? {
-        guard let authorizer = access.authorizer else { return nil }
-        let requester = Requester(
-            login.principal, groups: login.groups, hosts: caller.peer.hostSpellings.map { Name($0) })
-        return CallerRights(authorizer: authorizer, requester: requester, isObserved: access.isObserving) {
-            [post] refusal in
-            post { _ = $0.tolerates(refusal, of: caller.audited(as: login.principal)) }
         }
     }
 
@@ -92,54 +60,35 @@ final class RegistryAuthenticator {
         if admitsAnonymous, access.authorizer == nil || caller.authorization == nil {
             return then(.success(.anonymous))
         }
-        guard let header = caller.authorization, let credentials = caller.credentials, caller.isSecure || !needsTLS
-        else {
+        let given = caller.authorization.flatMap(SaslCredentials.init(httpAuthorization:))
+        guard let credentials = given, caller.isSecure || !needsTLS else {
             let reason = "a login is by Basic or Bearer, and needs HTTPS"
-            auditFailure(of: caller, reason)
+            logins.auditFailure(of: given, from: caller.peer, reason)
             return then(.failure(RegistryError(.unauthorized, "Unauthorized: \(reason).")))
         }
-        let key = HashFunction.sha256.digest(of: Array(header.utf8))
-        if let known = remembered[key], loop.now < known.until { return then(.success(known.login)) }
-        logins.check(credentials, from: caller.peer.hostText) { [self] outcome in
+        logins.check(credentials, from: caller.peer) { outcome in
             switch outcome {
-            case nil: then(.failure(RegistryError(.timedOut, "The login cannot be checked now: try again.")))
-            case .failure(let error):
-                auditFailure(of: caller, "\(error)")
-                loop.schedule(after: .milliseconds(logins.settings.refusalDelayMs)) {
-                    then(
-                        .failure(
-                            RegistryError(.unauthorized, "Unauthorized: the password or the token is not accepted.")))
-                }
-            case .success(let identity):
-                let login = Login(identity, credentials.mechanism)
-                let leftMs = min((identity.expiryMs ?? .max) - loop.wallClockMs, Self.memory.milliseconds)
-                if remembered.count >= Self.maximumRemembered { remembered = [:] }
-                remembered[key] = (login, loop.now + .milliseconds(leftMs))
-                access.audit.count(
-                    .loggedIn(mechanism: credentials.mechanism.rawValue), by: caller.audited(as: login.principal))
-                then(.success(login))
+            case .unavailable: then(.failure(RegistryError(.timedOut, "The login cannot be checked now: try again.")))
+            case .refused: then(.failure(RegistryError(.unauthorized, "Unauthorized: the password or the token is not accepted.")))
+            case .accepted(let accepted): then(.success(accepted.login))
             }
         }
-    }
-
-    private func auditFailure(of caller: RegistryCaller, _ reason: String) {
-        let credentials = caller.credentials
-        let claimed =
-            if case .plain(let user, _) = credentials { Principal.user(user.clippedForAudit) } else {
-                Principal.anonymous
-            }
-        access.audit.count(
-            .loginFailed(mechanism: credentials?.mechanism.rawValue ?? "HTTP", reason: reason),
-            by: caller.audited(as: claimed))
     }
 }
 
 /// The ACLs of one moment, as they apply to one request.
-private struct CallerRights: RegistryRights {
-    let authorizer: Authorizer
-    let requester: Requester
-    let isObserved: Bool
-    let audit: @Sendable (Refusal) -> Void
+struct CallerRights: RegistryRights {
+    private let authorizer: Authorizer
+    private let requester: Requester
+    private let isObserved: Bool
+    private let audit: @Sendable (Refusal) -> Void
+
+    /// nil without an authorizer.
+    init?(_ requester: Requester, _ client: AuditedClient, _ access: AccessManager, post: @escaping RegistryAuthenticator.Post) {
+        guard let authorizer = access.authorizer else { return nil }
+        (self.authorizer, self.requester, isObserved) = (authorizer, requester, access.isObserving)
+        audit = { refusal in post { _ = $0.tolerates(refusal, of: client) } }
+    }
 
     func may(_ action: RegistryAction, _ resource: RegistryResource) -> Bool {
         guard let refusal = refusal(action, resource) else { return true }

@@ -1,3 +1,4 @@
+import Authorization
 import BrokerCore
 import Bytes
 import HTTPServer
@@ -73,6 +74,17 @@ package final class SchemaManager: ShardService {
         http.open { operation, caller, respond in
             post { $0.authenticator?.serve(operation, of: caller, then: respond) }
         }
+    }
+
+    /// Catches up with the leader for at most a second. Only for shard 0.
+    package func view(for requester: Requester, _ client: AuditedClient, then: @escaping (RegistryView) -> Void) {
+        let rights = CallerRights(requester, client, access, post: peers.map { $0.access }.sender(0))
+        let finish = { [parser = workers.parser] (image: RegistryImage?) in
+            then(RegistryView(image: image ?? RegistryImage(), parser: parser, rights: rights, isAvailable: image != nil))
+        }
+        guard host.topics[TopicName.schemas] != nil else { return finish(RegistryImage()) }
+        let reader = registry.reader
+        reader.catchUp(within: .seconds(registry.isBehind ? 0 : 1)) { _ in finish(reader.replay?.image) }
     }
 
     /// As `RegistryServer.serve(forwarded:then:)`, from any shard.

@@ -15,11 +15,15 @@ package final class Access {
         var all: Set<UUID> = []
     }
 
+    /// What the audit has as the listener of the HTTP API.
+    package static let httpListener = "console"
+
     package private(set) var login = Login.anonymous
     private let manager: AccessManager
-    private let peer: SocketAddress
-    private let listener: String
-    private lazy var host = peer.hostText
+    private(set) var peer: SocketAddress
+    private(set) var listener: String
+    private var isImpersonating = false
+    private(set) lazy var host = peer.hostText
     private lazy var requester = makeRequester()
     private var (readable, writable) = (GrantedTopics(), GrantedTopics())
     /// The first rules that allowed parts of a request, for the audit of its changes.
@@ -31,7 +35,17 @@ package final class Access {
 
     // MARK: Logins
 
+    /// Makes the connection that of a user of the HTTP API, for good.
+    func impersonate(_ user: Login, at peer: SocketAddress) {
+        guard !isImpersonating else { return }
+        (self.peer, host, listener) = (peer, peer.hostText, Access.httpListener)
+        logIn(Login(user.principal, groups: user.groups, mechanism: nil))
+        isImpersonating = true
+    }
+
     func logIn(_ login: Login) {
+        // The broker that has made the connection renews its own login (KIP-368), which must not bring its rights back.
+        guard !isImpersonating else { return }
         self.login = login
         (requester, readable, writable) = (makeRequester(), GrantedTopics(), GrantedTopics())
         if let mechanism = login.mechanism {
@@ -48,7 +62,7 @@ package final class Access {
     }
 
     private func makeRequester() -> Requester {
-        Requester(login.principal, groups: login.groups, hosts: peer.hostSpellings.map { Name($0) })
+        login.requester(at: peer)
     }
 
     private func client(_ principal: Principal) -> AuditedClient {

@@ -1,4 +1,7 @@
+import Authorization
+import Bytes
 import Metadata
+import Runtime
 
 /// The authenticated identity of a connection's peer, and how it authenticated.
 package final class Login: Sendable {
@@ -11,8 +14,12 @@ package final class Login: Sendable {
 
     package static let anonymous = Login(.anonymous, mechanism: nil)
 
-    init(_ principal: Principal, groups: [Principal] = [], mechanism: String?, isByDelegationToken: Bool = false) {
+    package init(_ principal: Principal, groups: [Principal] = [], mechanism: String?, isByDelegationToken: Bool = false) {
         (self.principal, self.groups) = (principal, groups)
         (self.mechanism, self.isByDelegationToken) = (mechanism, isByDelegationToken)
+    }
+
+    package func requester(at peer: SocketAddress) -> Requester {
+        Requester(principal, groups: groups, hosts: peer.hostSpellings.map { Name($0) })
     }
 }

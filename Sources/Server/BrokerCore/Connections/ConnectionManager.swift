@@ -125,8 +125,8 @@ package final class ConnectionManager {
         return handler
     }
 
-    /// Assigns a connection to a shard round-robin, unless a limit refuses it.
-    private func handOver(_ handoff: ConnectionHandoff, _ listener: ListenerInfo) {
+    /// Assigns a connection to a shard round-robin, unless a limit refuses it. Called on the first shard.
+    package func handOver(_ handoff: ConnectionHandoff, _ listener: ListenerInfo) {
         // Releasing the last reference to a handoff closes its connection.
         if let refusal = refuse(handoff.peer) { return delay(refusal) { withExtendedLifetime(handoff) {} } }
         accepted += 1
@@ -151,7 +151,8 @@ package final class ConnectionManager {
     private func accept(_ connection: Connection, _ listener: ListenerInfo, ordinal: UInt64) -> any ConnectionHandler {
         environment.log.debug(
             "connection opened", metadata: ["peer": "\(connection.peer)", "listener": "\(listener.name)"])
-        let authenticator = logins.settings.listeners[listener.name].map { SaslAuthenticator($0, server, logins) }
+        let sasl = listener.user == nil ? logins.settings.listeners[listener.name] : nil
+        let authenticator = sasl.map { SaslAuthenticator($0, server, logins) }
         let session = sessions.open { number in
             ClientSession(
                 environment, authenticator ?? server, connection: connection,
@@ -160,6 +161,8 @@ package final class ConnectionManager {
                     access: Access(environment.access, peer: connection.peer, listener: listener.name),
                     isRestricted: environment.access.authorizer != nil))
         }
+        session.usage.activity.connectedMs = environment.loop.wallClockMs
+        if let user = listener.user { session.identity.access.impersonate(user, at: connection.peer) }
         handshakes.opened(session)
         return authenticator.map { SaslConnection($0, session) } ?? session
     }

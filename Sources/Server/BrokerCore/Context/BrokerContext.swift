@@ -10,7 +10,7 @@ import SASL
 /// would copy a structure.
 package final class BrokerContext: Sendable {
     package let configuration: BrokerConfiguration
-    let build: BuildInfo
+    package let build: BuildInfo
     /// Where the configuration says that the metadata of the cluster is.
     package let cluster: ClusterSettings?
     /// Makes the client for the etcd of a cluster; nil for one that uses etcd's HTTP gateway.
@@ -89,6 +89,8 @@ package final class BrokerContext: Sendable {
 package struct ListenerInfo: Sendable {
     let name: String
     let securityProtocol: SecurityProtocol
+    /// For a connection within the process: the user of the HTTP API whom it serves, without a login of its own.
+    package var user: Login?
 
     package init(name: String, securityProtocol: SecurityProtocol) {
         self.name = name

@@ -329,8 +329,10 @@ final class FetchOperation: ParkedFetch {
         for place in 0..<count {
             let error = reads[place].fetched.header.errorCode
             requests.count(error, in: .fetch)
-            let bytes = reads[place].fetched.byteCount
-            metrics(of: &reads[place])?.fetched(bytes: bytes, error)
+            guard let topic = metrics(of: &reads[place]) else { continue }
+            let bytes = isOfFollower ? 0 : reads[place].fetched.byteCount
+            topic.fetched(bytes: bytes, error)
+            if error == .none, !isOfFollower { session.usage.activity.read(topic, bytes: bytes) }
         }
         requests.completed(.fetch, session.usage.times)
     }

@@ -25,6 +25,7 @@ enum ProduceHandler {
         var (hasGivenUp, isStale) = (false, false)
         var checked: CheckedBatches?
         if session.identity.isRestricted { pending.authorize(session.identity.access) }
+        pending.noteTopics(in: &session.usage.activity)
         if pending.hasTransactionalBatch, !mayWrite(toTransaction: reader.transactionalId, context) {
             pending.fail(.transactionalIdAuthorizationFailed)
         } else if !(-1...1).contains(reader.acks) {

@@ -28,6 +28,12 @@ package final class LoginManager {
 
     package var settings: SaslSettings { view.context.configuration.sasl }
 
+    /// Bytes that change with any of the passwords that `check` accepts for a user. They allow for guessing those.
+    package func passwordFingerprint(of user: String) -> [UInt8] {
+        let stored = ScramMechanism.allCases.compactMap { view.image.accounts.users[Name(user)]?[$0]?.storedKey }
+        return (settings.commonRealm.passwordDigests[Array(user.utf8)] ?? []) + stored.joined()
+    }
+
     /// Checks a password (`.plain`) or an OAuth token (`.bearer`) that has not come by one of Kafka's listeners.
     ///
     /// - Parameter then: gets nil as for `Progress`.

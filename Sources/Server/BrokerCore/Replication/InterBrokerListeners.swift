@@ -6,7 +6,7 @@ import SASL
 /// The listeners that brokers use to reach each other.
 package struct InterBrokerListeners {
     /// In the order of preference.
-    let names: [String]
+    package let names: [String]
 
     /// - Parameters:
     ///   - chosen: `inter.broker.listener.name`.

@@ -2,6 +2,7 @@ import Authorization
 import Controller
 import KafkaProtocol
 import Metadata
+import Runtime
 
 extension RequestContext {
     package var access: Access { session.identity.access }
@@ -9,6 +10,12 @@ extension RequestContext {
     /// Whether the client may perform the operation. A refusal is audited.
     package func may(_ operation: AclOperation, _ resource: Resource) -> Bool {
         access.may(operation, resource, in: request.key, request: request.number)
+    }
+
+    /// As `Access.impersonate`, with the user's quotas.
+    package func impersonate(_ user: Login, at peer: SocketAddress) {
+        access.impersonate(user, at: peer)
+        session.usage.forgetLimits()
     }
 
     /// The same where a right to the cluster does instead.

@@ -14,9 +14,11 @@ struct ClientUsage {
     private var limits: ClientLimits?
     /// The client's library and its version, as sent in ApiVersions; nil if the client has not sent them.
     var software: String?
+    var activity = ClientActivity()
 
     /// Begins to measure a request if a quota applies to its client.
     mutating func begin(_ head: RequestHead, bytes: Int, _ principal: Principal, _ quotas: ShardQuotas) {
+        activity.began(head, bytes: bytes)
         guard quotas.isEnabled else {
             meter = nil
             return
@@ -27,6 +29,9 @@ struct ClientUsage {
         }
         meter = limits.flatMap { $0.areNone ? nil : RequestMeter($0, requestBytes: bytes) }
     }
+
+    /// The connection has another user now.
+    mutating func forgetLimits() { (limits, meter) = (nil, nil) }
 
     /// No quota applies to the present request.
     mutating func exempt() { meter = nil }

@@ -95,6 +95,13 @@ final class PendingProduce {
         if mayRepeatPartitions { removeRepeatedPartitions() }
     }
 
+    @inline(__always)
+    func noteTopics(in activity: inout ClientActivity) {
+        for place in topics.indices where topics[place].refusal == .none {
+            if let entry = topics[place].entry { activity.writes.note(entry.metrics) }
+        }
+    }
+
     /// False if no two batches share one of 4,096 bits. A topic's partitions have consecutive ones.
     private var mayRepeatPartitions: Bool {
         var (seen, slot) = (SIMD64<UInt64>.zero, 0)

@@ -12,7 +12,7 @@ extension BrokerShard {
     func report() -> ShardReport {
         var report = ShardReport(disk: partitions.diskStatistics, loop: loop.statistics)
         report.apis = environment.requests.counts
-        report.otherTopics = partitions.series.others.counts
+        report.otherTopics = partitions.series.retiredOthers
         report.retiredTopics = partitions.series.retired
         report.memory = MemoryReport(
             budget: ObjectIdentifier(loop.options.memory), used: loop.options.memory.used,
@@ -49,7 +49,7 @@ extension BrokerShard {
 
 extension ShardReport {
     fileprivate mutating func add(_ entry: TopicEntry) {
-        if entry.metrics.hasOwnSeries { topics.append((entry.name, entry.metrics.counts)) }
+        if entry.metrics.hasOwnSeries { topics.append((entry.name, entry.metrics.counts)) } else { otherTopics.add(entry.metrics.counts) }
         for (index, route) in entry.partitions.enumerated() {
             guard let hosted = route.hosted else { continue }
             let (replica, log) = (hosted.replica, hosted.log)

@@ -56,6 +56,7 @@ package final class BrokerShard {
         self.context.createServices(services, mesh)
         let dispatcher = RequestDispatcher(self.context)
         connections = ConnectionManager(view, environment, dispatcher, mesh.peers { $0.connections })
+        self.context.connections = connections
         partitions.events = self
         environment.endpoint = { [view] id, listener in
             guard let broker = view.image.brokers[id], let endpoint = broker.endpoint(listener.name) else { return nil }

@@ -14,6 +14,8 @@ package final class ShardContext {
     package let environment: SessionEnvironment
     /// Set by the service of transactions.
     package var transactionalProduce: (any TransactionalProduceHandler)?
+    /// Set right after the services are created.
+    package internal(set) unowned var connections: ConnectionManager?
     private(set) var services: [any ShardService] = []
     /// The APIs of this module and of all services.
     private(set) var dispatch = DispatchTable([])

@@ -27,14 +27,15 @@ public struct TopicCounts: Sendable {
     }
 }
 
-/// The counters of a topic on one shard. Those that have no series of their own share one object.
+/// The counters of a topic on one shard.
 public final class TopicMetrics {
+    public let topic: String
     public var counts = TopicCounts()
     public let hasOwnSeries: Bool
     /// Partitions below this number have series of their own.
     public fileprivate(set) var partitionSeries = 0
 
-    fileprivate init(hasOwnSeries: Bool) { self.hasOwnSeries = hasOwnSeries }
+    fileprivate init(_ topic: String, hasOwnSeries: Bool) { (self.topic, self.hasOwnSeries) = (topic, hasOwnSeries) }
 
     public func appended(messages: Int64, bytes: Int) {
         counts.messagesIn &+= messages
@@ -72,9 +73,9 @@ public struct TopicSeries {
     private let maximumPartitions: Int
     private var topics = 0
     private var partitions = 0
-    /// Of all topics without series of their own.
-    public let others = TopicMetrics(hasOwnSeries: false)
-    /// Of topics that are gone.
+    /// Of topics that are gone, and had no series of their own.
+    public private(set) var retiredOthers = TopicCounts()
+    /// Of the other topics that are gone.
     public private(set) var retired = TopicCounts()
 
     public init(maximumTopics: Int, maximumPartitions: Int) {
@@ -82,10 +83,10 @@ public struct TopicSeries {
         self.maximumPartitions = maximumPartitions
     }
 
-    public mutating func admit() -> TopicMetrics {
-        guard topics < maximumTopics else { return others }
+    public mutating func admit(_ name: String) -> TopicMetrics {
+        guard topics < maximumTopics else { return TopicMetrics(name, hasOwnSeries: false) }
         topics += 1
-        return TopicMetrics(hasOwnSeries: true)
+        return TopicMetrics(name, hasOwnSeries: true)
     }
 
     /// The topic has so many partitions now.
@@ -97,7 +98,7 @@ public struct TopicSeries {
     }
 
     public mutating func remove(_ topic: TopicMetrics) {
-        guard topic.hasOwnSeries else { return }
+        guard topic.hasOwnSeries else { return retiredOthers.add(topic.counts) }
         topics -= 1
         partitions -= topic.partitionSeries
         retired.add(topic.counts)

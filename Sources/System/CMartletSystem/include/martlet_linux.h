@@ -23,3 +23,6 @@ ssize_t martlet_pread_nowait(int fd, void *buffer, size_t count, off_t offset);
 int martlet_syncfs(int fd);
 
 int martlet_accept4(int fd, struct sockaddr *address, socklen_t *length, int flags);
+
+/// Whether `part` occurs in `bytes`, by memmem.
+bool martlet_contains(const void *bytes, size_t count, const void *part, size_t part_count);

@@ -119,13 +119,9 @@ struct AclRuleArguments: ParsableArguments {
             if permission == .allow, let topic = resource.topicOfSubject {
                 throw ValidationError("the subject \(text) follows the rules of the \(topic)")
             }
-            guard !text.isEmpty, !text.dropLast().contains("*") else {
+            guard let pattern = ResourcePattern(resource.type, text: text) else {
                 throw ValidationError("'\(text)' is no pattern: give a name, or a prefix with * at its end")
             }
-            let pattern =
-                text != "*" && text.last == "*"
-                ? ResourcePattern(resource.type, Name(String(text.dropLast())), .prefixed)
-                : ResourcePattern(resource.type, resource.name)
             return operations.map { AclBinding(permission, principal, $0, pattern, host: host) }
         }
     }

@@ -79,11 +79,7 @@ struct MirrorResumeCommand: ParsableCommand {
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
-        let settings = [
-            MirrorSettings.Key.state.rawValue: MirrorSettings.State.running.rawValue,
-            MirrorSettings.Key.isAttended.rawValue: nil,
-        ]
-        try MirrorCommand(.alter, name, settings: settings).run(connection, saying: "resumed \(name)")
+        try MirrorCommand(resuming: name).run(connection, saying: "resumed \(name)")
     }
 }
 

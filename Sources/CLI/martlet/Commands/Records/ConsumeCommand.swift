@@ -3,6 +3,7 @@ import CommandSession
 import KafkaClientCore
 import RecordStreams
 import Runtime
+import TopicRecords
 
 struct ConsumeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -99,7 +100,7 @@ struct ConsumeCommand: ParsableCommand {
     }
 
     func run() throws {
-        let decoder = decode ? SchemaDecoder(try registry.client(connection)) : nil
+        let decoder = decode ? SchemaDecoder(warningWith: try registry.client(connection)) : nil
         try ClusterSession.run(connection, createsTopics: true) { session in
             var output = RecordOutput(format: outputFormat, null: Array(null.utf8), write: session.write)
             output.decoder = decoder

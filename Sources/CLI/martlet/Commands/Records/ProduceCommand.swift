@@ -6,6 +6,7 @@ import RecordStreams
 import Records
 import Runtime
 import SchemaRegistry
+import TopicRecords
 
 struct ProduceCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -70,10 +70,3 @@ struct SchemaFileOptions: ParsableArguments {
         ])
     }
 }
-
-/// A schema's text as it would stand in a file.
-func laidOut(schema text: String) -> String {
-    let text = (try? JSON(Array(text.utf8)))?.indented(width: 100) ?? text
-    let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast(text.hasSuffix("\n") ? 1 : 0)
-    return lines.map { $0.replacing("\t", with: "  ").printable + "\n" }.joined()
-}

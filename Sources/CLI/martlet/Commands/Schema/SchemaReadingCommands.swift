@@ -104,12 +104,8 @@ struct SchemaDiffCommand: ParsableCommand {
         let sides = try bothSides(client)
         let (old, new) = (try load(sides[0], client), try load(sides[1], client))
         let terminal = Terminal.current()
-        let lines = LineDiff(
-            from: laidOut(schema: old.schema.canonicalText), to: laidOut(schema: new.schema.canonicalText))
-        throw terminal.show(
-            "--- \(old.title)\n+++ \(new.title)\n" + lines.text(terminal.outputStyle) + "\n"
-                + verdict("New readers", "old records", reader: new.schema, writer: old.schema)
-                + verdict("Old readers", "new records", reader: old.schema, writer: new.schema))
+        let diff = SchemaDiff(from: old.schema, to: new.schema)
+        throw terminal.show("--- \(old.title)\n+++ \(new.title)\n" + diff.text(terminal.outputStyle))
     }
 
     private func bothSides(_ client: RegistryClient) throws -> [String] {
@@ -128,15 +124,5 @@ struct SchemaDiffCommand: ParsableCommand {
         }
         let registered = try client.schema(subject, side)
         return (registered.title, try client.parse(registered.content, of: subject))
-    }
-
-    private func verdict<Schema: ParsedSchema>(
-        _ readers: String, _ records: String, reader: Schema, writer: any ParsedSchema
-    ) -> String {
-        let problems =
-            (writer as? Schema).map { reader.incompatibilities(withWriter: $0).map { "at \($0.path), \($0.problem)" } }
-            ?? ["the schemas are of different kinds"]
-        if problems.isEmpty { return "\(readers) can read \(records).\n" }
-        return "\(readers) cannot read \(records):\n" + problems.map { "  \($0.printable)\n" }.joined()
     }
 }

@@ -20,8 +20,8 @@ struct TopicListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call(session.admin.topics.list) { all in
-                let topics = all.filter { self.internal || !$0.isInternal }
+            session.call({ session.admin.topics.list(completion: $0) }) { all in
+                let topics = all.items.filter { self.internal || !$0.isInternal }
                 session.write(json ? topics.jsonLines : topics.map { "\($0.name)\n" }.joined())
                 session.finish()
             }

@@ -56,6 +56,16 @@ extension MirrorCommand {
         }
     }
 
+    /// Lets a mirror run, also without the command that has started it.
+    public init(resuming name: String) {
+        self.init(
+            .alter, name,
+            settings: [
+                MirrorSettings.Key.state.rawValue: MirrorSettings.State.running.rawValue,
+                MirrorSettings.Key.isAttended.rawValue: nil,
+            ])
+    }
+
     /// Pauses a mirror, or lets it run.
     public init(_ name: String, becomes state: MirrorSettings.State) {
         self.init(.alter, name, settings: [MirrorSettings.Key.state.rawValue: state.rawValue])

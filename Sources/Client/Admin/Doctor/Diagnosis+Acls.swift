@@ -1,4 +1,3 @@
-import Admin
 import Authorization
 import Bytes
 import Metadata
@@ -24,7 +23,8 @@ extension Diagnosis {
 }
 
 extension AclBinding {
-    fileprivate var flaw: String? {
+    /// Why no request can match the rule; nil if one can.
+    package var flaw: String? {
         if principal.type != "User", principal.type != "Group" { return "Principals begin with User: or Group:." }
         if host != "*", SocketAddress(host.text, port: 0)?.hostSpellings.contains(host.text) != true {
             return "A host is one IP address: names and masks are not looked at."

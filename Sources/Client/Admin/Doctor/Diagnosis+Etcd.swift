@@ -1,4 +1,3 @@
-import Admin
 import PlainText
 
 /// Checks of what the brokers of a cluster say about etcd.

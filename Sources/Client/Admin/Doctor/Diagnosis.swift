@@ -1,4 +1,3 @@
-import Admin
 import TextFormats
 
 /// A problem, and what to do about it.
@@ -37,11 +36,11 @@ package struct Diagnosis: Sendable {
 
     package init() {}
 
-    mutating func observe(_ subject: String, _ state: String) {
+    package mutating func observe(_ subject: String, _ state: String) {
         observations.append(Observation(subject: subject, state: state))
     }
 
-    mutating func find(_ severity: Finding.Severity, _ code: String, _ what: String, why: String, fix: String) {
+    package mutating func find(_ severity: Finding.Severity, _ code: String, _ what: String, why: String, fix: String) {
         findings.append(Finding(code: code, severity: severity, what: what, why: why, fix: fix))
     }
 

@@ -5,8 +5,8 @@ import SchemaRegistry
 import TextFormats
 
 /// Why a line of the input is not a valid record.
-struct LineError: Error, Equatable, CustomStringConvertible {
-    let description: String
+package struct LineError: Error, Equatable, CustomStringConvertible {
+    package let description: String
 }
 
 /// Parses records from lines of the input.
@@ -18,7 +18,7 @@ package struct RecordParser {
         case json
     }
 
-    let topic: String
+    package let topic: String
     let input: Input
     /// The key of records whose line has none.
     var key: [UInt8]?
@@ -29,6 +29,7 @@ package struct RecordParser {
     var headers: [RecordHeader] = []
     /// A value that is this text is a tombstone.
     var nullText: [UInt8]?
+    package var adviceOnUnknownMember = " (without --json the whole line is the value)"
     /// For the parts of records that are written with a schema.
     package var encoders: [RecordPart: SchemaEncoder] = [:]
 
@@ -48,50 +49,63 @@ package struct RecordParser {
         self.encoders = encoders
     }
 
-    func record(_ line: [UInt8]) throws(LineError) -> ProducerRecord {
-        var record = ProducerRecord(
-            topic: topic, partition: partition, timestamp: timestamp, key: key, value: line, headers: headers)
-        switch input {
-        case .text(let separator):
-            if let separator {
-                guard let position = line.firstPosition(of: separator) else {
-                    throw LineError(description: "it has no key separator")
-                }
-                record.key = Array(line[..<position])
-                record.value = Array(line[(position + separator.count)...])
+    package func record(_ line: [UInt8]) throws(LineError) -> ProducerRecord {
+        guard case .text(let separator) = input else { return try record(json: parse(line)) }
+        var record = template
+        record.value = line
+        if let separator {
+            guard let position = line.firstPosition(of: separator) else {
+                throw LineError(description: "it has no key separator")
             }
-            if let nullText, record.value == nullText { record.value = nil }
-        case .json:
-            record.value = nil
-            try fill(&record, from: line)
+            record.key = Array(line[..<position])
+            record.value = Array(line[(position + separator.count)...])
         }
-        guard !encoders.isEmpty else { return record }
-        record.key = try encoded(record.key, .key, of: line)
-        record.value = try encoded(record.value, .value, of: line)
-        // Such a header, copied from another record, would contradict the id before the payload.
-        record.headers.removeAll { header in encoders.keys.contains { $0.header.utf8.elementsEqual(header.key) } }
+        if let nullText, record.value == nullText { record.value = nil }
+        if !encoders.isEmpty { try encode(&record, given: nil) }
         return record
     }
 
-    private func encoded(_ bytes: [UInt8]?, _ part: RecordPart, of line: [UInt8]) throws(LineError) -> [UInt8]? {
-        guard let bytes, let encoder = encoders[part] else { return bytes }
-        do throws(PayloadError) {
-            if case .json = input, let value = (try? JSON(line))?[part.rawValue] {
-                return try encoder.encode(value, as: part)
-            }
-            return try encoder.encode(text: bytes, as: part)
+    /// Parses a text that contains records. Keys and values without a schema keep their text.
+    package func parse(_ text: [UInt8]) throws(LineError) -> JSON {
+        do throws(JSONError) {
+            return try JSON(text, verbatimMembers: encoders.isEmpty ? ["key", "value"] : [])
         } catch {
             throw LineError(description: "\(error)")
         }
     }
 
-    private func fill(_ record: inout ProducerRecord, from line: [UInt8]) throws(LineError) {
-        let json: JSON
-        do throws(JSONError) {
-            json = try JSON(line, verbatimMembers: ["key", "value"])
-        } catch {
-            throw LineError(description: "\(error)")
+    /// - Parameter json: a result of `parse`, or a part of it.
+    package func record(json: JSON) throws(LineError) -> ProducerRecord {
+        var record = template
+        try fill(&record, from: json)
+        if !encoders.isEmpty { try encode(&record, given: json) }
+        return record
+    }
+
+    private var template: ProducerRecord {
+        ProducerRecord(topic: topic, partition: partition, timestamp: timestamp, key: key, value: nil, headers: headers)
+    }
+
+    /// What is given as base64 is written as it is.
+    private func encode(_ record: inout ProducerRecord, given json: JSON?) throws(LineError) {
+        for part in [RecordPart.key, .value] where json?["\(part.rawValue)Base64"] == nil {
+            guard let encoder = encoders[part] else { continue }
+            // Such a header, copied from another record, would contradict the id before the payload.
+            record.headers.removeAll { part.header.utf8.elementsEqual($0.key) }
+            guard let bytes = part == .key ? record.key : record.value else { continue }
+            do throws(PayloadError) {
+                let encoded =
+                    if let value = json?[part.rawValue] { try encoder.encode(value, as: part) } else {
+                        try encoder.encode(text: bytes, as: part)
+                    }
+                if part == .key { record.key = encoded } else { record.value = encoded }
+            } catch {
+                throw LineError(description: "\(error)")
+            }
         }
+    }
+
+    private func fill(_ record: inout ProducerRecord, from json: JSON) throws(LineError) {
         guard case .object(let members) = json else { throw LineError(description: "it is not a JSON object") }
         var hasValue = false
         for member in members {
@@ -106,6 +120,8 @@ package struct RecordParser {
                 hasValue = true
             case ("headers", .array(let headers)):
                 for header in headers { record.headers.append(try self.header(header)) }
+            case ("headers", .object(let headers)):
+                record.headers += headers.map { RecordHeader(key: $0.name, value: $0.value.storedBytes) }
             case ("headers", .null): break
             case ("partition", .number(let text)):
                 guard let number = Int32(text), number >= 0 else { throw invalid(member.name) }
@@ -115,12 +131,12 @@ package struct RecordParser {
                 guard let number = Int64(text), number >= 0 else { throw invalid(member.name) }
                 if timestamp == nil { record.timestamp = number }
             case ("partition", .null), ("timestamp", .null): break
-            case ("topic", _), ("offset", _), ("timestampType", _): break
+            case ("topic", _), ("offset", _), ("timestampType", _), ("keySchema", _), ("valueSchema", _): break
             case ("headers", _), ("partition", _), ("timestamp", _): throw invalid(member.name)
             default:
                 throw LineError(
                     description: "it has \"\(member.name)\", which is none of key, value, headers, partition, timestamp"
-                        + " (without --json the whole line is the value)"
+                        + adviceOnUnknownMember
                 )
             }
         }

@@ -13,7 +13,10 @@ package struct SchemaEncoder {
 
     /// - Parameter message: the name of a Protobuf message; nil for the file's first one.
     package init(subject: String, version: String, message: String?, _ client: RegistryClient) throws {
-        let registered = try client.schema(subject, version)
+        try self.init(client.schema(subject, version), message: message, client)
+    }
+
+    package init(_ registered: RegisteredSchema, message: String? = nil, _ client: RegistryClient) throws {
         title = registered.title
         schema = try client.parse(registered.content, of: registered.subject)
         if let message {
@@ -28,7 +31,7 @@ package struct SchemaEncoder {
     }
 
     /// - Parameter text: JSON, or a string without its quotes.
-    func encode(text: [UInt8], as part: RecordPart) throws(PayloadError) -> [UInt8] {
+    package func encode(text: [UInt8], as part: RecordPart) throws(PayloadError) -> [UInt8] {
         do {
             return try encode(try JSON(text), as: part)
         } catch {

@@ -1,4 +1,3 @@
-import Admin
 import Bytes
 import KafkaClientCore
 import KafkaConnections

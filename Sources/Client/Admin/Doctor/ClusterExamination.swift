@@ -1,4 +1,3 @@
-import Admin
 import KafkaClientCore
 import KafkaConnections
 import KafkaProtocol
@@ -122,12 +121,20 @@ package final class ClusterExamination {
             }
             client.admin.cluster.describeLogDirectories(of: id) { result in
                 switch result {
-                case .success(let directories): self.facts.nodes[index].directories = directories
+                case .success(let directories): self.facts.nodes[index].directories = directories.map(self.visiblePart)
                 case .failure(let error): self.facts.nodes[index].directoryFailure = error
                 }
                 self.queryEtcd(index, client)
             }
         }
+    }
+
+    /// A broker names the damaged partitions of all topics, also of those that the user may not describe.
+    private func visiblePart(of directory: DescribedLogDirectory) -> DescribedLogDirectory {
+        var directory = directory
+        directory.corruptOffsets.removeAll { client.metadata.topics[$0.partition.topic] == nil }
+        directory.uncleanable.removeAll { client.metadata.topics[$0.topic] == nil }
+        return directory
     }
 
     private func queryEtcd(_ index: Int, _ client: Client) {

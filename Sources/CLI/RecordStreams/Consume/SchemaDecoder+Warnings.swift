@@ -1,0 +1,21 @@
+import ArgumentParsing
+import CommandSession
+import PlainText
+import SchemaClient
+import TopicRecords
+
+extension SchemaDecoder {
+    private static let maximumWarnings = 10
+
+    /// A decoder that warns on standard error of the first records that it cannot decode.
+    package convenience init(warningWith client: RegistryClient) {
+        self.init(client)
+        onMismatch = { [unowned self] in
+            guard mismatchCount <= Self.maximumWarnings else { return }
+            let terminal = Terminal.current()
+            let text = "the \($0.part) at offset \($0.offset) of \($0.partition) is printed as it is: \($0.error)"
+            let end = mismatchCount == Self.maximumWarnings ? "; this is the last warning" : ""
+            terminal.writeError("\(terminal.errorStyle.yellow("warning")): \(text.printable)\(end)\n")
+        }
+    }
+}

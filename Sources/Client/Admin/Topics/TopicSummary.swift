@@ -1,0 +1,117 @@
+import Bytes
+import KafkaClientCore
+import KafkaMessages
+import Runtime
+import TextFormats
+
+/// A topic with its size and its traffic.
+package struct TopicSummary {
+    /// What the leader of a partition has.
+    package struct Extent {
+        package let start: Int64
+        /// The high watermark.
+        package let end: Int64
+        /// Bytes; nil if the user may not describe a Kafka broker's log directories.
+        package let size: Int64?
+
+        /// Offsets in the log. Compaction and transactions leave fewer records.
+        package var records: Int64 { max(end &- start, 0) }
+    }
+
+    package let name: String
+    package let id: UUID
+    package let isInternal: Bool
+    package let partitionCount: Int
+    package let replicationFactor: Int
+    /// The number of partitions with a replica that is not in sync, and without a leader.
+    package let underReplicated: Int
+    package let offline: Int
+    /// The sums of all extents; nil if one is missing.
+    package let size: Int64?
+    package let records: Int64?
+    /// nil from Kafka's brokers.
+    package let rates: Rates?
+    /// May be empty unless it was requested.
+    package let partitions: [Int32: Extent]
+}
+
+extension TopicSummary {
+    /// Sorted by name.
+    static func all(in usages: [BrokerUsage]) -> [TopicSummary] {
+        Dictionary(grouping: usages.flatMap(\.usage.topics), by: \.topicId).values.map(TopicSummary.init)
+            .sorted { $0.name < $1.name }
+    }
+
+    /// - Parameter rows: one for each broker.
+    private init(_ rows: [DescribeUsageResponse.TopicUsage]) {
+        let topic = rows[0]
+        (name, id, isInternal) = (topic.name, topic.topicId, topic.isInternal)
+        (partitionCount, replicationFactor) = (Int(topic.partitionCount), Int(topic.replicationFactor))
+        (underReplicated, offline) = (Int(topic.underReplicated), Int(topic.offline))
+        let isComplete = rows.sum(\.leaderCount) == topic.partitionCount
+        (size, records) = isComplete ? (rows.sum(\.leaderBytes), rows.sum(\.leaderRecords)) : (nil, nil)
+        rates = rows.map(\.rates).sum
+        let extents = rows.flatMap(\.partitions).map {
+            ($0.partitionIndex, Extent(start: $0.startOffset, end: $0.endOffset, size: $0.size))
+        }
+        partitions = Dictionary(extents) { $0.end > $1.end ? $0 : $1 }
+    }
+
+    fileprivate init(
+        _ topic: ClusterMetadata.Topic, _ bounds: [TopicPartition: Range<Int64>], _ sizes: [Int32: [TopicPartition: Int64]]
+    ) {
+        (name, id, isInternal, partitionCount) = (topic.name, topic.id, topic.isInternal, topic.partitions.count)
+        replicationFactor = topic.partitions.map(\.replicas.count).min() ?? 0
+        underReplicated = topic.partitions.count { $0.inSyncReplicas.count < $0.replicas.count }
+        offline = topic.partitions.count { $0.leader == nil }
+        var extents: [Int32: Extent] = [:]
+        for partition in topic.partitions {
+            let id = TopicPartition(topic: topic.name, partition: partition.index)
+            guard let range = bounds[id], let leader = partition.leader else { continue }
+            extents[partition.index] = Extent(start: range.lowerBound, end: range.upperBound, size: sizes[leader]?[id])
+        }
+        let known = extents.values.compactMap(\.size)
+        size = known.count == partitionCount ? known.sum(\.self) : nil
+        records = extents.count == partitionCount ? extents.values.sum(\.records) : nil
+        (rates, partitions) = (nil, extents)
+    }
+}
+
+extension TopicAdmin {
+    /// Lists those of the named topics that exist, or with nil all, sorted by name.
+    package func list(
+        _ names: [String]? = nil, withPartitions: Bool = false,
+        completion: @escaping AdminCompletion<PartialList<TopicSummary>>
+    ) {
+        var request = DescribeUsageRequest()
+        (request.topics, request.includePartitions) = (names, withPartitions)
+        client.admin.usage.describe(request) { result in
+            guard case .failure(let error) = result, error.code == .unsupportedVersion else {
+                return completion(result.map { PartialList(items: TopicSummary.all(in: $0.items), problems: $0.problems) })
+            }
+            client.describeCluster(topics: names, completion: orFail(completion) { measure($0, completion: completion) })
+        }
+    }
+
+    /// Uses only Kafka's APIs, whose responses have a row for each partition.
+    private func measure(_ cluster: ClusterMetadata, completion: @escaping AdminCompletion<PartialList<TopicSummary>>) {
+        client.bounds(of: cluster.allPartitions.filter { cluster.leader(of: $0) != nil }) { result in
+            client.admin.cluster.replicaSizes(of: cluster.brokers.keys.sorted()[...]) { sizes in
+                let bounds = PartialList([result])
+                let topics = cluster.topics.values.map { TopicSummary($0, bounds.items.first ?? [:], sizes) }
+                completion(.success(PartialList(items: topics.sorted { $0.name < $1.name }, problems: bounds.problems)))
+            }
+        }
+    }
+}
+
+extension TopicSummary: JSONRepresentable {
+    package var json: JSON {
+        JSON(members: [
+            "topic": .string(name), "id": .string("\(id)"), "partitions": .integer(partitionCount),
+            "internal": .bool(isInternal), "replicationFactor": .integer(replicationFactor),
+            "underReplicated": .integer(underReplicated), "offline": .integer(offline), "size": .nullable(size),
+            "records": .nullable(records),
+        ]).merging(.rates(rates))
+    }
+}

@@ -1,0 +1,67 @@
+import PlainText
+import SchemaCore
+import TextFormats
+
+/// How two schemas differ, and who can read whom.
+package struct SchemaDiff {
+    package enum Change: String { case kept, added, removed }
+
+    /// The comparison takes quadratic time and memory. If more lines lie between the first and the last change, all count as changed.
+    private static let maximumComparedLines = 4_000
+
+    /// All lines of both schemas, laid out in the same way.
+    package private(set) var lines: [(change: Change, text: Substring)] = []
+    /// Why new readers cannot read old records; empty if they can.
+    package let backward: [String]
+    /// Why old readers cannot read new records.
+    package let forward: [String]
+
+    package init(from old: any ParsedSchema, to new: any ParsedSchema) {
+        (backward, forward) = (Self.problems(reader: new, writer: old), Self.problems(reader: old, writer: new))
+        let texts = [old, new].map { laidOut(schema: $0.canonicalText).split(separator: "\n") }
+        // A line that only gains a comma, because another one follows it now, has not changed.
+        let bare = texts.map { $0.map { $0.hasSuffix(",") ? $0.dropLast() : $0 } }
+        let (removed, added) = Self.changedLines(from: bare[0][...], to: bare[1][...])
+        var (before, after) = (0, 0)
+        while before < texts[0].count || after < texts[1].count {
+            let change: Change = removed.contains(before) ? .removed : added.contains(after) ? .added : .kept
+            lines.append((change, change == .removed ? texts[0][before] : texts[1][after]))
+            if change != .added { before += 1 }
+            if change != .removed { after += 1 }
+        }
+    }
+
+    package var json: JSON {
+        let rows = lines.map { JSON(members: ["change": .string($0.change.rawValue), "text": .string(String($0.text))]) }
+        return JSON(members: [
+            "lines": .array(rows), "backward": .array(backward.map(JSON.string)), "forward": .array(forward.map(JSON.string)),
+        ])
+    }
+
+    private static func changedLines(from old: ArraySlice<Substring>, to new: ArraySlice<Substring>) -> (Set<Int>, Set<Int>) {
+        var (old, new) = (old, new)
+        while !old.isEmpty, old.first == new.first { (old, new) = (old.dropFirst(), new.dropFirst()) }
+        while !old.isEmpty, old.last == new.last { (old, new) = (old.dropLast(), new.dropLast()) }
+        guard old.count + new.count <= maximumComparedLines else { return (Set(old.indices), Set(new.indices)) }
+        var (removed, added) = (Set<Int>(), Set<Int>())
+        for change in new.difference(from: old) {
+            switch change {
+            case .remove(let offset, _, _): removed.insert(old.startIndex + offset)
+            case .insert(let offset, _, _): added.insert(new.startIndex + offset)
+            }
+        }
+        return (removed, added)
+    }
+
+    private static func problems<Schema: ParsedSchema>(reader: Schema, writer: any ParsedSchema) -> [String] {
+        (writer as? Schema).map { reader.incompatibilities(withWriter: $0).map { "at \($0.path), \($0.problem)" } }
+            ?? ["the schemas are of different kinds"]
+    }
+}
+
+/// A schema's text as it would stand in a file.
+package func laidOut(schema text: String) -> String {
+    let text = (try? JSON(Array(text.utf8)))?.indented(width: 100) ?? text
+    let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast(text.hasSuffix("\n") ? 1 : 0)
+    return lines.map { $0.replacing("\t", with: "  ").printable + "\n" }.joined()
+}

@@ -1,0 +1,42 @@
+import Bytes
+import KafkaClientCore
+import Records
+import SchemaRegistry
+import TextFormats
+
+extension [UInt8] {
+    /// Appends a record as the JSON object that `RecordParser` reads.
+    ///
+    /// - Parameter asBase64: whether text is written as base64, too.
+    package mutating func appendJSON(_ record: ConsumedRecord, _ partition: TopicPartition, _ decoded: DecodedParts, asBase64: Bool = false)
+    {
+        append(contentsOf: "{\"topic\":".utf8)
+        appendJSON(partition.topic.utf8)
+        let numbers =
+            ",\"partition\":\(partition.partition),\"offset\":\(record.offset),\"timestamp\":\(record.timestamp)"
+        append(contentsOf: numbers.utf8)
+        appendJSON(member: "key", record.key, decoded[.key], asBase64)
+        appendJSON(member: "value", record.value, decoded[.value], asBase64)
+        append(contentsOf: ",\"headers\":[".utf8)
+        for (index, header) in record.headers.enumerated() {
+            append(contentsOf: (index > 0 ? ",{\"key\":" : "{\"key\":").utf8)
+            appendJSON(String(decoding: header.key, as: UTF8.self).utf8)
+            appendJSON(member: "value", header.value, nil, asBase64)
+            append(UInt8(ascii: "}"))
+        }
+        append(contentsOf: "]}".utf8)
+    }
+
+    /// Appends a further member. Bytes that are valid UTF-8 become a string, others become base64 under the name with
+    /// `Base64` appended.
+    private mutating func appendJSON(member name: String, _ bytes: UnsafeRawBufferPointer?, _ decoded: DecodedPart?, _ asBase64: Bool) {
+        if let decoded { return append(contentsOf: ",\"\(name)\":\(decoded.json),\"\(name)Schema\":\"\(decoded.schema)\"".utf8) }
+        guard let bytes else { return append(contentsOf: ",\"\(name)\":null".utf8) }
+        if !asBase64, String(validating: bytes, as: UTF8.self) != nil {
+            append(contentsOf: ",\"\(name)\":".utf8)
+            appendJSON(bytes)
+        } else {
+            append(contentsOf: ",\"\(name)Base64\":\"\(Base64.encode(bytes))\"".utf8)
+        }
+    }
+}

@@ -1,0 +1,95 @@
+import Bytes
+import KafkaClientCore
+import Records
+import SchemaClient
+import SchemaCore
+import SchemaRegistry
+import TextFormats
+
+/// A key or a value that was decoded by its schema.
+package struct DecodedPart {
+    package let schema: SchemaIdentifier
+    package let json: JSON
+}
+
+package typealias DecodedParts = [RecordPart: DecodedPart]
+
+/// Decodes keys and values by the schemas that they name, and asks the registry once for each.
+package final class SchemaDecoder {
+    /// A key or a value that names an unknown schema, or does not fit it.
+    package struct Mismatch {
+        package let part: RecordPart
+        package let partition: TopicPartition
+        package let offset: Int64
+        package let schema: SchemaIdentifier
+        package let error: PayloadError
+    }
+
+    private static let maximumCachedBytes = 16 << 20
+
+    /// Setting it makes the decoder ask again for the schemas that were unknown.
+    package var client: RegistryClient { didSet { schemas = schemas.filter { (try? $0.value.get()) != nil } } }
+    package var onMismatch: (Mismatch) -> Void = { _ in }
+    package private(set) var mismatchCount = 0
+    /// Why the registry cannot be asked. Nothing is decoded after that.
+    package private(set) var failure: (any Error)?
+    private var schemas: [SchemaIdentifier: Result<(SchemaType, any ParsedSchema), PayloadError>] = [:]
+    private var cachedBytes = 0
+
+    package init(_ client: RegistryClient) { self.client = client }
+
+    /// A part that names no schema, or does not fit it, is left out. Returns nil after a `failure`.
+    package func decode(_ record: ConsumedRecord, of partition: TopicPartition) -> DecodedParts? {
+        var parts = DecodedParts()
+        if let key = decode(.key, of: record, in: partition) { parts[.key] = key }
+        if let value = decode(.value, of: record, in: partition) { parts[.value] = value }
+        return failure == nil ? parts : nil
+    }
+
+    @inline(__always)
+    func decode(_ part: RecordPart, of record: ConsumedRecord, in partition: TopicPartition) -> DecodedPart? {
+        record.framed(part).flatMap { decode($0, part, at: record.offset, in: partition) }
+    }
+
+    private func decode(_ framed: FramedPayload, _ part: RecordPart, at offset: Int64, in partition: TopicPartition) -> DecodedPart? {
+        guard failure == nil else { return nil }
+        do {
+            let (type, schema) = try find(framed.identifier, part.subject(ofTopic: partition.topic))
+            let (payload, indexes) = try framed.contents(as: type)
+            return DecodedPart(schema: framed.identifier, json: try schema.decode(payload, messageIndexes: indexes))
+        } catch let error as PayloadError {
+            mismatchCount += 1
+            onMismatch(Mismatch(part: part, partition: partition, offset: offset, schema: framed.identifier, error: error))
+        } catch {
+            failure = error
+        }
+        return nil
+    }
+
+    private func find(_ identifier: SchemaIdentifier, _ subject: @autoclosure () -> String) throws -> (SchemaType, any ParsedSchema) {
+        if let known = schemas[identifier] { return try known.get() }
+        if cachedBytes > Self.maximumCachedBytes { (schemas, cachedBytes) = ([:], 0) }
+        do {
+            let response = try client.content(identifier, subject: subject())
+            let content = try SchemaContent(response)
+            let schema = try client.parse(content, of: response["subject"]?.stringValue ?? subject())
+            schemas[identifier] = .success((content.type, schema))
+            cachedBytes += schema.estimatedMemoryBytes
+        } catch let failure as SchemaFailure where [.schemaNotFound, .invalidSchema, .forbidden].contains(failure.code) {
+            schemas[identifier] = .failure(PayloadError(failure.description))
+            cachedBytes += 4_096
+        }
+        return try find(identifier, subject())
+    }
+}
+
+extension ConsumedRecord {
+    /// The key or the value, if it names a schema. Id 0 does not count: that is how a number in eight bytes begins.
+    @inline(__always)
+    package func framed(_ part: RecordPart) -> FramedPayload? {
+        guard let bytes = part == .key ? key : value, headers.count > 0 || bytes.first ?? .max <= 1,
+            let framed = try? FramedPayload(bytes, part, headers: headers), framed.identifier != .id(0)
+        else { return nil }
+        return framed
+    }
+}

@@ -1,0 +1,85 @@
+import Admin
+import Bytes
+import KafkaClientCore
+import KafkaConnections
+import Runtime
+
+/// Reads the oldest or the newest records of some partitions. It first chooses them by their times and sizes, and then reads
+/// those, so that it never holds records that are not on the page.
+package struct PageReader {
+    private let client: Client
+    private let isolationLevel: IsolationLevel
+    private let filter: RecordFilter?
+
+    package init(client: Client, isolationLevel: IsolationLevel, filter: RecordFilter? = nil) {
+        (self.client, self.isolationLevel, self.filter) = (client, isolationLevel, filter)
+    }
+
+    /// Fails if nothing can be read for the client's `callTimeout`.
+    ///
+    /// - Parameters:
+    ///   - copy: makes what is kept of a record.
+    ///   - completion: gets the copies in the order of the merge, and the offsets for the next page.
+    package func read<Copy>(
+        _ merge: RecordMerge, copy: @escaping (ConsumedRecord, TopicPartition) -> Copy,
+        completion: @escaping AdminCompletion<(records: [Copy], rest: OffsetRanges)>
+    ) {
+        let wanted = merge.wanted
+        guard !wanted.isEmpty else { return load(merge.chosen, copy) { completion($0.map { ($0, merge.rest) }) } }
+        var found: [TopicPartition: [RecordMerge.Entry]] = [:]
+        let scanned = orFail(completion) { (_: Void) in
+            var merge = merge
+            merge.add(found)
+            read(merge, copy: copy, completion: completion)
+        }
+        scan(wanted, completion: scanned) { record, partition in
+            guard filter?.matches(record, in: partition) != false else { return }
+            found[partition, default: []].append(
+                RecordMerge.Entry(partition: partition, offset: record.offset, timestamp: record.timestamp, size: record.size))
+        }
+    }
+
+    private func load<Copy>(
+        _ entries: [RecordMerge.Entry], _ copy: @escaping (ConsumedRecord, TopicPartition) -> Copy,
+        completion: @escaping AdminCompletion<[Copy]>
+    ) {
+        var places: [TopicPartition: [Int64: Int]] = [:]
+        for (place, entry) in entries.enumerated() { places[entry.partition, default: [:]][entry.offset] = place }
+        let ranges = places.mapValues { ($0.keys.min() ?? 0)..<($0.keys.max() ?? 0) + 1 }
+        var copies = [Copy?](repeating: nil, count: entries.count)
+        scan(ranges, completion: { completion($0.map { copies.compactMap(\.self) }) }) { record, partition in
+            if let place = places[partition]?[record.offset] { copies[place] = copy(record, partition) }
+        }
+    }
+
+    private func scan(
+        _ ranges: OffsetRanges, completion: @escaping AdminCompletion<Void>, visit: @escaping (ConsumedRecord, TopicPartition) -> Void
+    ) {
+        var timer: ClientTimer?
+        let fetchBytes: Int32 = ranges.values.allSatisfy { $0.count < 256 } ? 64 << 10 : 1 << 20
+        let reader = RangeReader(ranges, client: client, isolationLevel: isolationLevel, fetchBytes: fetchBytes) {
+            visit($0, $1)
+            return true
+        } completion: { result in
+            guard let timer else { return }
+            client.loop.cancel(timer)
+            completion(result)
+        }
+        // The timer retains the reader.
+        func expectProgress(from earlier: OffsetRanges) {
+            timer = client.loop.schedule(after: client.configuration.callTimeout) {
+                guard reader.rest == earlier, let partition = earlier.keys.min() else { return expectProgress(from: reader.rest) }
+                timer = nil
+                reader.stop()
+                completion(.failure(.stalled(partition)))
+            }
+        }
+        expectProgress(from: ranges)
+    }
+}
+
+extension ClientError {
+    static func stalled(_ partition: TopicPartition) -> ClientError {
+        ClientError(.timedOut, "\(partition) cannot be read now: it has no leader, or a quota is used up")
+    }
+}

@@ -1,0 +1,86 @@
+import Bytes
+import KafkaClientCore
+
+/// Chooses the oldest or the newest records of several partitions by time, and keeps the order within each. It says what has to
+/// be read, in windows that double, because compaction, transactions and filters leave unknown gaps.
+package struct RecordMerge {
+    package enum Order: String, CaseIterable { case oldest, newest }
+
+    package struct Entry: Equatable {
+        package let partition: TopicPartition
+        package let offset: Int64
+        let timestamp: Int64
+        let size: Int
+    }
+
+    private struct Source {
+        let partition: TopicPartition
+        var unread: Range<Int64>
+        /// Read and not chosen yet; the next one is the last.
+        var candidates: [Entry] = []
+        var window: Int64
+    }
+
+    private static let maximumWindow: Int64 = 1 << 20
+
+    package private(set) var chosen: [Entry] = []
+    private let order: Order
+    private let limit: Int
+    private var bytesLeft: Int
+    private var sources: [Source]
+
+    /// - Parameter maximumBytes: the record that exceeds it is the last.
+    package init(_ ranges: OffsetRanges, _ order: Order, limit: Int, maximumBytes: Int = .max) {
+        (self.order, self.limit, bytesLeft) = (order, limit, maximumBytes)
+        let window = min(Int64(limit / max(ranges.count, 1)), Self.maximumWindow) + 1
+        sources = ranges.sorted { $0.key < $1.key }.map { Source(partition: $0, unread: $1, window: window) }
+    }
+
+    /// What has to be read for `add`; empty when the choice is complete.
+    var wanted: OffsetRanges {
+        guard !isFull else { return [:] }
+        return Dictionary(uniqueKeysWithValues: sources.compactMap { source in window(of: source).map { (source.partition, $0) } })
+    }
+
+    /// What lies behind the chosen records, without empty ranges.
+    package var rest: OffsetRanges {
+        let ranges = sources.map { source -> (TopicPartition, Range<Int64>) in
+            guard let next = source.candidates.last?.offset else { return (source.partition, source.unread) }
+            return (source.partition, order == .oldest ? next..<source.unread.upperBound : source.unread.lowerBound..<next + 1)
+        }
+        return Dictionary(uniqueKeysWithValues: ranges.filter { !$1.isEmpty })
+    }
+
+    /// - Parameter found: the records in `wanted`, by ascending offset.
+    mutating func add(_ found: [TopicPartition: [Entry]]) {
+        for place in sources.indices {
+            guard let read = window(of: sources[place]) else { continue }
+            let (entries, unread) = (found[sources[place].partition] ?? [], sources[place].unread)
+            sources[place].candidates = order == .oldest ? entries.reversed() : entries
+            sources[place].unread = order == .oldest ? read.upperBound..<unread.upperBound : unread.lowerBound..<read.lowerBound
+            sources[place].window = min(2 * sources[place].window, Self.maximumWindow)
+        }
+        sources.removeAll { $0.candidates.isEmpty && $0.unread.isEmpty }
+        guard sources.allSatisfy({ !$0.candidates.isEmpty }) else { return }
+        while !isFull, let place = nextSource, let entry = sources[place].candidates.popLast() {
+            chosen.append(entry)
+            bytesLeft -= entry.size
+            if window(of: sources[place]) != nil { return }
+        }
+    }
+
+    private var isFull: Bool { chosen.count >= limit || bytesLeft <= 0 }
+
+    private var nextSource: Int? {
+        let times = sources.indices.lazy.compactMap { place in sources[place].candidates.last.map { ($0.timestamp, place) } }
+        return (order == .oldest ? times.min(by: <) : times.max(by: <))?.1
+    }
+
+    /// nil unless the source has to be read before the next choice.
+    private func window(of source: Source) -> Range<Int64>? {
+        guard source.candidates.isEmpty, !source.unread.isEmpty else { return nil }
+        let (start, end) = (source.unread.lowerBound, source.unread.upperBound)
+        let size = min(source.window, end - start)
+        return order == .oldest ? start..<start + size : end - size..<end
+    }
+}

@@ -1,0 +1,111 @@
+import Admin
+import Bytes
+import KafkaClientCore
+import KafkaConnections
+import KafkaProtocol
+import Runtime
+import TextFormats
+
+/// Finds the records of a selection that match a filter, in steps of bounded time. The partition of the filter's key comes first.
+package final class RecordSearch {
+    /// What one step has covered.
+    package struct Coverage {
+        package fileprivate(set) var scanned = OffsetRanges()
+        /// The records that were compared, and their bytes.
+        package fileprivate(set) var records = 0
+        package fileprivate(set) var bytes = 0
+        /// Offsets that were deleted before the search reached them.
+        package fileprivate(set) var deleted: Int64 = 0
+        /// Records that name a schema, but could be compared only as bytes.
+        package fileprivate(set) var undecoded = 0
+        /// What is left for the next steps.
+        package fileprivate(set) var rest: RecordSelection
+    }
+
+    private static let stepDuration = Interval.milliseconds(500)
+
+    private let client: Client
+    private let filter: RecordFilter
+    private let isolationLevel: IsolationLevel
+    private var coverage: Coverage
+    private var reader: RangeReader?
+    private var timer: ClientTimer?
+    private var deadline = MonotonicTime.distantFuture
+
+    package init(_ selection: RecordSelection, _ filter: RecordFilter, isolationLevel: IsolationLevel, client: Client) {
+        (self.filter, self.isolationLevel, self.client) = (filter, isolationLevel, client)
+        coverage = Coverage(rest: selection)
+        coverage.rest.ranges = filter.narrow(selection.ranges).filter { !$0.value.isEmpty }
+    }
+
+    /// Searches for about half a second. It fails if nothing can be read within the client's `callTimeout`.
+    ///
+    /// - Parameter accept: is given each match. It returns false to end the step; the next one begins with that record.
+    package func step(
+        accept: @escaping (ConsumedRecord, TopicPartition) -> Bool, completion: @escaping AdminCompletion<Coverage>
+    ) {
+        coverage = Coverage(rest: coverage.rest)
+        deadline = client.loop.now + Self.stepDuration
+        let first = filter.keyPartition(of: coverage.rest.topic, client)
+        let preferred = coverage.rest.ranges.filter { $0.key == first }
+        let ranges = preferred.isEmpty ? coverage.rest.ranges : preferred
+        reader = RangeReader(ranges, client: client, isolationLevel: isolationLevel) { [self] in
+            visit($0, $1, accept)
+        } completion: { [self] result in
+            completion(finish(ranges, result))
+        }
+        stopAfterProgress(in: ranges, orAt: client.loop.now + client.configuration.callTimeout)
+    }
+
+    @inline(__always)
+    private func visit(_ record: ConsumedRecord, _ partition: TopicPartition, _ accept: (ConsumedRecord, TopicPartition) -> Bool) -> Bool {
+        // One response of compressed batches may take seconds.
+        if coverage.records % 256 == 255, MonotonicTime.current() > deadline { return false }
+        let mismatches = filter.decoder?.mismatchCount
+        let isMatch = filter.matches(record, in: partition)
+        let isUndecoded = filter.decoder?.mismatchCount != mismatches
+        guard !isMatch || accept(record, partition) else { return false }
+        coverage.records += 1
+        coverage.bytes += record.size
+        if isUndecoded { coverage.undecoded += 1 }
+        return true
+    }
+
+    private func stopAfterProgress(in ranges: OffsetRanges, orAt end: MonotonicTime) {
+        timer = client.loop.schedule(after: Self.stepDuration) { [self] in
+            if reader?.rest == ranges, client.loop.now < end { stopAfterProgress(in: ranges, orAt: end) } else { reader?.stop() }
+        }
+    }
+
+    private func finish(_ ranges: OffsetRanges, _ result: Result<Void, ClientError>) -> Result<Coverage, ClientError> {
+        guard let reader = reader.take() else { preconditionFailure("a step ends once") }
+        if let timer = timer.take() { client.loop.cancel(timer) }
+        if case .failure(let error) = result { return .failure(error) }
+        if let failure = filter.decoder?.failure { return .failure(ClientError(.disconnected, "\(failure)")) }
+        guard client.metadata.topics[coverage.rest.topic]?.id == coverage.rest.topicID else {
+            return .failure(ClientError(.broker(.unknownTopicId), "topic \(coverage.rest.topic) was deleted"))
+        }
+        if reader.rest == ranges, let partition = ranges.keys.min() {
+            return .failure(.stalled(partition))
+        }
+        for (partition, range) in ranges where reader.rest[partition] != range {
+            coverage.scanned[partition] = range.lowerBound..<(reader.rest[partition]?.lowerBound ?? range.upperBound)
+            coverage.rest.ranges[partition] = reader.rest[partition]
+        }
+        coverage.deleted = reader.deletedCount
+        return .success(coverage)
+    }
+}
+
+extension RecordSearch.Coverage: JSONRepresentable {
+    package var json: JSON {
+        let ranges = scanned.sorted { $0.key < $1.key }.map {
+            JSON(members: ["partition": .integer($0.partition), "from": .integer($1.lowerBound), "to": .integer($1.upperBound)])
+        }
+        return JSON(members: [
+            "scanned": .array(ranges), "records": .integer(records), "bytes": .integer(bytes), "remaining": .integer(rest.count),
+            "deleted": .integer(deleted), "undecoded": .integer(undecoded),
+            "unavailable": .array(rest.unavailable.map { .integer($0) }),
+        ])
+    }
+}

@@ -1,0 +1,137 @@
+import Admin
+import Authorization
+import Bytes
+import HTTPServer
+import KafkaClientCore
+import Metadata
+import RegistryService
+import SchemaRegistry
+import TextFormats
+import TopicRecords
+
+enum RecordEndpoints {
+    /// A page ends with the record that exceeds this.
+    private static let pageBytes = 2 << 20
+    private static let maximumProduced = 10_000
+
+    static var all: [Endpoint] {
+        let start = ["partition", "offset", "time", "isolation"]
+        let (range, filter) = (start + ["until", "cursor"], ["key", "keyBase64", "text", "header", "where"])
+        return [
+            Endpoint(.post, "/topics/{topic}/records", .produce, produce),
+            Endpoint(.get, "/topics/{topic}/records", .read, takes: range + ["order", "limit", "encoding"], read),
+            Endpoint(.get, "/topics/{topic}/stream", .stream, takes: start + filter + ["encoding"], RecordStream.open),
+            Endpoint(.post, "/topics/{topic}/search", .read, takes: range + filter + ["positions", "limit", "encoding"], search),
+            Endpoint(.post, "/topics/{topic}/replay", .read, takes: range + filter + ["positions", "target", "dryRun"], replay),
+        ]
+    }
+
+    private static func produce(_ call: APICall, _: Parameters) {
+        let topic = call["topic"]
+        withProducer(for: topic, call) { producer in
+            producer.send(all: try records(for: topic, call)) { outcomes in
+                let rows = JSON.array(outcomes.map(json))
+                for case .failure(let error) in outcomes {
+                    var problem = Problem(error)
+                    problem.records = rows
+                    return call.fail(problem)
+                }
+                call.respond(HTTPResponse(JSON(members: ["records": rows])))
+            }
+        }
+    }
+
+    /// Requests the topic's metadata first, unless the client has what this broker has.
+    private static func withProducer(for topic: String, _ call: APICall, _ body: @escaping (Producer) throws -> Void) {
+        let found = call.then { (_: [TopicPartition]) in try body(call.user.producer(for: topic)) }
+        if let known = call.client.metadata.topics[topic], call.caller.image.topics[known.id]?.partitions.count == known.partitions.count {
+            return found(.success([]))
+        }
+        call.admin.topics.find(PartitionSelection(topic: topic, partitions: nil), completion: found)
+    }
+
+    private static func records(for topic: String, _ call: APICall) throws -> [ProducerRecord] {
+        var parser = RecordParser(topic: topic, input: .json)
+        parser.adviceOnUnknownMember = ""
+        let registry = try call.caller.availableSchemas()
+        for part in [RecordPart.key, .value] where call.caller.registry?.isEmpty == false {
+            parser.encoders[part] = try call.user.encoder(for: part, of: topic, registry)
+        }
+        let partitionCount = call.client.metadata.topics[topic]?.partitions.count ?? 0
+        var place: Int?
+        do {
+            let body = try Parameters(parser.parse(call.request.http.body), known: ["records"])
+            let records = try body.list("records", of: "records", atMost: maximumProduced) { json in
+                place = (place ?? -1) + 1
+                let record = try parser.record(json: json)
+                guard let partition = record.partition, partition >= partitionCount else { return record }
+                throw Problem(.badRequest, "topic \(topic) has no partition \(partition); nothing was written")
+            }
+            return try records ?? body.missing("records")
+        } catch let error as LineError {
+            throw Problem(.badRequest, "\(place.map { "records[\($0)]" } ?? "the body is not JSON"): \(error); nothing was written")
+        }
+    }
+
+    private static func json(_ outcome: Result<RecordMetadata, ClientError>) -> JSON {
+        switch outcome {
+        case .failure(let error): JSON(members: ["error": .string(error.message), "inDoubt": .bool(error.isInDoubt)])
+        case .success(let record):
+            .object([
+                .init("partition", .integer(record.partition.partition)), .init("offset", .integer(record.offset)),
+                .init("timestamp", .integer(record.timestamp)),
+            ])
+        }
+    }
+
+    private static func read(_ call: APICall, _ parameters: Parameters) throws {
+        let query = try RecordQuery(call, parameters)
+        let order = try parameters.choice("order", RecordMerge.Order.allCases.map { ($0.rawValue, $0) }) ?? .oldest
+        try query.resolve { selection in
+            try RecordQuery.checkPartitionCount(selection.ranges.count { !$0.value.isEmpty })
+            let loaded = call.then { (page: (records: [[UInt8]], rest: OffsetRanges)) in
+                var rest = selection
+                rest.ranges = page.rest
+                let more = JSON(members: ["cursor": query.nextCursor(rest), "unavailable": .array(rest.unavailable.map { .integer($0) })])
+                call.respond(HTTPResponse(records: page.records, more))
+            }
+            PageReader(client: call.client, isolationLevel: query.isolationLevel).read(
+                RecordMerge(selection.ranges, order, limit: query.limit, maximumBytes: pageBytes), copy: query.json, completion: loaded)
+        }
+    }
+
+    private static func search(_ call: APICall, _ parameters: Parameters) throws {
+        let query = try RecordQuery(call, parameters)
+        try query.resolve { selection in
+            var page = RecordPage(limit: query.limit, bytes: pageBytes)
+            query.search(selection).step(
+                accept: { page.append(query.json($0, $1)) },
+                completion: call.then { call.respond(HTTPResponse(records: page.records, query.progress($0))) })
+        }
+    }
+
+    private static func replay(_ call: APICall, _ parameters: Parameters) throws {
+        let (query, target, isDryRun) = try (RecordQuery(call, parameters), parameters.requiredText("target"), parameters.flag("dryRun"))
+        let caller = call.caller
+        if isDryRun, caller.isEnforced, caller.authorizer?.decide(caller.requester, .write, .topic(target)).isAllowed == false {
+            throw Problem.denied(.write, .topic(target), to: caller)
+        }
+        withProducer(for: target, call) { producer in
+            try query.resolve { selection in
+                var (sample, count) = (RecordPage(limit: 10, bytes: pageBytes), 0)
+                let respond = call.then { (step: (count: Int, coverage: RecordSearch.Coverage)) in
+                    let more = JSON(members: ["count": .integer(step.count), "start": query.cursor(selection)])
+                    call.respond(HTTPResponse(records: sample.records, more.merging(query.progress(step.coverage))))
+                }
+                guard isDryRun else { return query.search(selection).replayStep(to: target, by: producer, completion: respond) }
+                query.search(selection).step { record, partition in
+                    count += 1
+                    sample.append(query.json(record, partition))
+                    return true
+                } completion: {
+                    respond($0.map { (count, $0) })
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,41 @@
+import Authorization
+import BrokerCore
+import HTTPServer
+import Metadata
+import RegistryService
+import Runtime
+import SchemaClient
+import SchemaRegistry
+import TextFormats
+
+/// The user behind a request, and what shard 0 knew when it let the request in.
+struct Caller: Sendable {
+    let identity: HTTPAuthenticator.Accepted
+    let peer: SocketAddress
+    let signer: TokenSigner
+    /// Not filtered by rights, so nothing of it goes into a response.
+    let image: ClusterImage
+    /// This broker's listener for other brokers.
+    let endpoint: BrokerEndpoint
+    let authorizer: Authorizer?
+    let isEnforced: Bool
+    /// Only for the endpoints that use schemas.
+    var registry: RegistryView?
+
+    var login: Login { identity.login }
+    var requester: Requester { login.requester(at: peer) }
+
+    /// Finds no schema while the registry is unavailable.
+    var schemas: RegistryClient {
+        guard let registry else { preconditionFailure("the kind of an endpoint says whether it uses schemas") }
+        return RegistryClient { _, path, query, _ in
+            let response = registry.get(path, query)
+            return (Int(response.status), try JSON(response.body))
+        }
+    }
+
+    func availableSchemas() throws -> RegistryClient {
+        guard registry?.isAvailable == true else { throw Problem(.serviceUnavailable, "the topic _schemas cannot be read now") }
+        return schemas
+    }
+}

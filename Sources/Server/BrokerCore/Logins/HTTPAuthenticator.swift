@@ -1,0 +1,95 @@
+import Cryptography
+import KafkaConnections
+import MartletConfiguration
+import Metadata
+import Runtime
+import SASL
+import TextFormats
+
+/// Checks and audits the passwords and OAuth tokens of HTTP requests. Each request has them, so it remembers the last ones.
+package final class HTTPAuthenticator {
+    package enum Outcome {
+        case accepted(Accepted)
+        case refused
+        /// The login cannot be checked now.
+        case unavailable
+    }
+
+    package struct Accepted: Sendable {
+        package let login: Login
+        /// Milliseconds since 1970.
+        package let expiryMs: Int64?
+        /// `LoginManager.passwordFingerprint` at the time of the check; nil for a token.
+        package let fingerprint: [UInt8]?
+
+        package init(_ login: Login, expiryMs: Int64? = nil, fingerprint: [UInt8]? = nil) {
+            (self.login, self.expiryMs, self.fingerprint) = (login, expiryMs, fingerprint)
+        }
+    }
+
+    private static let memory = Interval.seconds(10)
+    private static let maximumRemembered = 4_096
+
+    package let logins: LoginManager
+    private let loop: EventLoop
+    private let audit: AuditLogger
+    private let listener: String
+    /// By the digest of the credentials.
+    private var remembered: [[UInt8]: (accepted: Accepted, until: MonotonicTime)] = [:]
+
+    /// - Parameter listener: its name in the audit.
+    package init(_ loop: EventLoop, _ logins: LoginManager, _ audit: AuditLogger, listener: String) {
+        (self.loop, self.logins, self.audit, self.listener) = (loop, logins, audit, listener)
+    }
+
+    /// `then` may run at once. A refusal is delayed by `connection.failed.authentication.delay.ms`.
+    package func check(_ credentials: SaslCredentials, from peer: SocketAddress, then: @escaping (Outcome) -> Void) {
+        let key = HashFunction.sha256.digest(of: Array(credentials.httpAuthorization.utf8))
+        let fingerprint = credentials.claimedUser.map(logins.passwordFingerprint)
+        if let known = remembered[key], loop.now < known.until, known.accepted.fingerprint == fingerprint {
+            return then(.accepted(known.accepted))
+        }
+        logins.check(credentials, from: peer.hostText) { [self] outcome in
+            switch outcome {
+            case nil: then(.unavailable)
+            case .failure(let error):
+                auditFailure(of: credentials, from: peer, "\(error)")
+                loop.schedule(after: .milliseconds(logins.settings.refusalDelayMs)) { then(.refused) }
+            case .success(let identity):
+                let accepted = Accepted(Login(identity, credentials.mechanism), expiryMs: identity.expiryMs, fingerprint: fingerprint)
+                let leftMs = min((identity.expiryMs ?? .max) - loop.wallClockMs, Self.memory.milliseconds)
+                if remembered.count >= Self.maximumRemembered { remembered = [:] }
+                remembered[key] = (accepted, loop.now + .milliseconds(leftMs))
+                audit.count(.loggedIn(mechanism: credentials.mechanism.rawValue), by: client(accepted.login.principal, peer))
+                then(.accepted(accepted))
+            }
+        }
+    }
+
+    package func auditFailure(of credentials: SaslCredentials?, from peer: SocketAddress, _ reason: String) {
+        let claimed = credentials?.claimedUser.map { Principal.user($0.clippedForAudit) } ?? .anonymous
+        audit.count(.loginFailed(mechanism: credentials?.mechanism.rawValue ?? "HTTP", reason: reason), by: client(claimed, peer))
+    }
+
+    package func client(_ principal: Principal, _ peer: SocketAddress) -> AuditedClient {
+        AuditedClient(principal: principal, host: peer.hostText, listener: listener)
+    }
+}
+
+extension SaslCredentials {
+    /// Parses the header `Authorization`; nil unless it is Basic or Bearer.
+    package init?(httpAuthorization header: String) {
+        let words = header.split(separator: " ")
+        guard words.count == 2 else { return nil }
+        if words[0].lowercased() == "bearer" {
+            self = .bearer(token: String(words[1]))
+            return
+        }
+        guard words[0].lowercased() == "basic", let bytes = Base64.decode(String(words[1])),
+            let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
+        else { return nil }
+        self = .plain(user: String(decoding: bytes[..<colon], as: UTF8.self), password: String(decoding: bytes[(colon + 1)...], as: UTF8.self))
+    }
+
+    fileprivate var claimedUser: String? { if case .plain(let user, _) = self { user } else { nil } }
+}

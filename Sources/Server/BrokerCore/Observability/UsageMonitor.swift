@@ -1,0 +1,87 @@
+import Bytes
+import KafkaMessages
+import KafkaProtocol
+import LogStorage
+import Metadata
+import Partitions
+import Replication
+import Runtime
+
+/// Measures the rates of a shard's topics and connections, and reports them with the sizes of its logs.
+package final class UsageMonitor: ShardService {
+    /// One shard's part of a response to DescribeUsage.
+    struct Report: Sendable {
+        /// In the order of the request, with only what the shard has measured.
+        var topics: [DescribeUsageResponse.TopicUsage] = []
+        var clients: [DescribeUsageResponse.ConnectedClient] = []
+        var history: [DescribeUsageResponse.RateSample] = []
+        /// By log directory.
+        var directoryBytes: [Int64] = []
+    }
+
+    let peers: Peers<UsageMonitor>
+    private unowned let shard: ShardContext
+    private var traffic = TrafficSampler()
+    private var lastSample: MonotonicTime
+
+    package init(_ shard: ShardContext, _: Void, _ peers: Peers<UsageMonitor>) {
+        (self.shard, self.peers, lastSample) = (shard, peers, shard.loop.now)
+        shard.loop.repeat(every: .seconds(5)) { [unowned self] in sample() }
+    }
+
+    package var apis: [ServedApi] { [ServedApi(.describeUsage, self, DescribeUsageHandler.handle)] }
+
+    private var sessions: [ClientSession] { shard.connections.map { Array($0.sessions.all) } ?? [] }
+
+    private func sample() {
+        let loop = shard.loop
+        let seconds = Double((loop.now - exchange(&lastSample, with: loop.now)).nanoseconds) / 1e9
+        traffic.sample(shard.topics.entries.lazy.map { ($0.id, $0.metrics.counts) }, after: seconds, nowMs: loop.wallClockMs)
+        for session in sessions { session.usage.activity.sample(after: seconds) }
+    }
+
+    /// - Parameter owner: whose connections are reported; nil for everybody's.
+    func report(on topics: [UUID], _ request: DescribeUsageRequest, owner: Principal?) -> Report {
+        var report = Report(topics: topics.map { usage(of: $0, withPartitions: request.includePartitions) })
+        if request.includeClients {
+            report.clients = sessions.filter { owner == nil || $0.identity.principal == owner }.map(describe)
+        }
+        guard request.includeBroker else { return report }
+        report.history = traffic.history(nowMs: shard.loop.wallClockMs)
+        report.directoryBytes = shard.view.context.directories.map { _ in 0 }
+        shard.topics.forEachHosted { report.directoryBytes[$0.directory.rawValue] += $0.log.size }
+        return report
+    }
+
+    private func usage(of id: UUID, withPartitions: Bool) -> DescribeUsageResponse.TopicUsage {
+        var topic = DescribeUsageResponse.TopicUsage()
+        topic.rates = traffic.rates(of: id)
+        let routes = shard.topics[id]?.partitions ?? []
+        for index in routes.indices {
+            guard let hosted = routes[index].hosted else { continue }
+            var row = DescribeUsageResponse.PartitionUsage()
+            (row.partitionIndex, row.size) = (Int32(index), hosted.log.size)
+            topic.replicaCount += 1
+            topic.replicaBytes += row.size
+            guard hosted.replica.isLeader else { continue }
+            (row.startOffset, row.endOffset) = (hosted.log.logStartOffset, hosted.replica.highWatermark)
+            topic.leaderCount += 1
+            topic.leaderBytes += row.size
+            topic.leaderRecords &+= max(row.endOffset - row.startOffset, 0)
+            if withPartitions { topic.partitions.append(row) }
+        }
+        return topic
+    }
+
+    private func describe(_ session: ClientSession) -> DescribeUsageResponse.ConnectedClient {
+        let (access, activity) = (session.identity.access, session.usage.activity)
+        var row = DescribeUsageResponse.ConnectedClient()
+        (row.clientId, row.software) = (activity.clientID, session.usage.software?.clippedForAudit)
+        (row.principal, row.listener) = (access.login.principal.description.clippedForAudit, access.listener)
+        (row.host, row.port) = (access.host, access.peer.port)
+        (row.connectedMs, row.requests, row.rates) = (activity.connectedMs, activity.requests, activity.rates)
+        (row.bytesIn, row.bytesOut) = activity.bytes
+        (row.writes, row.reads) = (activity.writes.names.sorted(), activity.reads.names.sorted())
+        return row
+    }
+}
