@@ -230,6 +230,7 @@ let serverTargets: [Target] = [
 let featuresTargets: [Target] = [
     cLibrary("Features/Console/CConsoleFiles", exclude: ["openapi.json", "web"]),
     library("Features/Console/ConsoleService", ["Admin", "Authorization", "BrokerCore", "Bytes", "CConsoleFiles", "Controller", "Cryptography", "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "RegistryService", "Runtime", "SASL", "SchemaClient", "SchemaRegistry", "TextFormats", "TopicRecords"]),
+    tests("Features/Console/ConsoleService", ["Bytes", "HTTPServer", "TextFormats", "TopicRecords"]),
     library(
         "Features/Groups/GroupCoordinator",
         [
@@ -334,6 +335,7 @@ let clientTargets: [Target] = [
             "TLS", "TextFormats",
         ]),
     library("Client/TopicRecords", ["Admin", "Bytes", "CMartletSystem", "KafkaClientCore", "KafkaConnections", "KafkaProtocol", "ProtobufSchemas", "Records", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TextFormats"]),
+    tests("Client/TopicRecords", ["Bytes", "KafkaClientCore"]),
     library(
         "Client/MirrorTools",
         [
@@ -424,7 +426,7 @@ let testTargets: [Target] = [
             "Admin", "Broker", "BrokerCore", "BugInjection", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore",
             "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "Records", "Replication", "Runtime",
-            "SchemaRegistry", "SimulatedDisk", "TransactionCoordinator", "WriteAheadLog",
+            "SchemaRegistry", "SimulatedDisk", "TopicRecords", "TransactionCoordinator", "WriteAheadLog",
         ], exclude: ["README.md"]),
     .testTarget(name: "TidyTests", swiftSettings: strict),
 ]

@@ -70,9 +70,12 @@ class Broker:
             [self.binary, "topic", "create", topic, "--partitions", str(partitions), "--bootstrap",
              f"127.0.0.1:{self.port}", "--timeout", "120"] + words, check=True, stdout=subprocess.DEVNULL)
 
+    @property
+    def http(self):
+        return next(line.rsplit("address=", 1)[1].split()[0] for line in self.lines if "metrics and health" in line)
+
     def metrics(self):
-        address = next(line.rsplit("address=", 1)[1].split()[0] for line in self.lines if "metrics and health" in line)
-        with urllib.request.urlopen(f"{address}/metrics", timeout=60) as response:
+        with urllib.request.urlopen(f"{self.http}/metrics", timeout=60) as response:
             return response.read()
 
     def stop(self):

@@ -61,3 +61,22 @@ public enum Base64 {
         }
     }
 }
+
+extension Base64 {
+    /// Decodes the alphabet for URLs, with or without padding (RFC 4648, section 5).
+    public static func decode(url text: some Collection<UInt8>) -> [UInt8]? {
+        var digits = text.map {
+            $0 == UInt8(ascii: "-") ? UInt8(ascii: "+") : $0 == UInt8(ascii: "_") ? UInt8(ascii: "/") : $0
+        }
+        while digits.count % 4 != 0 { digits.append(UInt8(ascii: "=")) }
+        return decode(String(decoding: digits, as: UTF8.self))
+    }
+
+    /// Encodes in the alphabet for URLs, without padding.
+    public static func encode(url bytes: some Collection<UInt8>) -> String {
+        let digits = encode(bytes).utf8.prefix { $0 != UInt8(ascii: "=") }.map {
+            $0 == UInt8(ascii: "+") ? UInt8(ascii: "-") : $0 == UInt8(ascii: "/") ? UInt8(ascii: "_") : $0
+        }
+        return String(decoding: digits, as: UTF8.self)
+    }
+}

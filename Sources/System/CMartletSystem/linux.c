@@ -1,5 +1,6 @@
 #include "martlet_linux.h"
 
+#include <string.h>
 #include <unistd.h>
 
 int martlet_fallocate_keep_size(int fd, off_t offset, off_t length) {

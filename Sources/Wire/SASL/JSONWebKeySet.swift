@@ -84,14 +84,3 @@ extension SaslError {
     public static let unknownKey = SaslError("the token's key is unknown")
     static let malformedToken = SaslError("malformed token")
 }
-
-extension Base64 {
-    /// Decodes the alphabet for URLs, with or without padding (RFC 4648, section 5).
-    static func decode(url text: some Collection<UInt8>) -> [UInt8]? {
-        var digits = text.map {
-            $0 == UInt8(ascii: "-") ? UInt8(ascii: "+") : $0 == UInt8(ascii: "_") ? UInt8(ascii: "/") : $0
-        }
-        while digits.count % 4 != 0 { digits.append(.equalsSign) }
-        return digits[...].decodedBase64
-    }
-}

@@ -380,13 +380,16 @@ extension CombinedModelRun {
         _ check: (RecordHistory, CommittedRead, _ place: String) throws -> Void
     ) throws {
         guard let state = try site.client.partitions()[partition] else { throw NotYet("\(partition) is not known") }
-        for broker in state.isrNodes {
-            let read = try CommittedRead(of: partition, bounds, isStable: isStable, on: broker, site.client)
-            let place = "\(partition) on broker \(broker)"
+        func verify(_ read: CommittedRead, _ place: String) throws {
             try history.change { history in
                 try history.take(read, of: partition, from: place)
                 try check(history, read, place)
             }
         }
+        for broker in state.isrNodes {
+            try verify(CommittedRead(of: partition, bounds, isStable: isStable, on: broker, site.client), "\(partition) on broker \(broker)")
+        }
+        guard isStable else { return }
+        try verify(CommittedRead(of: partition, bySearch: .random(using: &generator), site.client), "\(partition) in the console of \(site.name)")
     }
 }

@@ -1,9 +1,11 @@
+import Admin
 import Bytes
 import KafkaClientCore
 import KafkaConnections
 import KafkaProtocol
 import Records
 import Runtime
+import TopicRecords
 
 /// What one replica serves to a reader of committed records, from its start to its end.
 struct CommittedRead: Sendable {
@@ -41,6 +43,46 @@ struct CommittedRead: Sendable {
             records += page.records.filter { $0.offset >= next }
             next = page.nextOffset
         } while next < offsets.upperBound
+    }
+}
+
+extension CommittedRead {
+    private typealias Row = (offset: Int64, number: Int)
+
+    /// What the console shows of a partition, by a search or by pages from the newest record back, at most 150 records at a time.
+    init(of partition: TopicPartition, bySearch: Bool, _ client: SiteClient) throws {
+        let wanted = PartitionSelection(topic: partition.topic, partitions: [partition.partition])
+        var rest: RecordSelection = try client.call {
+            RecordSelection.resolve(wanted, isolationLevel: .readCommitted, client: $0.client, completion: $1)
+        }
+        guard try rest.ranges[partition]?.upperBound == client.bounds(of: partition).upperBound else {
+            throw NotYet("\(partition) is not stable")
+        }
+        while !rest.ranges.isEmpty {
+            let step: (records: [Row], rest: OffsetRanges) = try client.call { [rest] links, done in
+                guard bySearch else {
+                    return PageReader(client: links.client, isolationLevel: .readCommitted)
+                        .read(RecordMerge(rest.ranges, .newest, limit: 150), copy: Self.row, completion: done)
+                }
+                var found: [Row] = []
+                RecordSearch(rest, RecordFilter(), isolationLevel: .readCommitted, client: links.client).step {
+                    guard found.count < 150 else { return false }
+                    found.append(Self.row($0, $1))
+                    return true
+                } completion: {
+                    done($0.map { (found, $0.rest.ranges) })
+                }
+            }
+            (records, rest.ranges) = (bySearch ? records + step.records : step.records.reversed() + records, step.rest)
+        }
+        guard zip(records, records.dropFirst()).allSatisfy({ $0.offset < $1.offset }) else {
+            throw ModelFailure("contents: the console shows records of \(partition) twice, or out of order")
+        }
+        logStartOffset = try client.bounds(of: partition).lowerBound
+    }
+
+    private static func row(_ record: ConsumedRecord, _: TopicPartition) -> Row {
+        (record.offset, Array(record.headers).first?.value.flatMap { Int(String(decoding: $0, as: UTF8.self)) } ?? -1)
     }
 }
 

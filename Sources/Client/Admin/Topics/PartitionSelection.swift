@@ -2,7 +2,7 @@ import Bytes
 import KafkaClientCore
 
 /// A topic, or some partitions of it.
-package struct PartitionSelection: Equatable {
+package struct PartitionSelection: Equatable, Sendable {
     package let topic: String
     /// Nil for all partitions.
     package let partitions: [Int32]?

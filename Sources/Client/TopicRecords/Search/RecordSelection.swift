@@ -3,7 +3,7 @@ import Bytes
 import KafkaClientCore
 
 /// A part of a topic, as offsets.
-package struct RecordSelection: Equatable {
+package struct RecordSelection: Equatable, Sendable {
     package let topic: String
     /// Tells the topic from a later one of the same name.
     package let topicID: UUID

@@ -52,14 +52,19 @@ package final class ConsoleHTTP: Sendable {
         send { $0.receive(request, responder) }
     }
 
+    static func file(at path: String) -> [UInt8]? {
+        var index = 0
+        while let file = martlet_console_file_at(index)?.pointee {
+            if String(cString: file.path) == path { return Array(UnsafeBufferPointer(start: file.bytes, count: file.size)) }
+            index += 1
+        }
+        return nil
+    }
+
     private func file(for request: HTTPRequest) throws -> HTTPResponse {
         try policy.checkAddresses(request)
         let path = request.target.segments == [""] ? "/index.html" : "/" + request.target.segments.joined(separator: "/")
-        let files = (0...).lazy.map { martlet_console_file_at($0)?.pointee }
-        guard let file = files.first(where: { $0.map { String(cString: $0.path) == path } ?? true }) ?? nil else {
-            throw Problem(.notFound, "there is nothing at this path")
-        }
-        let bytes = Array(UnsafeBufferPointer(start: file.bytes, count: file.size))
+        guard let bytes = Self.file(at: path) else { throw Problem(.notFound, "there is nothing at this path") }
         let tag = "\"\(Base64.encode(HashFunction.sha256.digest(of: bytes).prefix(12)))\""
         let isKnown = request.headers["If-None-Match"] == tag
         var response = HTTPResponse(

@@ -61,7 +61,8 @@ import Testing
         try ErrorCountTests.askOfTheCluster(&asker)
 
         let after = try ErrorCountTests.counted(broker)
-        for key in try ErrorCountTests.servedKeys(broker.server) {
+        let withoutErrorCodes: [ApiKey] = [.describeUsage, .impersonate]
+        for key in try ErrorCountTests.servedKeys(broker.server) where !withoutErrorCodes.contains(key) {
             let responded = asker.responded[key] ?? [:]
             #expect(!responded.isEmpty, "the test asks \(key)")
             for (error, count) in responded {

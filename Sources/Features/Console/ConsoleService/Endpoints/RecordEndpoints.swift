@@ -18,7 +18,7 @@ enum RecordEndpoints {
         let start = ["partition", "offset", "time", "isolation"]
         let (range, filter) = (start + ["until", "cursor"], ["key", "keyBase64", "text", "header", "where"])
         return [
-            Endpoint(.post, "/topics/{topic}/records", .produce, produce),
+            Endpoint(.post, "/topics/{topic}/records", .produce, takes: ["records"], produce),
             Endpoint(.get, "/topics/{topic}/records", .read, takes: range + ["order", "limit", "encoding"], read),
             Endpoint(.get, "/topics/{topic}/stream", .stream, takes: start + filter + ["encoding"], RecordStream.open),
             Endpoint(.post, "/topics/{topic}/search", .read, takes: range + filter + ["positions", "limit", "encoding"], search),
@@ -60,7 +60,7 @@ enum RecordEndpoints {
         let partitionCount = call.client.metadata.topics[topic]?.partitions.count ?? 0
         var place: Int?
         do {
-            let body = try Parameters(parser.parse(call.request.http.body), known: ["records"])
+            let body = try Parameters(parser.parse(call.request.http.body), known: call.request.endpoint.parameters)
             let records = try body.list("records", of: "records", atMost: maximumProduced) { json in
                 place = (place ?? -1) + 1
                 let record = try parser.record(json: json)

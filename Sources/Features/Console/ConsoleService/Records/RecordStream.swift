@@ -40,7 +40,7 @@ final class RecordStream {
             RecordStream(call, query, from: selection).start()
         }
         guard let id = call.request.http.headers["Last-Event-ID"], !id.isEmpty else { return try query.resolve(from: .latest, then: start) }
-        guard let selection = Base64.decodeFromURL(id).flatMap({ RecordSelection.decode($0, topic: call["topic"]) }),
+        guard let selection = Base64.decode(url: id.utf8).flatMap({ RecordSelection.decode($0, topic: call["topic"]) }),
             !selection.ranges.isEmpty, selection.unavailable.isEmpty
         else { throw Problem(.badRequest, "Last-Event-ID is not the id of an event") }
         query.resume(selection, then: start)
@@ -139,7 +139,7 @@ final class RecordStream {
         var reached = position
         reached.ranges = reader?.rest ?? position.ranges
         let gap = deleted > 0 ? "event: gap\ndata: {\"deleted\":\(deleted)}\n\n" : ""
-        var text = Array("\(gap)event: records\nid: \(Base64.encodeForURL(reached.encoded))\ndata: [".utf8)
+        var text = Array("\(gap)event: records\nid: \(Base64.encode(url: reached.encoded))\ndata: [".utf8)
         text.appendList(page.records) { $0 += $1 }
         text += "]\n\n".utf8
         return text

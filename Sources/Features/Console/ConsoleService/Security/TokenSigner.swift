@@ -17,12 +17,12 @@ struct TokenSigner: Sendable, Equatable {
 
     func sign(_ content: [UInt8], for purpose: Purpose, until expiryMs: Int64) -> String {
         let signed = withUnsafeBytes(of: expiryMs.bigEndian, Array.init) + content
-        return purpose.rawValue + Base64.encodeForURL(tag(of: purpose.rawValue.utf8 + signed) + signed)
+        return purpose.rawValue + Base64.encode(url: tag(of: purpose.rawValue.utf8 + signed) + signed)
     }
 
     /// nil if the token is forged, has expired, or has another purpose.
     func verify(_ token: String, for purpose: Purpose, nowMs: Int64) -> (content: [UInt8], expiryMs: Int64)? {
-        guard token.hasPrefix(purpose.rawValue), let bytes = Base64.decodeFromURL(String(token.dropFirst(purpose.rawValue.count)))
+        guard token.hasPrefix(purpose.rawValue), let bytes = Base64.decode(url: token.utf8.dropFirst(purpose.rawValue.count))
         else { return nil }
         let signed = Array(bytes.dropFirst(HashFunction.sha256.byteCount))
         guard tag(of: purpose.rawValue.utf8 + signed).equalsInConstantTime(bytes.dropLast(signed.count)) else { return nil }
@@ -31,7 +31,7 @@ struct TokenSigner: Sendable, Equatable {
     }
 
     /// Stands for a secret in a token, and tells nothing about it.
-    func seal(_ secret: [UInt8]) -> String { Base64.encodeForURL(Array(tag(of: "seal.".utf8 + secret).prefix(16))) }
+    func seal(_ secret: [UInt8]) -> String { Base64.encode(url: tag(of: "seal.".utf8 + secret).prefix(16)) }
 
     private func tag(of bytes: [UInt8]) -> [UInt8] { HashFunction.sha256.hmac(of: bytes, key: key) }
 }

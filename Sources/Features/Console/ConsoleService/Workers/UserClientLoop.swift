@@ -9,7 +9,7 @@ import Runtime
 /// Makes the connections of a `UserClient`. One to this broker stays within the process, and is the user's from the start. One
 /// to another broker is made as this broker, and opens only when Impersonate has made it the user's.
 final class UserClientLoop: ClientLoop {
-    /// Leaves room for clocks that differ.
+    /// Allows for clocks that differ.
     private static let tokenLifetimeMs: Int64 = 900_000
 
     let ownAddress: BrokerAddress

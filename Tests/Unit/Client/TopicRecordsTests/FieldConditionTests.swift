@@ -1,0 +1,18 @@
+import Testing
+
+@testable import TopicRecords
+
+@Suite struct FieldConditionTests {
+    @Test(arguments: [
+        ("a=1", #"{"a": 1}"#, true), ("a=1", #"{"a": "1"}"#, true), ("a=1", #"{"a": 11, "b": 1}"#, false),
+        ("a=12.5", #"{"a": 1.250e1}"#, true), ("a=2.0", #"{"a": 2}"#, true),
+        ("a=9007199254740993", #"{"a": 9007199254740992}"#, false), ("a=null", #"{"a": null}"#, true),
+        ("a=", #"{"a": ""}"#, true), ("a=x=y", #"{"a": "x=y"}"#, true), ("a=é", #"{"\u0061": "\u00e9"}"#, true),
+        ("a.b=x", #"{"a": [{"b": "y"}, {"b": ["x"]}]}"#, true), ("a.b=x", #"{"a.b": "x"}"#, true),
+        ("b=x", #"{"a": {"b": "x"}}"#, false), ("ab=x", #"{"a": {"": "x"}}"#, false), ("a=x", #"{"a": "x""#, false),
+    ])
+    func compares(condition: String, json: String, isMet: Bool) throws {
+        let condition = try #require(FieldCondition(condition))
+        #expect(Array(json.utf8).withUnsafeBytes { condition.mayBeMet(by: $0) && TokenizedJSON.test($0, condition.isMet) } == isMet)
+    }
+}

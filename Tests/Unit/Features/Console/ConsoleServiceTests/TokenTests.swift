@@ -1,0 +1,44 @@
+import Bytes
+import TestSupport
+import Testing
+import TextFormats
+import TopicRecords
+
+@testable import ConsoleService
+
+@Suite struct TokenTests {
+    private let signer = TokenSigner(secret: [1])
+
+    @Test func aTokenHasOneKeyOnePurposeAndAnEnd() {
+        let token = signer.sign([7], for: .cursor, until: 100)
+        #expect(signer.verify(token, for: .cursor, nowMs: 99)?.content == [7])
+        #expect(signer.verify(token, for: .cursor, nowMs: 100) == nil)
+        #expect(TokenSigner(secret: [2]).verify(token, for: .cursor, nowMs: 0) == nil)
+        #expect(signer.verify(token.replacing("cursor.", with: "session."), for: .session, nowMs: 0) == nil)
+    }
+
+    @Test func noByteCanBeChangedOrCut() throws {
+        let bytes = try #require(Base64.decode(url: signer.sign([7, 8], for: .cursor, until: 100).utf8.dropFirst(7)))
+        for place in bytes.indices {
+            var changed = bytes
+            changed[place] ^= 1
+            for forged in [changed[...], bytes[..<place]] {
+                #expect(signer.verify("cursor." + Base64.encode(url: forged), for: .cursor, nowMs: -1) == nil)
+            }
+        }
+    }
+
+    @Test func positionsAreReadBackAndDamagedOnesDoNotTrap() {
+        let partitions = (0...1).map { TopicPartition(topic: "t", partition: $0) }
+        let selection = RecordSelection(
+            topic: "t", topicID: UUID(high: 1, low: 2), ranges: [partitions[0]: 5..<Int64.max, partitions[1]: (1 << 62)..<Int64.max - 1],
+            unavailable: [2])
+        #expect(RecordSelection.decode(selection.encoded, topic: "t") == selection)
+        var random = TestSettings.generator()
+        for _ in 0..<2_000 {
+            var bytes = selection.encoded
+            for _ in 0..<2 { bytes[.random(in: 16..<bytes.count, using: &random)] = random.next() }
+            #expect(RecordSelection.decode(bytes, topic: "t")?.ranges.values.contains { $0.lowerBound < 0 } != true)
+        }
+    }
+}

@@ -1,0 +1,24 @@
+import Bytes
+import KafkaMessages
+import Partitions
+import Testing
+
+@testable import BrokerCore
+
+@Suite struct TrafficSamplerTests {
+    @Test func ratesAreOfTheLastSampleAndTheHistoryIsOfAnHour() {
+        let topic = UUID(high: 1, low: 1)
+        var (sampler, counts) = (TrafficSampler(), TopicCounts())
+        for step in Int64(0)..<1_000 {
+            counts.bytesIn += step % 2 == 0 ? 50 : 150
+            sampler.sample([(topic, counts)], after: 5, nowMs: step * 5_000)
+        }
+        #expect(sampler.rates(of: topic).bytesIn == 30)
+        #expect(sampler.history(nowMs: 4_995_000).map(\.rates.bytesIn) == Array(repeating: 20, count: 360))
+
+        // The topic is deleted, and the clock is set back.
+        sampler.sample([], after: 5, nowMs: 0)
+        #expect(sampler.rates(of: topic).bytesIn == 0)
+        #expect(sampler.history(nowMs: 10_001).map(\.rates.bytesIn) == [0])
+    }
+}
