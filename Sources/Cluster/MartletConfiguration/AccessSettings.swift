@@ -18,6 +18,11 @@ extension BrokerSettings {
 extension BrokerConfiguration {
     /// Whether any listener serves a client without a login. Only then does the schema registry.
     public var admitsAnonymous: Bool { !listeners.allSatisfy(settings.authenticates) }
+
+    /// The same without `inter.broker.listener.name`, which is often private and has a super user without a login.
+    public var admitsAnonymousClients: Bool {
+        listeners.contains { !settings.authenticates($0) && (listeners.count == 1 || $0.name != replication.listener) }
+    }
 }
 
 /// A way in which a broker protects its data. A broker does not start without one that the data had before. The raw values are

@@ -47,9 +47,10 @@ public final class HTTPBodyStream: Sendable {
         }
     }
 
-    /// Ends the body.
-    public func finish() {
+    /// Ends the body, after `last`, which a full stream takes too.
+    public func finish(with last: [UInt8] = []) {
         state.withLock { state in
+            if !state.isClosed, !state.isFinished { state.bytes += last }
             state.isFinished = true
             state.resume()
         }

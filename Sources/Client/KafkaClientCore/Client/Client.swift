@@ -64,6 +64,9 @@ public final class Client {
             backoff: Backoff(initial: configuration.retryBackoff, maximum: configuration.retryBackoffMaximum))
     }
 
+    /// How many topics and coordinators the client has learnt of. It forgets none by itself.
+    package var knownNameCount: Int { metadata.topics.count + metadata.topicErrors.count + coordinators.count }
+
     /// Ends every connection and request. The client cannot be used afterwards.
     public func close() {
         guard !isClosed else { return }

@@ -26,15 +26,14 @@ package struct PageReader {
     ) {
         let wanted = merge.wanted
         guard !wanted.isEmpty else { return load(merge.chosen, copy) { completion($0.map { ($0, merge.rest) }) } }
-        var found: [TopicPartition: [RecordMerge.Entry]] = [:]
+        var next = merge
         let scanned = orFail(completion) { (_: Void) in
-            var merge = merge
-            merge.add(found)
-            read(merge, copy: copy, completion: completion)
+            next.choose()
+            read(next, copy: copy, completion: completion)
         }
         scan(wanted, completion: scanned) { record, partition in
             guard filter?.matches(record, in: partition) != false else { return }
-            found[partition, default: []].append(
+            next.add(
                 RecordMerge.Entry(partition: partition, offset: record.offset, timestamp: record.timestamp, size: record.size))
         }
     }

@@ -28,6 +28,7 @@ package struct RecordMerge {
     private let limit: Int
     private var bytesLeft: Int
     private var sources: [Source]
+    private var found: [TopicPartition: [Entry]] = [:]
 
     /// - Parameter maximumBytes: the record that exceeds it is the last.
     package init(_ ranges: OffsetRanges, _ order: Order, limit: Int, maximumBytes: Int = .max) {
@@ -36,7 +37,7 @@ package struct RecordMerge {
         sources = ranges.sorted { $0.key < $1.key }.map { Source(partition: $0, unread: $1, window: window) }
     }
 
-    /// What has to be read for `add`; empty when the choice is complete.
+    /// What has to be read next; empty when the choice is complete.
     var wanted: OffsetRanges {
         guard !isFull else { return [:] }
         return Dictionary(uniqueKeysWithValues: sources.compactMap { source in window(of: source).map { (source.partition, $0) } })
@@ -51,11 +52,20 @@ package struct RecordMerge {
         return Dictionary(uniqueKeysWithValues: ranges.filter { !$1.isEmpty })
     }
 
-    /// - Parameter found: the records in `wanted`, by ascending offset.
-    mutating func add(_ found: [TopicPartition: [Entry]]) {
+    /// Takes a record of `wanted`; those of a partition come by ascending offset. Only as many are kept as could be chosen.
+    mutating func add(_ entry: Entry) {
+        let count = found[entry.partition]?.count ?? 0
+        if order == .oldest, count >= limit { return }
+        if count / 2 >= limit { found[entry.partition]?.removeFirst(limit) }
+        found[entry.partition, default: []].append(entry)
+    }
+
+    /// Chooses as far as it can, after all of `wanted` has been read.
+    mutating func choose() {
         for place in sources.indices {
-            guard let read = window(of: sources[place]) else { continue }
-            let (entries, unread) = (found[sources[place].partition] ?? [], sources[place].unread)
+            guard var read = window(of: sources[place]) else { continue }
+            let (entries, unread) = (found.removeValue(forKey: sources[place].partition) ?? [], sources[place].unread)
+            if entries.count >= limit, let first = entries.first, let last = entries.last { read = first.offset..<last.offset + 1 }
             sources[place].candidates = order == .oldest ? entries.reversed() : entries
             sources[place].unread = order == .oldest ? read.upperBound..<unread.upperBound : unread.lowerBound..<read.lowerBound
             sources[place].window = min(2 * sources[place].window, Self.maximumWindow)

@@ -61,22 +61,22 @@ package final class RecordFilter {
                 json.stringValue?.utf8.elementsEqual(key.bytes) == true || json == (try? JSON(key.bytes))
             else { return false }
         }
-        guard text != nil || !fields.isEmpty else { return true }
-        guard let decoded = decoder?.decode(.value, of: record, in: partition) else {
-            return matches(value: record.value, of: record, in: partition)
-        }
-        return decoded.json.serialized.withUnsafeBytes { matches(value: $0, of: record, in: partition) }
+        if let text, !contains(text, record, partition) { return false }
+        guard !fields.isEmpty else { return true }
+        guard let decoded = decoder?.decode(.value, of: record, in: partition) else { return record.value.map(hasFields) ?? false }
+        return decoded.json.serialized.withUnsafeBytes(hasFields)
     }
 
-    private func matches(value: UnsafeRawBufferPointer?, of record: ConsumedRecord, in partition: TopicPartition) -> Bool {
-        if let text, !text.occurs(inTextOrJSON: value), !text.occurs(inTextOrJSON: record.key),
-            record.headers.count == 0 || !record.headers.contains(where: { text.occurs(in: $0.key) || text.occurs(in: $0.value) })
-        {
-            let key = decoder?.decode(.key, of: record, in: partition)?.json.serialized
-            guard key?.withUnsafeBytes({ text.occurs(inTextOrJSON: $0) }) == true else { return false }
+    private func contains(_ text: Needle, _ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {
+        func occurs(in decoded: DecodedPart?) -> Bool {
+            decoded?.json.serialized.withUnsafeBytes { text.occurs(inTextOrJSON: $0) } ?? false
         }
-        guard !fields.isEmpty else { return true }
-        guard let value, fields.allSatisfy({ $0.mayBeMet(by: value) }) else { return false }
-        return TokenizedJSON.test(value) { json in fields.allSatisfy { $0.isMet(by: json) } }
+        return text.occurs(inTextOrJSON: record.value) || text.occurs(inTextOrJSON: record.key)
+            || record.headers.count > 0 && record.headers.contains { text.occurs(in: $0.key) || text.occurs(inTextOrJSON: $0.value) }
+            || occurs(in: decoder?.decode(.value, of: record, in: partition)) || occurs(in: decoder?.decode(.key, of: record, in: partition))
+    }
+
+    private func hasFields(_ value: UnsafeRawBufferPointer) -> Bool {
+        fields.allSatisfy { $0.mayBeMet(by: value) } && TokenizedJSON.test(value) { json in fields.allSatisfy { $0.isMet(by: json) } }
     }
 }

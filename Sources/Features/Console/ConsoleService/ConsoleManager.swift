@@ -76,14 +76,15 @@ package final class ConsoleManager: ShardService {
             switch outcome {
             case .failure(let problem): then(.failure(problem))
             case .success(let identity):
-                let client = authenticator.checker.client(identity.login.principal, request.peer)
-                guard signer == nil else { return authorize(request, identity, client, then: then) }
+                guard signer == nil else { return authorize(request, identity, then: then) }
                 shard.controllerChannel.decide({ $0.createSecret(using: &$1) }) { [self] (_: Void?, _) in
-                    authorize(request, identity, client, then: then)
+                    authorize(request, identity, then: then)
                 }
             }
         }
     }
+
+    func audit(_ refusal: Refusal, of caller: Caller) { _ = shard.environment.access.tolerates(refusal, of: caller.audited) }
 
     /// Serves the other end of a worker's connection to this broker.
     func accept(_ connection: ConnectionHandoff, of user: Login, on listener: String) {
@@ -93,7 +94,7 @@ package final class ConsoleManager: ShardService {
     }
 
     private func authorize(
-        _ request: APIRequest, _ identity: HTTPAuthenticator.Accepted, _ client: AuditedClient,
+        _ request: APIRequest, _ identity: HTTPAuthenticator.Accepted,
         then: @escaping (Result<Caller, Problem>) -> Void
     ) {
         let (access, image) = (shard.environment.access, shard.view.image)
@@ -104,13 +105,13 @@ package final class ConsoleManager: ShardService {
             identity: identity, peer: request.peer, signer: signer, image: image, endpoint: endpoint,
             authorizer: access.authorizer, isEnforced: !access.isObserving)
         let topic = Resource.topic(request.http.parameters["topic"] ?? "")
-        if let right = request.endpoint.kind.right, let ruling = access.authorizer?.decide(caller.requester, right, topic),
-            !ruling.isAllowed, !access.tolerates(Refusal(request: "HTTP", operation: right, resource: topic, ruling: ruling), of: client)
-        {
-            return then(.failure(.denied(right, topic, to: caller)))
+        do throws(Problem) {
+            if let right = request.endpoint.kind.right { try caller.require(right, topic) { audit($0, of: caller) } }
+        } catch {
+            return then(.failure(error))
         }
         guard request.endpoint.kind.usesSchemas else { return then(.success(caller)) }
-        shard.service(SchemaManager.self).view(for: caller.requester, client) {
+        shard.service(SchemaManager.self).view(for: caller.requester, caller.audited) {
             caller.registry = $0
             then(.success(caller))
         }
@@ -125,11 +126,5 @@ package final class ConsoleManager: ShardService {
         }
         workers[role] = mailbox
         return mailbox
-    }
-}
-
-extension Problem {
-    static func denied(_ operation: AclOperation, _ resource: Resource, to caller: Caller) -> Problem {
-        Problem(.forbidden, "\(caller.login.principal) may not \(operation.name) \(resource)", code: resource.refusal)
     }
 }

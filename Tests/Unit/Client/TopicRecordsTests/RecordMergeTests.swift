@@ -22,7 +22,8 @@ import Testing
                 let limit = Int.random(in: 1...20, using: &random)
                 var merge = RecordMerge(rest, order, limit: limit, maximumBytes: 145)
                 while case let wanted = merge.wanted, !wanted.isEmpty {
-                    merge.add(Dictionary(grouping: all.filter { wanted[$0.partition]?.contains($0.offset) == true }, by: \.partition))
+                    for entry in all where wanted[entry.partition]?.contains(entry.offset) == true { merge.add(entry) }
+ merge.choose()
                 }
                 #expect(merge.chosen == Array(expected.prefix(min(limit, 15))))
                 (expected, rest) = (Array(expected.dropFirst(merge.chosen.count)), merge.rest)

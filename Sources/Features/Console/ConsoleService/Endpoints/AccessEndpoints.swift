@@ -35,7 +35,7 @@ enum AccessEndpoints {
         let listing = try Listing<AclBinding>(
             parameters, names: { ["\($0.principal)", $0.pattern.text, $0.host.text] },
             keys: ["principal": { .text("\($0.principal)") }, "type": { .text($0.pattern.type.name) }, "pattern": { .text($0.pattern.text) }])
-        call.admin.acls.rules(withSubjects: true, completion: call.responding { listing.json($0) })
+        call.admin.acls.rules(withSubjects: true, completion: call.responding { listing.json($0.sorted()) })
     }
 
     private static func createRule(_ call: APICall, _ parameters: Parameters) throws {

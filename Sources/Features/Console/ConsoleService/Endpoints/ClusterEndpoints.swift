@@ -59,7 +59,7 @@ enum ClusterEndpoints {
         let listing = try Listing<ClientSummary>(
             parameters, names: { [$0.connection.clientId, $0.connection.principal, $0.connection.host, $0.connection.software ?? ""] },
             keys: [
-                "clientId": { .text($0.connection.clientId) }, "principal": { .text($0.connection.principal) },
+                "clientId": { .text("\($0.connection.clientId) \($0.broker) \($0.connection.host) \($0.connection.port)") }, "principal": { .text($0.connection.principal) },
                 "host": { .text($0.connection.host) }, "broker": { .number($0.broker) },
                 "connected": { .number($0.connection.connectedMs) }, "bytesInPerSecond": { .real($0.connection.rates.bytesIn) },
                 "bytesOutPerSecond": { .real($0.connection.rates.bytesOut) },

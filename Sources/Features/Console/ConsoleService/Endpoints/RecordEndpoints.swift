@@ -1,5 +1,6 @@
 import Admin
 import Authorization
+import BrokerCore
 import Bytes
 import HTTPServer
 import KafkaClientCore
@@ -89,15 +90,25 @@ enum RecordEndpoints {
         let order = try parameters.choice("order", RecordMerge.Order.allCases.map { ($0.rawValue, $0) }) ?? .oldest
         try query.resolve { selection in
             try RecordQuery.checkPartitionCount(selection.ranges.count { !$0.value.isEmpty })
-            let loaded = call.then { (page: (records: [[UInt8]], rest: OffsetRanges)) in
-                var rest = selection
-                rest.ranges = page.rest
-                let more = JSON(members: ["cursor": query.nextCursor(rest), "unavailable": .array(rest.unavailable.map { .integer($0) })])
-                call.respond(HTTPResponse(records: page.records, more))
-            }
-            PageReader(client: call.client, isolationLevel: query.isolationLevel).read(
-                RecordMerge(selection.ranges, order, limit: query.limit, maximumBytes: pageBytes), copy: query.json, completion: loaded)
+            read(selection, order, limit: query.limit, query, call)
         }
+    }
+
+    /// The merge knows only the stored sizes. If the JSON turns out much larger, the page is read again with fewer records.
+    private static func read(_ selection: RecordSelection, _ order: RecordMerge.Order, limit: Int, _ query: RecordQuery, _ call: APICall) {
+        var copied = RecordPage(limit: limit, bytes: 2 * pageBytes)
+        let loaded = call.then { (page: (records: [[UInt8]?], rest: OffsetRanges)) in
+            guard page.records.count == copied.records.count else {
+                return read(selection, order, limit: max(copied.records.count / 2, 1), query, call)
+            }
+            var rest = selection
+            rest.ranges = page.rest
+            let more = JSON(members: ["cursor": query.nextCursor(rest), "unavailable": .array(rest.unavailable.map { .integer($0) })])
+            call.respond(HTTPResponse(records: page.records.compactMap(\.self), more))
+        }
+        PageReader(client: call.client, isolationLevel: query.isolationLevel).read(
+            RecordMerge(selection.ranges, order, limit: limit, maximumBytes: pageBytes),
+            copy: { copied.append(query.json($0, $1)) ? copied.records.last : nil }, completion: loaded)
     }
 
     private static func search(_ call: APICall, _ parameters: Parameters) throws {
@@ -112,10 +123,8 @@ enum RecordEndpoints {
 
     private static func replay(_ call: APICall, _ parameters: Parameters) throws {
         let (query, target, isDryRun) = try (RecordQuery(call, parameters), parameters.requiredText("target"), parameters.flag("dryRun"))
-        let caller = call.caller
-        if isDryRun, caller.isEnforced, caller.authorizer?.decide(caller.requester, .write, .topic(target)).isAllowed == false {
-            throw Problem.denied(.write, .topic(target), to: caller)
-        }
+        let audit = { (refusal: Refusal) in call.worker.manager { [caller = call.caller] in $0.audit(refusal, of: caller) } }
+        try call.caller.require(.write, .topic(target), audit: audit)
         withProducer(for: target, call) { producer in
             try query.resolve { selection in
                 var (sample, count) = (RecordPage(limit: 10, bytes: pageBytes), 0)

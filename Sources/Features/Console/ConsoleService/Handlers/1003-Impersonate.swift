@@ -15,6 +15,8 @@ enum ImpersonateHandler {
             let claims = UserClaims(encoded: signed.content), let peer = claims.peer
         else { return context.session.close("the token of a user is not valid") }
         context.impersonate(claims.login, at: peer)
-        context.respond(ImpersonateResponse())
+        var response = ImpersonateResponse()
+        response.isAccepted = true
+        context.respond(response)
     }
 }

@@ -2,6 +2,7 @@ import Admin
 import Bytes
 import HTTPServer
 import KafkaClientCore
+import Records
 import TextFormats
 import TopicRecords
 
@@ -9,6 +10,8 @@ import TopicRecords
 struct RecordQuery {
     /// Where a cursor has to fit into a URL or a header.
     static let maximumPartitions = 1_024
+    private static let maximumRecordBytes = 4 << 20
+    private static let maximumHeaders = 10_000
     private static let cursorLifetimeMs: Int64 = 24 * 3_600_000
 
     let partitions: PartitionSelection
@@ -75,9 +78,19 @@ struct RecordQuery {
         RecordSearch(selection, filter, isolationLevel: isolationLevel, client: call.client)
     }
 
+    /// A small batch can hold a huge record, and escapes and schemas can multiply its size.
     func json(_ record: ConsumedRecord, _ partition: TopicPartition) -> [UInt8] {
+        guard record.size <= Self.maximumRecordBytes, record.headers.count <= Self.maximumHeaders else {
+            return JSON(members: [
+                "topic": .string(partition.topic), "partition": .integer(partition.partition), "offset": .integer(record.offset),
+                "timestamp": .integer(record.timestamp), "omitted": .integer(record.size), "headers": .array([]),
+            ]).serialized
+        }
         var text: [UInt8] = []
-        text.appendJSON(record, partition, asBase64 ? [:] : decoder.decode(record, of: partition) ?? [:], asBase64: asBase64)
+        if !asBase64 { text.appendJSON(record, partition, decoder.decode(record, of: partition) ?? [:]) }
+        guard asBase64 || text.count > Self.maximumRecordBytes * 3 / 2 else { return text }
+        text = []
+        text.appendJSON(record, partition, [:], asBase64: true)
         return text
     }
 

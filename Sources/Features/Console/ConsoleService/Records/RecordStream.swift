@@ -147,8 +147,7 @@ final class RecordStream {
 
     private func end(_ problem: Problem?) {
         guard !exchange(&hasEnded, with: true) else { return }
-        if let problem { body.write("event: problem\ndata: \(problem.json)\n\n".utf8) }
-        body.finish()
+        body.finish(with: problem.map { Array("event: problem\ndata: \($0.json)\n\n".utf8) } ?? [])
         reader.take()?.stop()
         call.end(isReusable: false)
     }

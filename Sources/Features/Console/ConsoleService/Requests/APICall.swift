@@ -62,7 +62,7 @@ final class APICall {
     func respond(_ response: HTTPResponse) {
         if let timer = timer.take() { worker.loop.cancel(timer) }
         responder.respond(response)
-        if case .bytes = response.body { end(isReusable: response.status.rawValue < 400) }
+        if case .bytes = response.body { end(isReusable: response.status.rawValue < 500) }
     }
 
     func end(isReusable: Bool) {

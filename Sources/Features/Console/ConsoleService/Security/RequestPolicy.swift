@@ -14,7 +14,7 @@ struct RequestPolicy: Sendable {
 
     init(_ configuration: BrokerConfiguration) {
         let settings = configuration.observability
-        (admitsAnonymous, admitsRemoteAnonymous) = (configuration.admitsAnonymous, settings.admitsRemoteAnonymous)
+        (admitsAnonymous, admitsRemoteAnonymous) = (configuration.admitsAnonymousClients, settings.admitsRemoteAnonymous)
         isSecured = !admitsAnonymous || configuration.settings.hasAuthorizer
         hosts = Set(["localhost"] + settings.consoleHosts + settings.httpListeners.map { $0.host.lowercased() })
     }

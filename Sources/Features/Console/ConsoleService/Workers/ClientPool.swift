@@ -8,8 +8,10 @@ import Runtime
 final class ClientPool {
     /// Long, because each new client that writes leaves a producer id in the partitions.
     private static let idleTimeout = Interval.seconds(300)
-    /// A client that knows more topics holds too much memory to be kept.
-    private static let maximumKnownTopics = 200
+    /// A sender that has given up must not have its records written much later.
+    private static let queueTimeout = Interval.seconds(10)
+    /// A client that knows more topics and groups holds too much memory to be kept.
+    private static let maximumKnownNames = 200
 
     private unowned let worker: ConsoleWorker
     private let capacity: Int
@@ -17,27 +19,23 @@ final class ClientPool {
     private var leased: [UserClient] = []
     /// The last one was used last.
     private var idle: [(user: UserClient, since: MonotonicTime)] = []
-    private var waiting: [(caller: Caller, start: (UserClient) -> Void)] = []
+    private var waiting: [(caller: Caller, since: MonotonicTime, start: (UserClient?) -> Void)] = []
 
     /// - Parameter queueLimit: how many requests of one user may wait.
     init(_ worker: ConsoleWorker, capacity: Int, queueLimit: Int) {
         (self.worker, self.capacity, self.queueLimit) = (worker, capacity, queueLimit)
     }
 
-    /// Calls `start` now or later. Returns false instead if too many wait.
-    func lease(for caller: Caller, start: @escaping (UserClient) -> Void) -> Bool {
-        if hasCapacity(for: caller) {
-            start(take(for: caller))
-            return true
-        }
-        guard waiting.count(where: { $0.caller.login.principal == caller.login.principal }) < queueLimit else { return false }
-        waiting.append((caller, start))
-        return true
+    /// Calls `start` now or later; with nil if too many wait, or the request has waited too long.
+    func lease(for caller: Caller, start: @escaping (UserClient?) -> Void) {
+        if hasCapacity(for: caller) { return start(take(for: caller)) }
+        guard waiting.count(where: { $0.caller.login.principal == caller.login.principal }) < queueLimit else { return start(nil) }
+        waiting.append((caller, worker.loop.now, start))
     }
 
     func release(_ user: UserClient, isReusable: Bool) {
         leased.removeAll { $0 === user }
-        if isReusable, user.client.metadata.topics.count <= Self.maximumKnownTopics {
+        if isReusable, user.client.knownNameCount <= Self.maximumKnownNames {
             idle.append((user, worker.loop.now))
         } else {
             user.close()
@@ -47,7 +45,8 @@ final class ClientPool {
         next.start(take(for: next.caller))
     }
 
-    func closeIdleClients() {
+    func expire() {
+ while let oldest = waiting.first, worker.loop.now - oldest.since > Self.queueTimeout { waiting.removeFirst().start(nil) }
         while let oldest = idle.first, worker.loop.now - oldest.since > Self.idleTimeout { idle.removeFirst().user.close() }
     }
 

@@ -41,19 +41,19 @@ final class ConsoleWorker {
     private init(_ loop: EventLoop, _ context: BrokerContext, _ connectionLimit: Int, _ manager: @escaping Peers<ConsoleManager>.Sender) {
         (self.loop, self.context, self.connectionLimit, self.manager) = (loop, context, connectionLimit, manager)
         sockets = SocketClientLoop(loop, context)
-        loop.repeat(every: .seconds(10)) { [self] in
-            for pool in pools.values { pool.closeIdleClients() }
-            loop.releaseInputBuffers()
-        }
+        loop.repeat(every: .seconds(1)) { [self] in for pool in pools.values { pool.expire() } }
+        loop.repeat(every: .seconds(10), loop.releaseInputBuffers)
     }
 
     private func serve(_ job: Job) {
         let pool = pool(for: job.request.endpoint.kind)
-        let isAccepted = pool.lease(for: job.caller) { [self] user in
-            APICall(job.request, job.responder, job.caller, user, self) { pool.release(user, isReusable: $0) }.start()
+        pool.lease(for: job.caller) { [self] user in
+            if let user {
+                APICall(job.request, job.responder, job.caller, user, self) { pool.release(user, isReusable: $0) }.start()
+            } else {
+                job.responder.respond(Problem(.tooManyRequests, "too many requests of this kind are under way").response)
+            }
         }
-        guard !isAccepted else { return }
-        job.responder.respond(Problem(.tooManyRequests, "too many requests of this kind are under way").response)
     }
 
     private func pool(for kind: Endpoint.Kind) -> ClientPool {

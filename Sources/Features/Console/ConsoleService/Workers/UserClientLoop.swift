@@ -86,7 +86,13 @@ private final class UserLink: ClientLink, ClientLinkHandler {
     }
 
     func linkReceived(_ frame: UnsafeMutableRawBufferPointer) {
-        if token.take() == nil { handler?.linkReceived(frame) } else { handler?.linkOpened() }
+        guard token != nil else { return handler?.linkReceived(frame) ?? () }
+        var cursor = ByteCursor(UnsafeRawBufferPointer(frame))
+        guard (try? ResponseHeader(from: &cursor, headerVersion: 1))?.correlationId == 0,
+            (try? ImpersonateResponse(from: &cursor, version: 0))?.isAccepted == true
+        else { return linkRefused("the broker does not accept the user") }
+        token = nil
+        handler?.linkOpened()
     }
 
     func linkClosed(_ reason: String) { handler?.linkClosed(reason) }
