@@ -18,7 +18,8 @@ let unoptimized: Set = [
 ]
 /// Targets that are not on the path of a plain produce or fetch. Optimizing them for size takes less time, and less memory when they run.
 let optimizedForSize: Set = [
-    "Admin", "AvroSchemas", "ConsoleService", "EmbeddedStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages", "Metadata",
+    "Admin", "AvroSchemas", "ConsoleService", "EmbeddedStore", "GroupCoordinator", "HTTPServer", "JSONSchemas",
+    "KafkaMessages", "Metadata",
     "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryService", "SchemaRegistry",
 ]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
@@ -211,7 +212,8 @@ let serverTargets: [Target] = [
     library(
         "Server/Broker",
         [
-            "BrokerCore", "Bytes", "ConsoleService", "ControlPlane", "DiskScheduler", "EtcdGateway", "EtcdStore", "Files", "GroupService",
+            "BrokerCore", "Bytes", "ConsoleService", "ControlPlane", "DiskScheduler", "EtcdGateway", "EtcdStore",
+            "Files", "GroupService",
             "HTTPServer", "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
             "MirrorService", "Partitions", "RegistryService", "Replication", "Runtime", "SASL", "SchemaRegistry", "TLS",
             "TransactionService",
@@ -229,7 +231,14 @@ let serverTargets: [Target] = [
 /// What the broker offers besides Produce and Fetch.
 let featuresTargets: [Target] = [
     cLibrary("Features/Console/CConsoleFiles", exclude: ["openapi.json", "web"]),
-    library("Features/Console/ConsoleService", ["Admin", "Authorization", "BrokerCore", "Bytes", "CConsoleFiles", "Controller", "Cryptography", "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "RegistryService", "Runtime", "SASL", "SchemaClient", "SchemaRegistry", "TextFormats", "TopicRecords"]),
+    library(
+        "Features/Console/ConsoleService",
+        [
+            "Admin", "Authorization", "BrokerCore", "Bytes", "CConsoleFiles", "Controller", "Cryptography",
+            "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "RegistryService", "Runtime", "SASL",
+            "SchemaClient", "SchemaRegistry", "TextFormats", "TopicRecords",
+        ]),
     tests("Features/Console/ConsoleService", ["Bytes", "HTTPServer", "TextFormats", "TopicRecords"]),
     library(
         "Features/Groups/GroupCoordinator",
@@ -334,7 +343,12 @@ let clientTargets: [Target] = [
             "Bytes", "HTTPClient", "KafkaConnections", "PlainText", "Runtime", "SASL", "SchemaCore", "SchemaRegistry",
             "TLS", "TextFormats",
         ]),
-    library("Client/TopicRecords", ["Admin", "Bytes", "CMartletSystem", "KafkaClientCore", "KafkaConnections", "KafkaProtocol", "ProtobufSchemas", "Records", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TextFormats"]),
+    library(
+        "Client/TopicRecords",
+        [
+            "Admin", "Bytes", "CMartletSystem", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
+            "ProtobufSchemas", "Records", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TextFormats",
+        ]),
     tests("Client/TopicRecords", ["Bytes", "KafkaClientCore"]),
     library(
         "Client/MirrorTools",

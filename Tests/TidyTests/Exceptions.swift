@@ -39,7 +39,10 @@ enum Exceptions {
             "Sources/Server/BrokerCore/Context/Renewable.swift",
             "any thread takes the newest certificate, once for a connection"
         ),
-        ("Sources/Features/Console/ConsoleService/ConsoleHTTP.swift", "the HTTP thread runs before the shard that it posts to"),
+        (
+            "Sources/Features/Console/ConsoleService/ConsoleHTTP.swift",
+            "the HTTP thread runs before the shard that it posts to"
+        ),
         ("Sources/Support/MartletLogging/", "levels that can be changed while the program runs"),
         ("Sources/Support/BugInjection/", "which bug is on, only in a build with PLANTED_BUGS"),
         ("Sources/Support/Bytes/Buffer.swift", "one bit by which memory for another thread is handed over once"),

@@ -41,7 +41,9 @@ extension Result {
 
 extension Sequence {
     /// Does not trap, whatever a broker has sent.
-    package func sum<Number: FixedWidthInteger>(_ number: (Element) -> Number) -> Number { reduce(0) { $0 &+ number($1) } }
+    package func sum<Number: FixedWidthInteger>(_ number: (Element) -> Number) -> Number {
+        reduce(0) { $0 &+ number($1) }
+    }
 }
 
 extension Array {

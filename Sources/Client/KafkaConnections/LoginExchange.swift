@@ -81,7 +81,9 @@ struct LoginExchange: Sendable {
 
     private func send<Request: KafkaRequest>(_ request: Request) -> Step {
         do throws(EncodeError) {
-            return .send(try request.frame(version: Self.version, correlationId: Self.correlationId, clientId: "martlet").bytes, self)
+            return .send(
+                try request.frame(version: Self.version, correlationId: Self.correlationId, clientId: "martlet").bytes,
+                self)
         } catch {
             return .refused("the login cannot be written: \(error)")
         }
@@ -93,7 +95,8 @@ extension KafkaRequest {
     package func frame(version: Int16, correlationId: Int32, clientId: String) throws(EncodeError) -> ByteWriter {
         var writer = ByteWriter()
         writer.write(Int32(0))
-        try RequestHeader(apiKey: Self.apiKey, version: version, correlationId: correlationId, clientId: clientId).encode(into: &writer)
+        try RequestHeader(apiKey: Self.apiKey, version: version, correlationId: correlationId, clientId: clientId)
+            .encode(into: &writer)
         try encode(into: &writer, version: version)
         writer.overwrite(Int32(clamping: writer.count - 4), at: 0)
         return writer

@@ -181,7 +181,9 @@ extension RequestChannel {
     }
 
     private mutating func write(_ request: OutgoingRequest, into writer: inout ByteWriter) -> RequestError? {
-        let request = LegacyEnvelope.carries(request.apiKey) && supported[request.apiKey.rawValue] == nil ? request.enveloped : request
+        let request =
+            LegacyEnvelope.carries(request.apiKey) && supported[request.apiKey.rawValue] == nil
+            ? request.enveloped : request
         guard let version = commonVersions(request.apiKey, request.versions)?.upperBound else {
             return RequestError(.unsupportedVersion, "the broker has no \(request.apiKey.name) that this side knows")
         }

@@ -8,16 +8,20 @@ struct HTTPTransport {
     let timeout: Interval
     let access: RegistryAccess
 
-    func send(_ method: String, _ path: [String], _ query: [String: String], _ body: JSON?) throws -> (status: Int, json: JSON) {
+    func send(_ method: String, _ path: [String], _ query: [String: String], _ body: JSON?) throws -> (
+        status: Int, json: JSON
+    ) {
         let parameters = query.map { "\($0.key)=\($0.value.percentEncoded)" }.sorted().joined(separator: "&")
         let target = path.map(\.percentEncoded).joined(separator: "/") + (query.isEmpty ? "" : "?" + parameters)
-        var request = HTTPClientRequest(url: url + (url.hasSuffix("/") ? "" : "/") + target, body: body?.serialized, timeout: timeout)
+        var request = HTTPClientRequest(
+            url: url + (url.hasSuffix("/") ? "" : "/") + target, body: body?.serialized, timeout: timeout)
         (request.method, request.connectTimeout) = (method, timeout)
         request.headers = [("Content-Type", "application/vnd.schemaregistry.v1+json")]
         try access.prepare(&request)
         let response = try exchange(request)
         guard let json = try? JSON(response.body) else {
-            throw SchemaFailure("\(place) responds with status \(response.status) and no JSON: is it a schema registry?")
+            throw SchemaFailure(
+                "\(place) responds with status \(response.status) and no JSON: is it a schema registry?")
         }
         return (Int(response.status), json)
     }

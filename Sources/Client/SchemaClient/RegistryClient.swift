@@ -60,9 +60,10 @@ package struct RegisteredSchema {
 /// A client for any registry with Confluent's REST API. Each call waits for its response.
 package struct RegistryClient {
     /// Carries a request to a registry, and returns the status and the body of the response.
-    package typealias Transport = (_ method: String, _ path: [String], _ query: [String: String], _ body: JSON?) throws -> (
-        status: Int, json: JSON
-    )
+    package typealias Transport = (_ method: String, _ path: [String], _ query: [String: String], _ body: JSON?) throws
+        -> (
+            status: Int, json: JSON
+        )
 
     private let transport: Transport
 

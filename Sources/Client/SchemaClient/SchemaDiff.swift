@@ -32,13 +32,18 @@ package struct SchemaDiff {
     }
 
     package var json: JSON {
-        let rows = lines.map { JSON(members: ["change": .string($0.change.rawValue), "text": .string(String($0.text))]) }
+        let rows = lines.map {
+            JSON(members: ["change": .string($0.change.rawValue), "text": .string(String($0.text))])
+        }
         return JSON(members: [
-            "lines": .array(rows), "backward": .array(backward.map(JSON.string)), "forward": .array(forward.map(JSON.string)),
+            "lines": .array(rows), "backward": .array(backward.map(JSON.string)),
+            "forward": .array(forward.map(JSON.string)),
         ])
     }
 
-    private static func changedLines(from old: ArraySlice<Substring>, to new: ArraySlice<Substring>) -> (Set<Int>, Set<Int>) {
+    private static func changedLines(from old: ArraySlice<Substring>, to new: ArraySlice<Substring>) -> (
+        Set<Int>, Set<Int>
+    ) {
         var (old, new) = (old, new)
         while !old.isEmpty, old.first == new.first { (old, new) = (old.dropFirst(), new.dropFirst()) }
         while !old.isEmpty, old.last == new.last { (old, new) = (old.dropLast(), new.dropLast()) }

@@ -48,7 +48,8 @@ extension Controller {
     /// Creates `Accounts.secret`, unless it exists.
     public func createSecret(using random: inout some RandomNumberGenerator) -> ControllerResult<Void> {
         guard image.accounts.secret == nil else { return ControllerResult(reply: ()) }
-        return ControllerResult(records: [.account(.secret((0...Accounts.secretBytes).map { _ in random.next() }))], reply: ())
+        return ControllerResult(
+            records: [.account(.secret((0...Accounts.secretBytes).map { _ in random.next() }))], reply: ())
     }
 
     /// The records for `martlet.sasl.initial.credentials`; none if the cluster has ever had a user.
@@ -64,8 +65,8 @@ extension Controller {
     {
         var records = records
         if !image.accounts.hasHadUsers, !records.isEmpty {
-let secret = image.accounts.secret?.dropLast() ?? (0..<Accounts.secretBytes).map { _ in random.next() }
-records.append(.secret(secret))
+            let secret = image.accounts.secret?.dropLast() ?? (0..<Accounts.secretBytes).map { _ in random.next() }
+            records.append(.secret(secret))
         }
         return records.map { .account($0) }
     }

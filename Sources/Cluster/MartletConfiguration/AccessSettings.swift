@@ -21,7 +21,9 @@ extension BrokerConfiguration {
 
     /// The same without `inter.broker.listener.name`, which is often private and has a super user without a login.
     public var admitsAnonymousClients: Bool {
-        listeners.contains { !settings.authenticates($0) && (listeners.count == 1 || $0.name != replication.listener) }
+        listeners.contains {
+            !settings.authenticates(on: $0) && (listeners.count == 1 || $0.name != replication.listener)
+        }
     }
 }
 

@@ -5,13 +5,18 @@ extension BrokerKeys {
             about:
                 "Addresses that serve the console, the HTTP API, /metrics and /health: host:port or https://host:port, comma separated; empty: none."
         ),
-        boolean("martlet.console.enable", true, about: "Whether martlet.http.listeners serve the console and the HTTP API."),
+        boolean(
+            "martlet.console.enable", true, about: "Whether martlet.http.listeners serve the console and the HTTP API."),
         boolean(
             "martlet.console.anonymous.remote", false,
-            about: "Whether other machines may use the console and the HTTP API without a login, if a listener of Kafka's protocol needs none."),
+            about:
+                "Whether other machines may use the console and the HTTP API without a login, if a listener of Kafka's protocol needs none."
+        ),
         list(
             "martlet.console.hosts", "",
-            about: "Names by which the console is reached without TLS or through a proxy, besides localhost, IP addresses and those in martlet.http.listeners."),
+            about:
+                "Names by which the console is reached without TLS or through a proxy, besides localhost, IP addresses and those in martlet.http.listeners."
+        ),
         int(
             "martlet.metrics.topics", 1_000, .atLeast(0),
             about: "Number of topics with series of their own in /metrics; all others are summed up."),

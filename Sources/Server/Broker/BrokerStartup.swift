@@ -102,7 +102,7 @@ struct BrokerStartup {
                 shards[0].post(
                     .call { shard in
                         shard.startServices()
-if let console { shard.context.service(ConsoleManager.self).serve(console) }
+                        if let console { shard.context.service(ConsoleManager.self).serve(console) }
                         do throws(StartupError) { try https.keepRenewed(shard.view, shard.loop) } catch {
                             return then(.failure(error))
                         }

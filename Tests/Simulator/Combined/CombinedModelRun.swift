@@ -387,9 +387,13 @@ extension CombinedModelRun {
             }
         }
         for broker in state.isrNodes {
-            try verify(CommittedRead(of: partition, bounds, isStable: isStable, on: broker, site.client), "\(partition) on broker \(broker)")
+            try verify(
+                CommittedRead(of: partition, bounds, isStable: isStable, on: broker, site.client),
+                "\(partition) on broker \(broker)")
         }
         guard isStable else { return }
-        try verify(CommittedRead(of: partition, bySearch: .random(using: &generator), site.client), "\(partition) in the console of \(site.name)")
+        try verify(
+            CommittedRead(of: partition, bySearch: .random(using: &generator), site.client),
+            "\(partition) in the console of \(site.name)")
     }
 }

@@ -11,7 +11,8 @@ package struct AccessExplanation {
     private let isEnforced: Bool
 
     package init(
-        _ requester: Requester, _ operation: AclOperation, _ resource: Resource, by authorizer: Authorizer, isEnforced: Bool
+        _ requester: Requester, _ operation: AclOperation, _ resource: Resource, by authorizer: Authorizer,
+        isEnforced: Bool
     ) {
         (ruling, self.isEnforced) = (authorizer.decide(requester, operation, resource), isEnforced)
         let guarded = resource.topicOfSubject ?? resource

@@ -1,3 +1,4 @@
+import Bytes
 import KafkaClientCore
 import KafkaConnections
 import KafkaProtocol

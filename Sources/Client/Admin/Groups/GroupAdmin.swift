@@ -32,7 +32,8 @@ public struct GroupAdmin {
                 completion(.failure(ClientError(response.errorCode, doing: "listing the groups of broker \(node)")))
             case .success(let response):
                 client?.admin.groups.list(
-                    at: nodes.dropFirst(), known + response.groups.map { ListedGroup($0, coordinator: node) }, completion: completion)
+                    at: nodes.dropFirst(), known + response.groups.map { ListedGroup($0, coordinator: node) },
+                    completion: completion)
             }
         }
     }

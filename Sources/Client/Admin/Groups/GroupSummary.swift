@@ -12,7 +12,9 @@ package struct GroupSummary {
     /// The unread records in partitions with a committed offset; nil if there is no offset, or the end of a log is unknown.
     package let lag: Int64?
 
-    package init(group: ListedGroup, topics: [String] = [], lag: Int64? = nil) { (self.group, self.topics, self.lag) = (group, topics, lag) }
+    package init(group: ListedGroup, topics: [String] = [], lag: Int64? = nil) {
+        (self.group, self.topics, self.lag) = (group, topics, lag)
+    }
 }
 
 private typealias TopicOffsets = OffsetFetchResponse.OffsetFetchResponseTopics
@@ -23,7 +25,9 @@ extension GroupSummary {
         for topic in offsets {
             let extents = logs[topic.name]
             for row in topic.partitions where row.committedOffset >= 0 {
-                lag = extents?[row.partitionIndex].flatMap { log in lag.map { $0 &+ max(log.end &- row.committedOffset, 0) } }
+                lag = extents?[row.partitionIndex].flatMap { log in
+                    lag.map { $0 &+ max(log.end &- row.committedOffset, 0) }
+                }
             }
         }
         self.init(group: group, topics: offsets.map(\.name).sorted(), lag: lag)
@@ -35,7 +39,8 @@ extension GroupAdmin {
     ///
     /// - Parameter topic: counts only this topic, and leaves out the groups without an offset in it.
     package func summarize(
-        _ groups: [ListedGroup], in topic: String? = nil, completion: @escaping AdminCompletion<PartialList<GroupSummary>>
+        _ groups: [ListedGroup], in topic: String? = nil,
+        completion: @escaping AdminCompletion<PartialList<GroupSummary>>
     ) {
         fetchOffsets(of: groups) { responses in
             var offsets: [Name: [TopicOffsets]] = [:]
@@ -46,13 +51,17 @@ extension GroupAdmin {
                 let logs = Dictionary(topics.items.map { ($0.name, $0.partitions) }) { first, _ in first }
                 let summaries = groups.map { GroupSummary($0, offsets[Name($0.name)] ?? [], logs) }
                     .filter { topic == nil || !$0.topics.isEmpty }
-                completion(.success(PartialList(items: summaries, problems: responses.problems.prefix(1) + topics.problems)))
+                completion(
+                    .success(PartialList(items: summaries, problems: responses.problems.prefix(1) + topics.problems)))
             }
-            client.admin.topics.list(Array(Set(offsets.values.joined().map(\.name))), withPartitions: true, completion: listed)
+            client.admin.topics.list(
+                Array(Set(offsets.values.joined().map(\.name))), withPartitions: true, completion: listed)
         }
     }
 
-    private func fetchOffsets(of groups: [ListedGroup], completion: @escaping (PartialList<OffsetFetchResponse>) -> Void) {
+    private func fetchOffsets(
+        of groups: [ListedGroup], completion: @escaping (PartialList<OffsetFetchResponse>) -> Void
+    ) {
         let parts = Dictionary(grouping: groups, by: \.coordinator).values.flatMap { $0.chunks(ofCount: 500) }
         let results = ResultCollector<Result<OffsetFetchResponse, ClientError>>(count: parts.count) {
             completion(PartialList($0))

@@ -88,7 +88,7 @@ public struct SettingsAdmin {
             completion(
                 resources.map { resource in
                     byName.flatMap { rows -> Result<[DescribedSetting], ClientError> in
-let found = rows[resource.name]?.first { $0.resourceType == resource.type }
+                        let found = rows[resource.name]?.first { $0.resourceType == resource.type }
                         guard let found else { return .failure(.leftOut("\(resource)")) }
                         guard found.errorCode == 0 else {
                             return .failure(

@@ -1,6 +1,7 @@
 import Bytes
 import KafkaClientCore
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 
 extension TopicAdmin {

@@ -11,7 +11,9 @@ extension TopicAdmin {
         of selection: PartitionSelection, before position: @escaping (_ partition: Int32) -> StartPosition,
         completion: @escaping AdminCompletion<[OffsetMove]>
     ) {
-        func plan(_ wanted: [TopicPartition: Result<ListedOffset, ClientError>], _ bounds: [TopicPartition: Range<Int64>])
+        func plan(
+            _ wanted: [TopicPartition: Result<ListedOffset, ClientError>], _ bounds: [TopicPartition: Range<Int64>]
+        )
             throws(ClientError) -> [OffsetMove]
         {
             try bounds.sorted { $0.key < $1.key }.map { partition, range throws(ClientError) in
@@ -22,7 +24,8 @@ extension TopicAdmin {
             }
         }
         let found = orFail(completion) { (partitions: [TopicPartition]) in
-            client.listOffsets(Dictionary(uniqueKeysWithValues: partitions.map { ($0, position($0.partition)) })) { wanted in
+            client.listOffsets(Dictionary(uniqueKeysWithValues: partitions.map { ($0, position($0.partition)) })) {
+                wanted in
                 client.bounds(of: partitions) { bounds in
                     completion(Result { () throws(ClientError) in try plan(wanted, bounds.get()) })
                 }

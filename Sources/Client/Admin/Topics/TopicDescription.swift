@@ -31,7 +31,7 @@ extension TopicAdmin {
             addSettings(of: existing[...], to: cluster.topics.mapValues { TopicDescription(topic: $0) }) { described in
                 awaitedBrokers(of: withAwaitedBrokers ? cluster.offlineTopics : []) { awaited in
                     var described = described
-for summary in summaries { described[summary.name]?.summary = summary }
+                    for summary in summaries { described[summary.name]?.summary = summary }
                     for (partition, brokers) in awaited {
                         described[partition.topic]?.awaitedBrokers[partition] = brokers
                     }
@@ -45,10 +45,10 @@ for summary in summaries { described[summary.name]?.summary = summary }
             }
         }
         let listed = orFail(completion) { (list: PartialList<TopicSummary>) in
-summaries = list.items
-client.describeCluster(topics: names, completion: found)
-}
-list(names, withPartitions: true, completion: listed)
+            summaries = list.items
+            client.describeCluster(topics: names, completion: found)
+        }
+        list(names, withPartitions: true, completion: listed)
     }
 
     /// Reads min.insync.replicas of topics. Those whose settings cannot be read are left out.
@@ -88,19 +88,19 @@ extension TopicDescription: JSONRepresentable {
     package var json: JSON {
         func list(_ ids: [Int32]) -> JSON { .array(ids.map { .integer($0) }) }
         let partitions = topic.partitions.map {
-let extent = summary?.partitions[$0.index]
-return JSON(members: [
+            let extent = summary?.partitions[$0.index]
+            return JSON(members: [
                 "partition": .integer($0.index), "leader": .nullable($0.leader),
                 "leaderEpoch": .integer($0.leaderEpoch),
                 "replicas": list($0.replicas), "inSync": list($0.inSyncReplicas),
-"startOffset": .nullable(extent?.start), "endOffset": .nullable(extent?.end),
-"records": .nullable(extent?.records), "size": .nullable(extent?.size),
+                "startOffset": .nullable(extent?.start), "endOffset": .nullable(extent?.end),
+                "records": .nullable(extent?.records), "size": .nullable(extent?.size),
             ])
         }
         return JSON(members: [
             "topic": .string(topic.name), "id": .string("\(topic.id)"), "internal": .bool(topic.isInternal),
             "config": .object(settings.map { JSON.Member($0.name, .nullable($0.value)) }),
             "partitions": .array(partitions), "size": .nullable(summary?.size), "records": .nullable(summary?.records),
-]).merging(.rates(summary?.rates))
+        ]).merging(.rates(summary?.rates))
     }
 }

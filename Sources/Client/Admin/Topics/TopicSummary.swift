@@ -58,7 +58,8 @@ extension TopicSummary {
     }
 
     fileprivate init(
-        _ topic: ClusterMetadata.Topic, _ bounds: [TopicPartition: Range<Int64>], _ sizes: [Int32: [TopicPartition: Int64]]
+        _ topic: ClusterMetadata.Topic, _ bounds: [TopicPartition: Range<Int64>],
+        _ sizes: [Int32: [TopicPartition: Int64]]
     ) {
         (name, id, isInternal, partitionCount) = (topic.name, topic.id, topic.isInternal, topic.partitions.count)
         replicationFactor = topic.partitions.map(\.replicas.count).min() ?? 0
@@ -87,9 +88,11 @@ extension TopicAdmin {
         (request.topics, request.includePartitions) = (names, withPartitions)
         client.admin.usage.describe(request) { result in
             guard case .failure(let error) = result, error.code == .unsupportedVersion else {
-                return completion(result.map { PartialList(items: TopicSummary.all(in: $0.items), problems: $0.problems) })
+                return completion(
+                    result.map { PartialList(items: TopicSummary.all(in: $0.items), problems: $0.problems) })
             }
-            client.describeCluster(topics: names, completion: orFail(completion) { measure($0, completion: completion) })
+            client.describeCluster(
+                topics: names, completion: orFail(completion) { measure($0, completion: completion) })
         }
     }
 

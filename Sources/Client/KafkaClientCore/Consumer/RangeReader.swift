@@ -24,8 +24,10 @@ public final class RangeReader: ConsumerDelegate {
     ///   - fetchBytes: of one partition in a response, which has at most twice as many, or 1 MiB.
     ///   - visit: returns false to end the reading before this record.
     public init(
-        _ ranges: OffsetRanges, client: Client, isolationLevel: IsolationLevel = .readCommitted, fetchBytes: Int32 = 1 << 20,
-        visit: @escaping (ConsumedRecord, TopicPartition) -> Bool, completion: @escaping (Result<Void, ClientError>) -> Void
+        _ ranges: OffsetRanges, client: Client, isolationLevel: IsolationLevel = .readCommitted,
+        fetchBytes: Int32 = 1 << 20,
+        visit: @escaping (ConsumedRecord, TopicPartition) -> Bool,
+        completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         var configuration = ConsumerConfiguration()
         (configuration.isolationLevel, configuration.offsetReset) = (isolationLevel, .earliest)
@@ -66,7 +68,8 @@ public final class RangeReader: ConsumerDelegate {
     }
 
     private func finishReset(of partition: TopicPartition) {
-        guard resetting.remove(partition) != nil, let range = rest[partition], let start = consumer.position(of: partition)
+        guard resetting.remove(partition) != nil, let range = rest[partition],
+            let start = consumer.position(of: partition)
         else { return }
         guard start >= range.lowerBound else {
             let message = "\(partition) ends before offset \(range.lowerBound) now"

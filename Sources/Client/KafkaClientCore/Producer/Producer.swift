@@ -109,7 +109,9 @@ public final class Producer {
     }
 
     /// Sends records without waiting for more, and reports their outcomes in the same order.
-    public func send(all records: [ProducerRecord], completion: @escaping ([Result<RecordMetadata, ClientError>]) -> Void) {
+    public func send(
+        all records: [ProducerRecord], completion: @escaping ([Result<RecordMetadata, ClientError>]) -> Void
+    ) {
         let outcomes = ResultCollector<Result<RecordMetadata, ClientError>>(count: records.count, then: completion)
         for (place, record) in records.enumerated() { send(record) { outcomes.put($0, at: place) } }
         flush {}

@@ -8,8 +8,9 @@ extension [UInt8] {
     /// Appends a record as the JSON object that `RecordParser` reads.
     ///
     /// - Parameter asBase64: whether text is written as base64, too.
-    package mutating func appendJSON(_ record: ConsumedRecord, _ partition: TopicPartition, _ decoded: DecodedParts, asBase64: Bool = false)
-    {
+    package mutating func appendJSON(
+        _ record: ConsumedRecord, _ partition: TopicPartition, _ decoded: DecodedParts, asBase64: Bool = false
+    ) {
         append(contentsOf: "{\"topic\":".utf8)
         appendJSON(partition.topic.utf8)
         let numbers =
@@ -29,8 +30,12 @@ extension [UInt8] {
 
     /// Appends a further member. Bytes that are valid UTF-8 become a string, others become base64 under the name with
     /// `Base64` appended.
-    private mutating func appendJSON(member name: String, _ bytes: UnsafeRawBufferPointer?, _ decoded: DecodedPart?, _ asBase64: Bool) {
-        if let decoded { return append(contentsOf: ",\"\(name)\":\(decoded.json),\"\(name)Schema\":\"\(decoded.schema)\"".utf8) }
+    private mutating func appendJSON(
+        member name: String, _ bytes: UnsafeRawBufferPointer?, _ decoded: DecodedPart?, _ asBase64: Bool
+    ) {
+        if let decoded {
+            return append(contentsOf: ",\"\(name)\":\(decoded.json),\"\(name)Schema\":\"\(decoded.schema)\"".utf8)
+        }
         guard let bytes else { return append(contentsOf: ",\"\(name)\":null".utf8) }
         if !asBase64, String(validating: bytes, as: UTF8.self) != nil {
             append(contentsOf: ",\"\(name)\":".utf8)

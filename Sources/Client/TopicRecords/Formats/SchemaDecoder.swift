@@ -51,7 +51,9 @@ package final class SchemaDecoder {
         record.framed(part).flatMap { decode($0, part, at: record.offset, in: partition) }
     }
 
-    private func decode(_ framed: FramedPayload, _ part: RecordPart, at offset: Int64, in partition: TopicPartition) -> DecodedPart? {
+    private func decode(_ framed: FramedPayload, _ part: RecordPart, at offset: Int64, in partition: TopicPartition)
+        -> DecodedPart?
+    {
         guard failure == nil else { return nil }
         do {
             let (type, schema) = try find(framed.identifier, part.subject(ofTopic: partition.topic))
@@ -59,14 +61,17 @@ package final class SchemaDecoder {
             return DecodedPart(schema: framed.identifier, json: try schema.decode(payload, messageIndexes: indexes))
         } catch let error as PayloadError {
             mismatchCount += 1
-            onMismatch(Mismatch(part: part, partition: partition, offset: offset, schema: framed.identifier, error: error))
+            onMismatch(
+                Mismatch(part: part, partition: partition, offset: offset, schema: framed.identifier, error: error))
         } catch {
             failure = error
         }
         return nil
     }
 
-    private func find(_ identifier: SchemaIdentifier, _ subject: @autoclosure () -> String) throws -> (SchemaType, any ParsedSchema) {
+    private func find(_ identifier: SchemaIdentifier, _ subject: @autoclosure () -> String) throws -> (
+        SchemaType, any ParsedSchema
+    ) {
         if let known = schemas[identifier] { return try known.get() }
         if cachedBytes > Self.maximumCachedBytes { (schemas, cachedBytes) = ([:], 0) }
         do {
@@ -75,7 +80,8 @@ package final class SchemaDecoder {
             let schema = try client.parse(content, of: response["subject"]?.stringValue ?? subject())
             schemas[identifier] = .success((content.type, schema))
             cachedBytes += schema.estimatedMemoryBytes
-        } catch let failure as SchemaFailure where [.schemaNotFound, .invalidSchema, .forbidden].contains(failure.code) {
+        } catch let failure as SchemaFailure where [.schemaNotFound, .invalidSchema, .forbidden].contains(failure.code)
+        {
             schemas[identifier] = .failure(PayloadError(failure.description))
             cachedBytes += 4_096
         }

@@ -34,7 +34,8 @@ package struct PageReader {
         scan(wanted, completion: scanned) { record, partition in
             guard filter?.matches(record, in: partition) != false else { return }
             next.add(
-                RecordMerge.Entry(partition: partition, offset: record.offset, timestamp: record.timestamp, size: record.size))
+                RecordMerge.Entry(
+                    partition: partition, offset: record.offset, timestamp: record.timestamp, size: record.size))
         }
     }
 
@@ -52,7 +53,8 @@ package struct PageReader {
     }
 
     private func scan(
-        _ ranges: OffsetRanges, completion: @escaping AdminCompletion<Void>, visit: @escaping (ConsumedRecord, TopicPartition) -> Void
+        _ ranges: OffsetRanges, completion: @escaping AdminCompletion<Void>,
+        visit: @escaping (ConsumedRecord, TopicPartition) -> Void
     ) {
         var timer: ClientTimer?
         let fetchBytes: Int32 = ranges.values.allSatisfy { $0.count < 256 } ? 64 << 10 : 1 << 20
@@ -67,7 +69,9 @@ package struct PageReader {
         // The timer retains the reader.
         func expectProgress(from earlier: OffsetRanges) {
             timer = client.loop.schedule(after: client.configuration.callTimeout) {
-                guard reader.rest == earlier, let partition = earlier.keys.min() else { return expectProgress(from: reader.rest) }
+                guard reader.rest == earlier, let partition = earlier.keys.min() else {
+                    return expectProgress(from: reader.rest)
+                }
                 timer = nil
                 reader.stop()
                 completion(.failure(.stalled(partition)))

@@ -40,14 +40,18 @@ package struct RecordMerge {
     /// What has to be read next; empty when the choice is complete.
     var wanted: OffsetRanges {
         guard !isFull else { return [:] }
-        return Dictionary(uniqueKeysWithValues: sources.compactMap { source in window(of: source).map { (source.partition, $0) } })
+        return Dictionary(
+            uniqueKeysWithValues: sources.compactMap { source in window(of: source).map { (source.partition, $0) } })
     }
 
     /// What lies behind the chosen records, without empty ranges.
     package var rest: OffsetRanges {
         let ranges = sources.map { source -> (TopicPartition, Range<Int64>) in
             guard let next = source.candidates.last?.offset else { return (source.partition, source.unread) }
-            return (source.partition, order == .oldest ? next..<source.unread.upperBound : source.unread.lowerBound..<next + 1)
+            return (
+                source.partition,
+                order == .oldest ? next..<source.unread.upperBound : source.unread.lowerBound..<next + 1
+            )
         }
         return Dictionary(uniqueKeysWithValues: ranges.filter { !$1.isEmpty })
     }
@@ -65,9 +69,12 @@ package struct RecordMerge {
         for place in sources.indices {
             guard var read = window(of: sources[place]) else { continue }
             let (entries, unread) = (found.removeValue(forKey: sources[place].partition) ?? [], sources[place].unread)
-            if entries.count >= limit, let first = entries.first, let last = entries.last { read = first.offset..<last.offset + 1 }
+            if entries.count >= limit, let first = entries.first, let last = entries.last {
+                read = first.offset..<last.offset + 1
+            }
             sources[place].candidates = order == .oldest ? entries.reversed() : entries
-            sources[place].unread = order == .oldest ? read.upperBound..<unread.upperBound : unread.lowerBound..<read.lowerBound
+            sources[place].unread =
+                order == .oldest ? read.upperBound..<unread.upperBound : unread.lowerBound..<read.lowerBound
             sources[place].window = min(2 * sources[place].window, Self.maximumWindow)
         }
         sources.removeAll { $0.candidates.isEmpty && $0.unread.isEmpty }
@@ -82,7 +89,9 @@ package struct RecordMerge {
     private var isFull: Bool { chosen.count >= limit || bytesLeft <= 0 }
 
     private var nextSource: Int? {
-        let times = sources.indices.lazy.compactMap { place in sources[place].candidates.last.map { ($0.timestamp, place) } }
+        let times = sources.indices.lazy.compactMap { place in
+            sources[place].candidates.last.map { ($0.timestamp, place) }
+        }
         return (order == .oldest ? times.min(by: <) : times.max(by: <))?.1
     }
 

@@ -20,7 +20,9 @@ package struct FieldCondition {
     }
 
     /// False if the text cannot meet the condition. Much faster than `isMet`.
-    func mayBeMet(by text: UnsafeRawBufferPointer) -> Bool { number != nil || value.occurs(in: text) || text.hasBackslash }
+    func mayBeMet(by text: UnsafeRawBufferPointer) -> Bool {
+        number != nil || value.occurs(in: text) || text.hasBackslash
+    }
 
     func isMet(by json: TokenizedJSON) -> Bool { path.withUnsafeBytes { isMet(at: 0, of: json, path: $0) } }
 
@@ -39,7 +41,9 @@ package struct FieldCondition {
         return false
     }
 
-    private func remainder(of path: UnsafeRawBufferPointer, after name: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
+    private func remainder(of path: UnsafeRawBufferPointer, after name: UnsafeRawBufferPointer)
+        -> UnsafeRawBufferPointer?
+    {
         guard !path.isEmpty, path.starts(with: name), path.count == name.count || path[name.count] == UInt8(ascii: ".")
         else { return nil }
         return UnsafeRawBufferPointer(rebasing: path.dropFirst(name.count + 1))

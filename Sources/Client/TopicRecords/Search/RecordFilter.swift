@@ -45,8 +45,10 @@ package final class RecordFilter {
     package func keyPartition(of topic: String, _ client: Client) -> TopicPartition? {
         guard let key, let count = client.metadata.topics[topic]?.partitions.count, count > 0 else { return nil }
         let encoded = try? decoder.map {
-            try SchemaEncoder(subject: RecordPart.key.subject(ofTopic: topic), version: "latest", message: nil, $0.client)
-                .encode(text: key.bytes, as: .key)
+            try SchemaEncoder(
+                subject: RecordPart.key.subject(ofTopic: topic), version: "latest", message: nil, $0.client
+            )
+            .encode(text: key.bytes, as: .key)
         }
         return TopicPartition(topic: topic, partition: Partitioner.partition(ofKey: encoded ?? key.bytes, count: count))
     }
@@ -54,7 +56,9 @@ package final class RecordFilter {
     package func matches(_ record: ConsumedRecord, in partition: TopicPartition) -> Bool {
         if let offsets, offsets[partition.partition]?.contains(record.offset) != true { return false }
         for (name, value) in headers {
-            guard record.headers.contains(where: { name.equals($0.key) && value?.equals($0.value) != false }) else { return false }
+            guard record.headers.contains(where: { name.equals($0.key) && value?.equals($0.value) != false }) else {
+                return false
+            }
         }
         if let key, !key.equals(record.key) {
             guard let json = decoder?.decode(.key, of: record, in: partition)?.json,
@@ -63,7 +67,9 @@ package final class RecordFilter {
         }
         if let text, !contains(text, record, partition) { return false }
         guard !fields.isEmpty else { return true }
-        guard let decoded = decoder?.decode(.value, of: record, in: partition) else { return record.value.map(hasFields) ?? false }
+        guard let decoded = decoder?.decode(.value, of: record, in: partition) else {
+            return record.value.map(hasFields) ?? false
+        }
         return decoded.json.serialized.withUnsafeBytes(hasFields)
     }
 
@@ -72,11 +78,14 @@ package final class RecordFilter {
             decoded?.json.serialized.withUnsafeBytes { text.occurs(inTextOrJSON: $0) } ?? false
         }
         return text.occurs(inTextOrJSON: record.value) || text.occurs(inTextOrJSON: record.key)
-            || record.headers.count > 0 && record.headers.contains { text.occurs(in: $0.key) || text.occurs(inTextOrJSON: $0.value) }
-            || occurs(in: decoder?.decode(.value, of: record, in: partition)) || occurs(in: decoder?.decode(.key, of: record, in: partition))
+            || record.headers.count > 0
+                && record.headers.contains { text.occurs(in: $0.key) || text.occurs(inTextOrJSON: $0.value) }
+            || occurs(in: decoder?.decode(.value, of: record, in: partition))
+            || occurs(in: decoder?.decode(.key, of: record, in: partition))
     }
 
     private func hasFields(_ value: UnsafeRawBufferPointer) -> Bool {
-        fields.allSatisfy { $0.mayBeMet(by: value) } && TokenizedJSON.test(value) { json in fields.allSatisfy { $0.isMet(by: json) } }
+        fields.allSatisfy { $0.mayBeMet(by: value) }
+            && TokenizedJSON.test(value) { json in fields.allSatisfy { $0.isMet(by: json) } }
     }
 }

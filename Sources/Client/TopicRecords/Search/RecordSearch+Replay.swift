@@ -30,7 +30,9 @@ extension RecordSearch {
                 bytes += record.size + 200 * (1 + record.headers.count)
                 let headers = record.headers.map { RecordHeader(key: Array($0.key), value: $0.value.map(Array.init)) }
                 records.append(
-                    ProducerRecord(topic: topic, key: record.key.map(Array.init), value: record.value.map(Array.init), headers: headers))
+                    ProducerRecord(
+                        topic: topic, key: record.key.map(Array.init), value: record.value.map(Array.init),
+                        headers: headers))
                 return true
             }, completion: searched)
     }

@@ -58,7 +58,9 @@ package final class RecordSearch {
     }
 
     @inline(__always)
-    private func visit(_ record: ConsumedRecord, _ partition: TopicPartition, _ accept: (ConsumedRecord, TopicPartition) -> Bool) -> Bool {
+    private func visit(
+        _ record: ConsumedRecord, _ partition: TopicPartition, _ accept: (ConsumedRecord, TopicPartition) -> Bool
+    ) -> Bool {
         // One response of compressed batches may take seconds.
         if coverage.records % 256 == 255, MonotonicTime.current() > deadline { return false }
         let mismatches = filter.decoder?.mismatchCount
@@ -73,7 +75,11 @@ package final class RecordSearch {
 
     private func stopAfterProgress(in ranges: OffsetRanges, orAt end: MonotonicTime) {
         timer = client.loop.schedule(after: Self.stepDuration) { [self] in
-            if reader?.rest == ranges, client.loop.now < end { stopAfterProgress(in: ranges, orAt: end) } else { reader?.stop() }
+            if reader?.rest == ranges, client.loop.now < end {
+                stopAfterProgress(in: ranges, orAt: end)
+            } else {
+                reader?.stop()
+            }
         }
     }
 
@@ -100,10 +106,13 @@ package final class RecordSearch {
 extension RecordSearch.Coverage: JSONRepresentable {
     package var json: JSON {
         let ranges = scanned.sorted { $0.key < $1.key }.map {
-            JSON(members: ["partition": .integer($0.partition), "from": .integer($1.lowerBound), "to": .integer($1.upperBound)])
+            JSON(members: [
+                "partition": .integer($0.partition), "from": .integer($1.lowerBound), "to": .integer($1.upperBound),
+            ])
         }
         return JSON(members: [
-            "scanned": .array(ranges), "records": .integer(records), "bytes": .integer(bytes), "remaining": .integer(rest.count),
+            "scanned": .array(ranges), "records": .integer(records), "bytes": .integer(bytes),
+            "remaining": .integer(rest.count),
             "deleted": .integer(deleted), "undecoded": .integer(undecoded),
             "unavailable": .array(rest.unavailable.map { .integer($0) }),
         ])

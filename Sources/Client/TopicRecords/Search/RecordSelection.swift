@@ -23,7 +23,9 @@ package struct RecordSelection: Equatable, Sendable {
         _ selection: PartitionSelection, from start: StartPosition = .earliest, until end: StartPosition = .latest,
         isolationLevel: IsolationLevel, client: Client, completion: @escaping AdminCompletion<RecordSelection>
     ) {
-        func narrow(_ ranges: OffsetRanges, at position: StartPosition, isEnd: Bool, then: @escaping (OffsetRanges) -> Void) {
+        func narrow(
+            _ ranges: OffsetRanges, at position: StartPosition, isEnd: Bool, then: @escaping (OffsetRanges) -> Void
+        ) {
             guard position != (isEnd ? .latest : .earliest) else { return then(ranges) }
             let found = orFail(completion) { (offsets: [TopicPartition: Int64]) in
                 var narrowed = ranges
@@ -33,7 +35,8 @@ package struct RecordSelection: Equatable, Sendable {
                 }
                 then(narrowed)
             }
-            client.admin.topics.offsets(of: ranges.keys, at: position, isolationLevel: isolationLevel, completion: found)
+            client.admin.topics.offsets(
+                of: ranges.keys, at: position, isolationLevel: isolationLevel, completion: found)
         }
         let found = orFail(completion) { (partitions: [TopicPartition]) in
             let (topic, cluster) = (selection.topic, client.metadata)
@@ -42,11 +45,14 @@ package struct RecordSelection: Equatable, Sendable {
                 narrow(bounds, at: start, isEnd: false) {
                     narrow($0, at: end, isEnd: true) {
                         let id = cluster.topics[topic]?.id ?? .zero
-                        completion(.success(RecordSelection(topic: topic, topicID: id, ranges: $0, unavailable: unavailable)))
+                        completion(
+                            .success(RecordSelection(topic: topic, topicID: id, ranges: $0, unavailable: unavailable)))
                     }
                 }
             }
-            client.bounds(of: partitions.filter { cluster.leader(of: $0) != nil }, isolationLevel: isolationLevel, completion: measured)
+            client.bounds(
+                of: partitions.filter { cluster.leader(of: $0) != nil }, isolationLevel: isolationLevel,
+                completion: measured)
         }
         client.admin.topics.find(selection, completion: found)
     }

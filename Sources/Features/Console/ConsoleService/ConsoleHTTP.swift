@@ -20,7 +20,9 @@ package final class ConsoleHTTP: Sendable {
 
     /// nil if the console is not served.
     package init?(_ configuration: BrokerConfiguration, _ limits: HTTPLimits) {
-        guard configuration.observability.hasConsole, !configuration.observability.httpListeners.isEmpty else { return nil }
+        guard configuration.observability.hasConsole, !configuration.observability.httpListeners.isEmpty else {
+            return nil
+        }
         (policy, connectionLimit) = (RequestPolicy(configuration), limits.connections)
     }
 
@@ -30,10 +32,12 @@ package final class ConsoleHTTP: Sendable {
         // For a cursor of `RecordQuery.maximumPartitions`.
         limits.headerBytes = 48 << 10
         routes.refusal = { Problem($0, $1).response }
-        routes.bodyTooLarge = Problem(.contentTooLarge, "a body may have 4 MiB of records, and 512 KiB otherwise").response
+        routes.bodyTooLarge =
+            Problem(.contentTooLarge, "a body may have 4 MiB of records, and 512 KiB otherwise").response
         for endpoint in Endpoint.all {
             let bodyBytes = endpoint.kind == .produce ? 4 << 20 : endpoint.kind == .login ? 64 << 10 : 512 << 10
-            routes.add(endpoint.method, "/api/v1" + endpoint.path, maximumBodyBytes: bodyBytes) { [self] request, responder in
+            routes.add(endpoint.method, "/api/v1" + endpoint.path, maximumBodyBytes: bodyBytes) {
+                [self] request, responder in
                 do { try post(request, to: endpoint, responder) } catch { responder.respond(Problem(error).response) }
             }
         }
@@ -55,7 +59,9 @@ package final class ConsoleHTTP: Sendable {
     static func file(at path: String) -> [UInt8]? {
         var index = 0
         while let file = martlet_console_file_at(index)?.pointee {
-            if String(cString: file.path) == path { return Array(UnsafeBufferPointer(start: file.bytes, count: file.size)) }
+            if String(cString: file.path) == path {
+                return Array(UnsafeBufferPointer(start: file.bytes, count: file.size))
+            }
             index += 1
         }
         return nil
@@ -63,7 +69,8 @@ package final class ConsoleHTTP: Sendable {
 
     private func file(for request: HTTPRequest) throws -> HTTPResponse {
         try policy.checkAddresses(request)
-        let path = request.target.segments == [""] ? "/index.html" : "/" + request.target.segments.joined(separator: "/")
+        let path =
+            request.target.segments == [""] ? "/index.html" : "/" + request.target.segments.joined(separator: "/")
         guard let bytes = Self.file(at: path) else { throw Problem(.notFound, "there is nothing at this path") }
         let tag = "\"\(Base64.encode(HashFunction.sha256.digest(of: bytes).prefix(12)))\""
         let isKnown = request.headers["If-None-Match"] == tag

@@ -1,5 +1,6 @@
 import Authorization
 import BrokerCore
+import Bytes
 import Controller
 import HTTPServer
 import KafkaProtocol
@@ -23,12 +24,15 @@ package final class ConsoleManager: ShardService {
     private var workers: [ConsoleWorker.Role: Worker] = [:]
     private var key: (secret: [UInt8], signer: TokenSigner)?
 
-    package init(_ shard: ShardContext, _: Void, _ peers: Peers<ConsoleManager>) { (self.shard, self.peers) = (shard, peers) }
+    package init(_ shard: ShardContext, _: Void, _ peers: Peers<ConsoleManager>) {
+        (self.shard, self.peers) = (shard, peers)
+    }
 
     package var apis: [ServedApi] { [ServedApi(.impersonate, self, ImpersonateHandler.handle)] }
 
     package func brokerStarted(logins: LoginManager) {
-        let checker = HTTPAuthenticator(shard.loop, logins, shard.environment.access.audit, listener: Access.httpListener)
+        let checker = HTTPAuthenticator(
+            shard.loop, logins, shard.environment.access.audit, listener: Access.httpListener)
         authenticator = ConsoleAuthenticator(policy: policy, checker: checker, view: shard.view, loop: shard.loop)
     }
 
@@ -60,7 +64,9 @@ package final class ConsoleManager: ShardService {
             } catch {
                 var response = Problem(error).response
                 let cookie = SessionCookie(of: request.http, clusterID: shard.view.clusterID)
-                if response.status == .unauthorized, request.credentials == nil, cookie.token != nil { cookie.set(nil, in: &response) }
+                if response.status == .unauthorized, request.credentials == nil, cookie.token != nil {
+                    cookie.set(nil, in: &response)
+                }
                 responder.respond(response)
             }
         }
@@ -84,7 +90,9 @@ package final class ConsoleManager: ShardService {
         }
     }
 
-    func audit(_ refusal: Refusal, of caller: Caller) { _ = shard.environment.access.tolerates(refusal, of: caller.audited) }
+    func audit(_ refusal: Refusal, of caller: Caller) {
+        _ = shard.environment.access.tolerates(refusal, of: caller.audited)
+    }
 
     /// Serves the other end of a worker's connection to this broker.
     func accept(_ connection: ConnectionHandoff, of user: Login, on listener: String) {
@@ -98,7 +106,9 @@ package final class ConsoleManager: ShardService {
         then: @escaping (Result<Caller, Problem>) -> Void
     ) {
         let (access, image) = (shard.environment.access, shard.view.image)
-        guard let signer, let own = image.brokers[shard.view.nodeID], let endpoint = listeners.compactMap(own.endpoint).first else {
+        guard let signer, let own = image.brokers[shard.view.nodeID],
+            let endpoint = listeners.compactMap(own.endpoint).first
+        else {
             return then(.failure(Problem(.serviceUnavailable, "the metadata of the cluster cannot be changed now")))
         }
         var caller = Caller(
@@ -119,7 +129,8 @@ package final class ConsoleManager: ShardService {
 
     private func worker(_ role: ConsoleWorker.Role) throws -> Worker {
         if let running = workers[role] { return running }
-        let (handle, mailbox) = try ConsoleWorker.start(role, shard.view.context, connectionLimit: connectionLimit, manager: peers.sender(0))
+        let (handle, mailbox) = try ConsoleWorker.start(
+            role, shard.view.context, connectionLimit: connectionLimit, manager: peers.sender(0))
         shard.loop.onEnd {
             handle.stop()
             handle.join()

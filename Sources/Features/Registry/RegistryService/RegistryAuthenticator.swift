@@ -69,7 +69,8 @@ final class RegistryAuthenticator {
         logins.check(credentials, from: caller.peer) { outcome in
             switch outcome {
             case .unavailable: then(.failure(RegistryError(.timedOut, "The login cannot be checked now: try again.")))
-            case .refused: then(.failure(RegistryError(.unauthorized, "Unauthorized: the password or the token is not accepted.")))
+            case .refused:
+                then(.failure(RegistryError(.unauthorized, "Unauthorized: the password or the token is not accepted.")))
             case .accepted(let accepted): then(.success(accepted.login))
             }
         }
@@ -84,7 +85,10 @@ struct CallerRights: RegistryRights {
     private let audit: @Sendable (Refusal) -> Void
 
     /// nil without an authorizer.
-    init?(_ requester: Requester, _ client: AuditedClient, _ access: AccessManager, post: @escaping RegistryAuthenticator.Post) {
+    init?(
+        _ requester: Requester, _ client: AuditedClient, _ access: AccessManager,
+        post: @escaping RegistryAuthenticator.Post
+    ) {
         guard let authorizer = access.authorizer else { return nil }
         (self.authorizer, self.requester, isObserved) = (authorizer, requester, access.isObserving)
         audit = { refusal in post { _ = $0.tolerates(refusal, of: client) } }

@@ -13,7 +13,8 @@ package struct RegistryView: Sendable {
     /// Serves a GET of the REST API. It may parse schemas, so no shard calls it.
     package func get(_ path: [String], _ query: [String: String]) -> RegistryResponse {
         do throws(RegistryError) {
-            var operation = try RegistryOperation(RegistryRequest(method: "GET", segments: path, query: query.map { ($0, $1) }, body: []))
+            var operation = try RegistryOperation(
+                RegistryRequest(method: "GET", segments: path, query: query.map { ($0, $1) }, body: []))
             operation.rights = rights
             return operation.decide(over: image, parser).response
         } catch {

@@ -80,7 +80,9 @@ package final class SchemaManager: ShardService {
     package func view(for requester: Requester, _ client: AuditedClient, then: @escaping (RegistryView) -> Void) {
         let rights = CallerRights(requester, client, access, post: peers.map { $0.access }.sender(0))
         let finish = { [parser = workers.parser] (image: RegistryImage?) in
-            then(RegistryView(image: image ?? RegistryImage(), parser: parser, rights: rights, isAvailable: image != nil))
+            then(
+                RegistryView(image: image ?? RegistryImage(), parser: parser, rights: rights, isAvailable: image != nil)
+            )
         }
         guard host.topics[TopicName.schemas] != nil else { return finish(RegistryImage()) }
         let reader = registry.reader

@@ -14,7 +14,9 @@ package final class Login: Sendable {
 
     package static let anonymous = Login(.anonymous, mechanism: nil)
 
-    package init(_ principal: Principal, groups: [Principal] = [], mechanism: String?, isByDelegationToken: Bool = false) {
+    package init(
+        _ principal: Principal, groups: [Principal] = [], mechanism: String?, isByDelegationToken: Bool = false
+    ) {
         (self.principal, self.groups) = (principal, groups)
         (self.mechanism, self.isByDelegationToken) = (mechanism, isByDelegationToken)
     }

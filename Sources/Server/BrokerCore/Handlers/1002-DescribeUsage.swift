@@ -27,7 +27,11 @@ enum DescribeUsageHandler {
                 $0.report(on: topics.map(\.topicId), request, owner: owner)
             } then: { reports in
                 let response = merge(reports, into: topics, context)
-                if request.includeBroker { addDisks(to: response, reports, context, then: respond) } else { respond(response) }
+                if request.includeBroker {
+                    addDisks(to: response, reports, context, then: respond)
+                } else {
+                    respond(response)
+                }
             }
         }
         context.forEachInSlices(entries) { place, entry in
@@ -49,7 +53,9 @@ enum DescribeUsageHandler {
         return row
     }
 
-    private static func merge(_ reports: [UsageMonitor.Report], into topics: [Response.TopicUsage], _ context: RequestContext) -> Response {
+    private static func merge(
+        _ reports: [UsageMonitor.Report], into topics: [Response.TopicUsage], _ context: RequestContext
+    ) -> Response {
         var response = Response()
         response.topics = topics
         for report in reports {
@@ -67,11 +73,13 @@ enum DescribeUsageHandler {
     }
 
     private static func addDisks(
-        to response: Response, _ reports: [UsageMonitor.Report], _ context: RequestContext, then: @escaping (Response) -> Void
+        to response: Response, _ reports: [UsageMonitor.Report], _ context: RequestContext,
+        then: @escaping (Response) -> Void
     ) {
         let host = context.shard.partitions
         let (paths, files) = (host.environment.directories.map(\.path), host.environment.fileSystem)
-        context.shard.loop.run(patientlyOn: host.environment.pool, job: { paths.map { try? files.space($0) } }) { spaces in
+        context.shard.loop.run(patientlyOn: host.environment.pool, job: { paths.map { try? files.space($0) } }) {
+            spaces in
             var response = response
             response.disks = paths.indices.map { index in
                 var disk = Response.DiskUsage()

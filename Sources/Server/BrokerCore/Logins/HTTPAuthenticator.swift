@@ -56,11 +56,13 @@ package final class HTTPAuthenticator {
                 auditFailure(of: credentials, from: peer, "\(error)")
                 loop.schedule(after: .milliseconds(logins.settings.refusalDelayMs)) { then(.refused) }
             case .success(let identity):
-                let accepted = Accepted(Login(identity, credentials.mechanism), expiryMs: identity.expiryMs, fingerprint: fingerprint)
+                let accepted = Accepted(
+                    Login(identity, credentials.mechanism), expiryMs: identity.expiryMs, fingerprint: fingerprint)
                 let leftMs = min((identity.expiryMs ?? .max) - loop.wallClockMs, Self.memory.milliseconds)
                 if remembered.count >= Self.maximumRemembered { remembered = [:] }
                 remembered[key] = (accepted, loop.now + .milliseconds(leftMs))
-                audit.count(.loggedIn(mechanism: credentials.mechanism.rawValue), by: client(accepted.login.principal, peer))
+                audit.count(
+                    .loggedIn(mechanism: credentials.mechanism.rawValue), by: client(accepted.login.principal, peer))
                 then(.accepted(accepted))
             }
         }
@@ -68,7 +70,9 @@ package final class HTTPAuthenticator {
 
     package func auditFailure(of credentials: SaslCredentials?, from peer: SocketAddress, _ reason: String) {
         let claimed = credentials?.claimedUser.map { Principal.user($0.clippedForAudit) } ?? .anonymous
-        audit.count(.loginFailed(mechanism: credentials?.mechanism.rawValue ?? "HTTP", reason: reason), by: client(claimed, peer))
+        audit.count(
+            .loginFailed(mechanism: credentials?.mechanism.rawValue ?? "HTTP", reason: reason),
+            by: client(claimed, peer))
     }
 
     package func client(_ principal: Principal, _ peer: SocketAddress) -> AuditedClient {
@@ -88,7 +92,9 @@ extension SaslCredentials {
         guard words[0].lowercased() == "basic", let bytes = Base64.decode(String(words[1])),
             let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
         else { return nil }
-        self = .plain(user: String(decoding: bytes[..<colon], as: UTF8.self), password: String(decoding: bytes[(colon + 1)...], as: UTF8.self))
+        self = .plain(
+            user: String(decoding: bytes[..<colon], as: UTF8.self),
+            password: String(decoding: bytes[(colon + 1)...], as: UTF8.self))
     }
 
     fileprivate var claimedUser: String? { if case .plain(let user, _) = self { user } else { nil } }

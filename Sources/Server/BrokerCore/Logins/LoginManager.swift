@@ -1,4 +1,5 @@
 import Bytes
+import MartletCollections
 import MartletConfiguration
 import Metadata
 import Runtime

@@ -45,7 +45,9 @@ struct TrafficSampler {
 extension Rates {
     fileprivate func times(_ factor: Double) -> Rates {
         var product = Rates()
-        (product.recordsIn, product.bytesIn, product.bytesOut) = (recordsIn * factor, bytesIn * factor, bytesOut * factor)
+        (product.recordsIn, product.bytesIn, product.bytesOut) = (
+            recordsIn * factor, bytesIn * factor, bytesOut * factor
+        )
         return product
     }
 }

@@ -36,7 +36,8 @@ package final class UsageMonitor: ShardService {
     private func sample() {
         let loop = shard.loop
         let seconds = Double((loop.now - exchange(&lastSample, with: loop.now)).nanoseconds) / 1e9
-        traffic.sample(shard.topics.entries.lazy.map { ($0.id, $0.metrics.counts) }, after: seconds, nowMs: loop.wallClockMs)
+        traffic.sample(
+            shard.topics.entries.lazy.map { ($0.id, $0.metrics.counts) }, after: seconds, nowMs: loop.wallClockMs)
         for session in sessions { session.usage.activity.sample(after: seconds) }
     }
 

@@ -25,7 +25,9 @@ struct ClientActivity {
 
         fileprivate mutating func age(by seconds: Double) {
             guard !all.isEmpty else { return }
-            (last, all) = (nil, all.compactMapValues { $0.age < Self.memorySeconds ? ($0.metrics, $0.age + seconds) : nil })
+            (last, all) = (
+                nil, all.compactMapValues { $0.age < Self.memorySeconds ? ($0.metrics, $0.age + seconds) : nil }
+            )
         }
     }
 
@@ -55,7 +57,9 @@ struct ClientActivity {
     }
 
     mutating func sample(after seconds: Double) {
-        (rates.bytesIn, rates.bytesOut) = (Double(bytes.in - sampled.in) / seconds, Double(bytes.out - sampled.out) / seconds)
+        (rates.bytesIn, rates.bytesOut) = (
+            Double(bytes.in - sampled.in) / seconds, Double(bytes.out - sampled.out) / seconds
+        )
         sampled = bytes
         writes.age(by: seconds)
         reads.age(by: seconds)

@@ -49,7 +49,11 @@ extension BrokerShard {
 
 extension ShardReport {
     fileprivate mutating func add(_ entry: TopicEntry) {
-        if entry.metrics.hasOwnSeries { topics.append((entry.name, entry.metrics.counts)) } else { otherTopics.add(entry.metrics.counts) }
+        if entry.metrics.hasOwnSeries {
+            topics.append((entry.name, entry.metrics.counts))
+        } else {
+            otherTopics.add(entry.metrics.counts)
+        }
         for (index, route) in entry.partitions.enumerated() {
             guard let hosted = route.hosted else { continue }
             let (replica, log) = (hosted.replica, hosted.log)

@@ -84,7 +84,8 @@ extension PartitionHost {
     private func add(_ topic: TopicImage, _ image: ClusterImage, _ defaults: TopicConfiguration) -> TopicEntry {
         let overrides = image.configuration(of: .topic(topic.name))
         let entry = TopicEntry(
-            id: topic.id, name: topic.name, configuration: defaults.overridden(by: overrides), metrics: series.admit(topic.name))
+            id: topic.id, name: topic.name, configuration: defaults.overridden(by: overrides),
+            metrics: series.admit(topic.name))
         topics.insert(entry)
         return entry
     }

@@ -94,6 +94,8 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case deleteShareGroupOffsets = 92
     case manageMirrors = 1000
     case forwardSchema = 1001
+    case describeUsage = 1002
+    case impersonate = 1003
 }
 
 extension ApiVersionTable {
@@ -189,5 +191,7 @@ extension ApiVersionTable {
         Row(.deleteShareGroupOffsets, "DeleteShareGroupOffsets", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.manageMirrors, "ManageMirrors", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.forwardSchema, "ForwardSchema", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.describeUsage, "DescribeUsage", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.impersonate, "Impersonate", 0...0, flexibleFrom: 0, on: [.broker]),
     ]
 }

@@ -13,6 +13,8 @@ import Testing
     ])
     func compares(condition: String, json: String, isMet: Bool) throws {
         let condition = try #require(FieldCondition(condition))
-        #expect(Array(json.utf8).withUnsafeBytes { condition.mayBeMet(by: $0) && TokenizedJSON.test($0, condition.isMet) } == isMet)
+        #expect(
+            Array(json.utf8).withUnsafeBytes { condition.mayBeMet(by: $0) && TokenizedJSON.test($0, condition.isMet) }
+                == isMet)
     }
 }

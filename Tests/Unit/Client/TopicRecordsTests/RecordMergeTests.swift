@@ -23,7 +23,7 @@ import Testing
                 var merge = RecordMerge(rest, order, limit: limit, maximumBytes: 145)
                 while case let wanted = merge.wanted, !wanted.isEmpty {
                     for entry in all where wanted[entry.partition]?.contains(entry.offset) == true { merge.add(entry) }
- merge.choose()
+                    merge.choose()
                 }
                 #expect(merge.chosen == Array(expected.prefix(min(limit, 15))))
                 (expected, rest) = (Array(expected.dropFirst(merge.chosen.count)), merge.rest)

@@ -5,7 +5,8 @@ import SchemaClient
 extension SchemaDiff {
     /// The lines that differ, with three lines around them, and who can read whom.
     func text(_ style: Style) -> String {
-        changes(style) + "\n" + verdict("New readers", "old records", backward) + verdict("Old readers", "new records", forward)
+        changes(style) + "\n" + verdict("New readers", "old records", backward)
+            + verdict("Old readers", "new records", forward)
     }
 
     private func changes(_ style: Style) -> String {
@@ -14,7 +15,8 @@ extension SchemaDiff {
         return lines.indices.filter(shown.contains).map { index in
             let (change, text) = lines[index]
             let gap = index > 0 && !shown.contains(index - 1) ? style.dim(" ...") + "\n" : ""
-            let line = change == .removed ? style.red("-\(text)") : change == .added ? style.green("+\(text)") : " \(text)"
+            let line =
+                change == .removed ? style.red("-\(text)") : change == .added ? style.green("+\(text)") : " \(text)"
             return gap + line + "\n"
         }.joined()
     }

@@ -12,15 +12,19 @@ enum AccessEndpoints {
         let ruleParameters = ["permission", "principal", "operation", "type", "pattern", "host"]
         return [
             Endpoint(.get, "/users", takes: listParameters) { call, parameters in
-                let listing = try Listing<UserSummary>(parameters, names: { [$0.name] }, keys: ["user": { .text($0.name) }])
+                let listing = try Listing<UserSummary>(
+                    parameters, names: { [$0.name] }, keys: ["user": { .text($0.name) }])
                 call.admin.users.list(completion: call.responding { listing.json($0) })
             },
             Endpoint(.put, "/users/{user}", takes: ["password"], setPassword),
-            Endpoint(.delete, "/users/{user}") { call, _ in call.admin.users.delete(call["user"], completion: call.confirming()) },
+            Endpoint(.delete, "/users/{user}") { call, _ in
+                call.admin.users.delete(call["user"], completion: call.confirming())
+            },
             Endpoint(.get, "/acls", takes: listParameters, listRules),
             Endpoint(.post, "/acls", takes: ruleParameters, createRule),
             Endpoint(.delete, "/acls", takes: ruleParameters, deleteRule),
-            Endpoint(.get, "/acls/explain", takes: ["principal", "operation", "type", "name", "host", "memberOf"], explain),
+            Endpoint(
+                .get, "/acls/explain", takes: ["principal", "operation", "type", "name", "host", "memberOf"], explain),
         ]
     }
 
@@ -34,7 +38,10 @@ enum AccessEndpoints {
     private static func listRules(_ call: APICall, _ parameters: Parameters) throws {
         let listing = try Listing<AclBinding>(
             parameters, names: { ["\($0.principal)", $0.pattern.text, $0.host.text] },
-            keys: ["principal": { .text("\($0.principal)") }, "type": { .text($0.pattern.type.name) }, "pattern": { .text($0.pattern.text) }])
+            keys: [
+                "principal": { .text("\($0.principal)") }, "type": { .text($0.pattern.type.name) },
+                "pattern": { .text($0.pattern.text) },
+            ])
         call.admin.acls.rules(withSubjects: true, completion: call.responding { listing.json($0.sorted()) })
     }
 
@@ -56,8 +63,12 @@ enum AccessEndpoints {
     private static func explain(_ call: APICall, _ parameters: Parameters) throws {
         let (operation, type) = try action(parameters)
         let resource = type == .cluster ? .cluster : Resource(type, try parameters.requiredText("name"))
-        let address = try parameters.value("host", "an IP address") { $0.stringValue.flatMap { SocketAddress($0, port: 0) } }
-        let groups = try parameters.list("memberOf", of: "names", atMost: 100) { $0.stringValue.map { Principal(type: "Group", name: Name($0)) } }
+        let address = try parameters.value("host", "an IP address") {
+            $0.stringValue.flatMap { SocketAddress($0, port: 0) }
+        }
+        let groups = try parameters.list("memberOf", of: "names", atMost: 100) {
+            $0.stringValue.map { Principal(type: "Group", name: Name($0)) }
+        }
         guard let authorizer = call.caller.authorizer else {
             throw Problem(.conflict, "there is no authorizer, so everything is allowed", code: .securityDisabled)
         }
@@ -65,13 +76,16 @@ enum AccessEndpoints {
             AccessExplanation(requester, operation, resource, by: authorizer, isEnforced: call.caller.isEnforced).json
         }
         guard let principal = try principal(parameters) else {
-            guard address == nil, groups == nil else { throw Problem(.badRequest, "'host' and 'memberOf' need 'principal'") }
+            guard address == nil, groups == nil else {
+                throw Problem(.badRequest, "'host' and 'memberOf' need 'principal'")
+            }
             return call.respond(HTTPResponse(explain(call.caller.requester)))
         }
         let respond = call.responding { (policy: AccessPolicy) in
             // Who is a super user is a setting.
             guard policy.isOfMartlet else { throw Problem.denied(.describeConfigs, .cluster, to: call.caller) }
-            return explain(Requester(principal, groups: groups ?? [], hosts: address?.hostSpellings.map { Name($0) } ?? []))
+            return explain(
+                Requester(principal, groups: groups ?? [], hosts: address?.hostSpellings.map { Name($0) } ?? []))
         }
         call.admin.acls.policy(completion: respond)
     }
@@ -83,7 +97,8 @@ enum AccessEndpoints {
         }
         let permission = try parameters.choice("permission", [("allow", AclPermission.allow), ("deny", .deny)])
         return try AclBinding(
-            permission ?? parameters.missing("permission"), principal(parameters) ?? parameters.missing("principal"), operation,
+            permission ?? parameters.missing("permission"), principal(parameters) ?? parameters.missing("principal"),
+            operation,
             pattern ?? parameters.missing("pattern"), host: Name(parameters.text("host") ?? "*"))
     }
 
@@ -95,7 +110,8 @@ enum AccessEndpoints {
 
     private static func action(_ parameters: Parameters) throws -> (AclOperation, ResourceType) {
         try (
-            parameters.choice("operation", AclOperation.allCases.map { ($0.name, $0) }) ?? parameters.missing("operation"),
+            parameters.choice("operation", AclOperation.allCases.map { ($0.name, $0) })
+                ?? parameters.missing("operation"),
             parameters.choice("type", ResourceType.allCases.map { ($0.name, $0) }) ?? parameters.missing("type")
         )
     }

@@ -14,13 +14,15 @@ enum ClusterEndpoints {
             Endpoint(.get, "/brokers/{broker}/settings", takes: listParameters, brokerSettings),
             Endpoint(.get, "/clients", takes: listParameters + ["topic"], clients),
             Endpoint(.get, "/transactions", takes: listParameters + ["open"], transactions),
-            Endpoint(.post, "/transactions/{id}/abort", abortTransaction),
+            Endpoint(.post, "/transactions/{id}/abort", .administration, abortTransaction),
             Endpoint(.get, "/mirrors", takes: listParameters, mirrors),
             Endpoint(.post, "/mirrors/{mirror}/pause") { call, _ in
-                call.admin.mirrors.send(MirrorCommand(call["mirror"], becomes: .paused), doing: "pausing", completion: call.confirming())
+                call.admin.mirrors.send(
+                    MirrorCommand(call["mirror"], becomes: .paused), doing: "pausing", completion: call.confirming())
             },
             Endpoint(.post, "/mirrors/{mirror}/resume") { call, _ in
-                call.admin.mirrors.send(MirrorCommand(resuming: call["mirror"]), doing: "resuming", completion: call.confirming())
+                call.admin.mirrors.send(
+                    MirrorCommand(resuming: call["mirror"]), doing: "resuming", completion: call.confirming())
             },
         ]
     }
@@ -28,7 +30,10 @@ enum ClusterEndpoints {
     private static func findings(_ call: APICall, _ parameters: Parameters) throws {
         let listing = try Listing<Finding>(
             parameters, names: { [$0.code, $0.what] },
-            keys: ["severity": { .number(Finding.Severity.allCases.firstIndex(of: $0.severity)) }, "code": { .text($0.code) }])
+            keys: [
+                "severity": { .number(Finding.Severity.allCases.firstIndex(of: $0.severity)) },
+                "code": { .text($0.code) },
+            ])
         var configuration = call.client.configuration
         configuration.callTimeout = .seconds(5)
         let examination = ClusterExamination(client: call.client, configuration: configuration)
@@ -41,7 +46,9 @@ enum ClusterEndpoints {
 
     private static func brokerSettings(_ call: APICall, _ parameters: Parameters) throws {
         let found = call.then { (cluster: ClusterMetadata) in
-            guard let id = Int32(call["broker"]), cluster.brokers[id] != nil else { throw Problem(.notFound, "no such broker is running") }
+            guard let id = Int32(call["broker"]), cluster.brokers[id] != nil else {
+                throw Problem(.notFound, "no such broker is running")
+            }
             try settings(of: .broker(id), call, parameters)
         }
         call.client.describeCluster(topics: [], completion: found)
@@ -49,7 +56,8 @@ enum ClusterEndpoints {
 
     static func settings(of owner: SettingsOwner, _ call: APICall, _ parameters: Parameters) throws {
         let listing = try Listing<DescribedSetting>(
-            parameters, names: { [$0.name] }, keys: ["name": { .text($0.name) }, "source": { .number($0.source.rawValue) }])
+            parameters, names: { [$0.name] },
+            keys: ["name": { .text($0.name) }, "source": { .number($0.source.rawValue) }])
         let respond = call.responding { (settings: [DescribedSetting]) in listing.json(settings) }
         call.admin.settings.describe(of: [owner]) { respond($0[0]) }
     }
@@ -57,11 +65,17 @@ enum ClusterEndpoints {
     private static func clients(_ call: APICall, _ parameters: Parameters) throws {
         let topic = try parameters.text("topic")
         let listing = try Listing<ClientSummary>(
-            parameters, names: { [$0.connection.clientId, $0.connection.principal, $0.connection.host, $0.connection.software ?? ""] },
+            parameters,
+            names: {
+                [$0.connection.clientId, $0.connection.principal, $0.connection.host, $0.connection.software ?? ""]
+            },
             keys: [
-                "clientId": { .text("\($0.connection.clientId) \($0.broker) \($0.connection.host) \($0.connection.port)") }, "principal": { .text($0.connection.principal) },
+                "clientId": {
+                    .text("\($0.connection.clientId) \($0.broker) \($0.connection.host) \($0.connection.port)")
+                }, "principal": { .text($0.connection.principal) },
                 "host": { .text($0.connection.host) }, "broker": { .number($0.broker) },
-                "connected": { .number($0.connection.connectedMs) }, "bytesInPerSecond": { .real($0.connection.rates.bytesIn) },
+                "connected": { .number($0.connection.connectedMs) },
+                "bytesInPerSecond": { .real($0.connection.rates.bytesIn) },
                 "bytesOutPerSecond": { .real($0.connection.rates.bytesOut) },
             ])
         let respond = call.responding { (list: PartialList<ClientSummary>) in
@@ -74,9 +88,13 @@ enum ClusterEndpoints {
     private static func transactions(_ call: APICall, _ parameters: Parameters) throws {
         let listing = try Listing<TransactionDescription>(
             parameters, names: { [$0.id, $0.clientId ?? ""] },
-            keys: ["transactionalId": { .text($0.id) }, "state": { .text($0.state) }, "openMs": { .number($0.age(now: call.nowMs)) }])
+            keys: [
+                "transactionalId": { .text($0.id) }, "state": { .text($0.state) },
+                "openMs": { .number($0.age(now: call.nowMs)) },
+            ])
         call.admin.transactions.describeAll(
-            try parameters.flag("open") ? .open : .all, completion: call.responding { listing.json($0) { $0.json(now: call.nowMs) } })
+            try parameters.flag("open") ? .open : .all,
+            completion: call.responding { listing.json($0) { $0.json(now: call.nowMs) } })
     }
 
     private static func abortTransaction(_ call: APICall, _: Parameters) {
@@ -91,6 +109,7 @@ enum ClusterEndpoints {
         let listing = try Listing<MirrorStatus>(
             parameters, names: { [$0.name] },
             keys: ["name": { .text($0.name) }, "state": { .text($0.mirrorState.rawValue) }, "lag": { .number($0.lag) }])
-        call.admin.mirrors.send(MirrorCommand(.describe, ""), doing: "listing mirrors", completion: call.responding { listing.json($0) })
+        call.admin.mirrors.send(
+            MirrorCommand(.describe, ""), doing: "listing mirrors", completion: call.responding { listing.json($0) })
     }
 }

@@ -22,8 +22,12 @@ enum RecordEndpoints {
             Endpoint(.post, "/topics/{topic}/records", .produce, takes: ["records"], produce),
             Endpoint(.get, "/topics/{topic}/records", .read, takes: range + ["order", "limit", "encoding"], read),
             Endpoint(.get, "/topics/{topic}/stream", .stream, takes: start + filter + ["encoding"], RecordStream.open),
-            Endpoint(.post, "/topics/{topic}/search", .read, takes: range + filter + ["positions", "limit", "encoding"], search),
-            Endpoint(.post, "/topics/{topic}/replay", .read, takes: range + filter + ["positions", "target", "dryRun"], replay),
+            Endpoint(
+                .post, "/topics/{topic}/search", .read, takes: range + filter + ["positions", "limit", "encoding"],
+                search),
+            Endpoint(
+                .post, "/topics/{topic}/replay", .read, takes: range + filter + ["positions", "target", "dryRun"],
+                replay),
         ]
     }
 
@@ -45,7 +49,9 @@ enum RecordEndpoints {
     /// Requests the topic's metadata first, unless the client has what this broker has.
     private static func withProducer(for topic: String, _ call: APICall, _ body: @escaping (Producer) throws -> Void) {
         let found = call.then { (_: [TopicPartition]) in try body(call.user.producer(for: topic)) }
-        if let known = call.client.metadata.topics[topic], call.caller.image.topics[known.id]?.partitions.count == known.partitions.count {
+        if let known = call.client.metadata.topics[topic],
+            call.caller.image.topics[known.id]?.partitions.count == known.partitions.count
+        {
             return found(.success([]))
         }
         call.admin.topics.find(PartitionSelection(topic: topic, partitions: nil), completion: found)
@@ -70,7 +76,9 @@ enum RecordEndpoints {
             }
             return try records ?? body.missing("records")
         } catch let error as LineError {
-            throw Problem(.badRequest, "\(place.map { "records[\($0)]" } ?? "the body is not JSON"): \(error); nothing was written")
+            throw Problem(
+                .badRequest,
+                "\(place.map { "records[\($0)]" } ?? "the body is not JSON"): \(error); nothing was written")
         }
     }
 
@@ -95,7 +103,9 @@ enum RecordEndpoints {
     }
 
     /// The merge knows only the stored sizes. If the JSON turns out much larger, the page is read again with fewer records.
-    private static func read(_ selection: RecordSelection, _ order: RecordMerge.Order, limit: Int, _ query: RecordQuery, _ call: APICall) {
+    private static func read(
+        _ selection: RecordSelection, _ order: RecordMerge.Order, limit: Int, _ query: RecordQuery, _ call: APICall
+    ) {
         var copied = RecordPage(limit: limit, bytes: 2 * pageBytes)
         let loaded = call.then { (page: (records: [[UInt8]?], rest: OffsetRanges)) in
             guard page.records.count == copied.records.count else {
@@ -103,7 +113,9 @@ enum RecordEndpoints {
             }
             var rest = selection
             rest.ranges = page.rest
-            let more = JSON(members: ["cursor": query.nextCursor(rest), "unavailable": .array(rest.unavailable.map { .integer($0) })])
+            let more = JSON(members: [
+                "cursor": query.nextCursor(rest), "unavailable": .array(rest.unavailable.map { .integer($0) }),
+            ])
             call.respond(HTTPResponse(records: page.records.compactMap(\.self), more))
         }
         PageReader(client: call.client, isolationLevel: query.isolationLevel).read(
@@ -122,8 +134,12 @@ enum RecordEndpoints {
     }
 
     private static func replay(_ call: APICall, _ parameters: Parameters) throws {
-        let (query, target, isDryRun) = try (RecordQuery(call, parameters), parameters.requiredText("target"), parameters.flag("dryRun"))
-        let audit = { (refusal: Refusal) in call.worker.manager { [caller = call.caller] in $0.audit(refusal, of: caller) } }
+        let (query, target, isDryRun) = try (
+            RecordQuery(call, parameters), parameters.requiredText("target"), parameters.flag("dryRun")
+        )
+        let audit = { (refusal: Refusal) in
+            call.worker.manager { [caller = call.caller] in $0.audit(refusal, of: caller) }
+        }
         try call.caller.require(.write, .topic(target), audit: audit)
         withProducer(for: target, call) { producer in
             try query.resolve { selection in
@@ -132,7 +148,9 @@ enum RecordEndpoints {
                     let more = JSON(members: ["count": .integer(step.count), "start": query.cursor(selection)])
                     call.respond(HTTPResponse(records: sample.records, more.merging(query.progress(step.coverage))))
                 }
-                guard isDryRun else { return query.search(selection).replayStep(to: target, by: producer, completion: respond) }
+                guard isDryRun else {
+                    return query.search(selection).replayStep(to: target, by: producer, completion: respond)
+                }
                 query.search(selection).step { record, partition in
                     count += 1
                     sample.append(query.json(record, partition))

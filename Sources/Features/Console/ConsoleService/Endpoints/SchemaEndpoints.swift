@@ -24,14 +24,18 @@ enum SchemaEndpoints {
                 "type": { .text(latest($0)?.content.type.rawValue ?? "") },
             ])
         let subjects = listing.matching(try registry.subjects())
-        call.respond(HTTPResponse(.list(listing.page(of: subjects).compactMap(latest).map(summary), total: subjects.count, problems: [])))
+        call.respond(
+            HTTPResponse(
+                .list(listing.page(of: subjects).compactMap(latest).map(summary), total: subjects.count, problems: [])))
     }
 
     private static func show(_ call: APICall, _ parameters: Parameters) throws {
         let (registry, subject) = (try call.caller.availableSchemas(), call["subject"])
-        let schema = try registry.schema(subject, parameters.integer("version", in: 1...Int32.max).map { "\($0)" } ?? "latest")
+        let schema = try registry.schema(
+            subject, parameters.integer("version", in: 1...Int32.max).map { "\($0)" } ?? "latest")
         let details = try JSON(members: [
-            "schema": .string(laidOut(schema: schema.content.text)), "compatibility": .string(registry.compatibility(of: subject)),
+            "schema": .string(laidOut(schema: schema.content.text)),
+            "compatibility": .string(registry.compatibility(of: subject)),
             "versions": .array(registry.versions(of: subject).map(JSON.number)),
         ])
         call.respond(HTTPResponse(summary(schema).merging(details)))

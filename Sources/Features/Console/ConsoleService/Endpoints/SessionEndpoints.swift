@@ -12,7 +12,9 @@ enum SessionEndpoints {
 
     static var all: [Endpoint] {
         [
-            Endpoint(.get, "/session") { call, _ in call.respond(HTTPResponse(describe(call, expiryMs: call.caller.identity.expiryMs))) },
+            Endpoint(.get, "/session") { call, _ in
+                call.respond(HTTPResponse(describe(call, expiryMs: call.caller.identity.expiryMs)))
+            },
             Endpoint(.post, "/session", .login, takes: ["user", "password", "token"], logIn),
             Endpoint(.delete, "/session") { call, _ in respond(call, .noContent, token: nil) },
         ]
@@ -42,13 +44,18 @@ enum SessionEndpoints {
     private static func describe(_ call: APICall, expiryMs: Int64?, token: String? = nil) -> JSON {
         let (caller, context) = (call.caller, call.worker.context)
         let endpoints = caller.image.brokers[context.nodeID]?.registration.endpoints
-        let forClients = endpoints?.first { $0.listener != context.configuration.replication.listener } ?? caller.endpoint
+        let forClients =
+            endpoints?.first { $0.listener != context.configuration.replication.listener } ?? caller.endpoint
         return JSON(members: [
-            "principal": .string("\(caller.login.principal)"), "groups": .strings(caller.login.groups.map(\.description)),
-            "anonymous": .bool(caller.login.principal == .anonymous), "secured": .bool(RequestPolicy(context.configuration).isSecured),
-            "expires": .nullable(expiryMs), "clusterId": .string(context.identity.id), "version": .string(context.build.version),
+            "principal": .string("\(caller.login.principal)"),
+            "groups": .strings(caller.login.groups.map(\.description)),
+            "anonymous": .bool(caller.login.principal == .anonymous),
+            "secured": .bool(RequestPolicy(context.configuration).isSecured),
+            "expires": .nullable(expiryMs), "clusterId": .string(context.identity.id),
+            "version": .string(context.build.version),
             "broker": .integer(context.nodeID.rawValue),
-            "bootstrap": .string("\(BrokerAddress(host: forClients.host, port: forClients.port))"), "token": token.map(JSON.string),
+            "bootstrap": .string("\(BrokerAddress(host: forClients.host, port: forClients.port))"),
+            "token": token.map(JSON.string),
         ])
     }
 }

@@ -28,9 +28,13 @@ struct RecordQuery {
     init(_ call: APICall, _ parameters: Parameters) throws {
         self.call = call
         partitions = try parameters.partitions(of: call["topic"])
-        isolationLevel = try parameters.choice("isolation", [("committed", .readCommitted), ("uncommitted", .readUncommitted)]) ?? .readCommitted
+        isolationLevel =
+            try parameters.choice("isolation", [("committed", .readCommitted), ("uncommitted", .readUncommitted)])
+            ?? .readCommitted
         limit = try parameters.integer("limit", in: 1...1_000) ?? 100
-        let (offset, time) = try (parameters.integer("offset", in: 0...Int64.max), parameters.time("time", nowMs: call.nowMs))
+        let (offset, time) = try (
+            parameters.integer("offset", in: 0...Int64.max), parameters.time("time", nowMs: call.nowMs)
+        )
         guard offset == nil || time == nil else { throw Problem(.badRequest, "give either 'offset' or 'time'") }
         start = offset.map(StartPosition.offset) ?? time.map(StartPosition.timestamp)
         end = try parameters.time("until", nowMs: call.nowMs).map(StartPosition.timestamp) ?? .latest
@@ -42,8 +46,11 @@ struct RecordQuery {
         filter = try RecordFilter(
             key: key ?? parameters.text("key").map { Array($0.utf8) }, text: parameters.text("text"),
             headers: parameters.list("header", of: "strings like NAME=VALUE", atMost: 16, \.stringValue) ?? [],
-            fields: parameters.list("where", of: "strings like FIELD=VALUE", atMost: 16) { $0.stringValue.flatMap(FieldCondition.init) } ?? [],
-            offsets: positions.map { Dictionary(grouping: $0, by: \.partition).mapValues { Set($0.map(\.offset)) } }, decoder: decoder)
+            fields: parameters.list("where", of: "strings like FIELD=VALUE", atMost: 16) {
+                $0.stringValue.flatMap(FieldCondition.init)
+            } ?? [],
+            offsets: positions.map { Dictionary(grouping: $0, by: \.partition).mapValues { Set($0.map(\.offset)) } },
+            decoder: decoder)
     }
 
     static func checkPartitionCount(_ count: Int) throws {
@@ -55,7 +62,8 @@ struct RecordQuery {
     func resolve(from fallback: StartPosition = .earliest, then: @escaping (RecordSelection) throws -> Void) throws {
         guard let cursor else {
             return RecordSelection.resolve(
-                partitions, from: start ?? fallback, until: end, isolationLevel: isolationLevel, client: call.client, completion: call.then(then))
+                partitions, from: start ?? fallback, until: end, isolationLevel: isolationLevel, client: call.client,
+                completion: call.then(then))
         }
         guard let signed = call.caller.signer.verify(cursor, for: .cursor, nowMs: call.nowMs),
             let selection = RecordSelection.decode(signed.content, topic: partitions.topic)
@@ -71,7 +79,9 @@ struct RecordQuery {
             }
             try then(selection)
         }
-        call.admin.topics.find(PartitionSelection(topic: selection.topic, partitions: selection.ranges.keys.map(\.partition)), completion: found)
+        call.admin.topics.find(
+            PartitionSelection(topic: selection.topic, partitions: selection.ranges.keys.map(\.partition)),
+            completion: found)
     }
 
     func search(_ selection: RecordSelection) -> RecordSearch {
@@ -82,7 +92,8 @@ struct RecordQuery {
     func json(_ record: ConsumedRecord, _ partition: TopicPartition) -> [UInt8] {
         guard record.size <= Self.maximumRecordBytes, record.headers.count <= Self.maximumHeaders else {
             return JSON(members: [
-                "topic": .string(partition.topic), "partition": .integer(partition.partition), "offset": .integer(record.offset),
+                "topic": .string(partition.topic), "partition": .integer(partition.partition),
+                "offset": .integer(record.offset),
                 "timestamp": .integer(record.timestamp), "omitted": .integer(record.size), "headers": .array([]),
             ]).serialized
         }
@@ -100,5 +111,7 @@ struct RecordQuery {
 
     func nextCursor(_ rest: RecordSelection) -> JSON { rest.ranges.isEmpty ? .null : cursor(rest) }
 
-    func progress(_ coverage: RecordSearch.Coverage) -> JSON { JSON(members: ["cursor": nextCursor(coverage.rest), "coverage": coverage.json]) }
+    func progress(_ coverage: RecordSearch.Coverage) -> JSON {
+        JSON(members: ["cursor": nextCursor(coverage.rest), "coverage": coverage.json])
+    }
 }

@@ -29,8 +29,11 @@ extension RecordSelection {
             while unavailable.count < count { unavailable.append(try cursor.varint()) }
             while cursor.remaining > 0 {
                 let (partition, start, length) = try (cursor.varint(), cursor.varlong(), cursor.varlong())
-                guard (0..<Int64.max).contains(start), (unbounded...Int64.max - start).contains(length) else { return nil }
-                ranges[TopicPartition(topic: topic, partition: partition)] = start..<(length == unbounded ? .max : start + length)
+                guard (0..<Int64.max).contains(start), (unbounded...Int64.max - start).contains(length) else {
+                    return nil
+                }
+                ranges[TopicPartition(topic: topic, partition: partition)] =
+                    start..<(length == unbounded ? .max : start + length)
             }
             return RecordSelection(topic: topic, topicID: id, ranges: ranges, unavailable: unavailable)
         }

@@ -36,10 +36,14 @@ final class RecordStream {
         let query = try RecordQuery(call, parameters)
         let start = { (selection: RecordSelection) in
             try RecordQuery.checkPartitionCount(selection.ranges.count)
-            if let partition = selection.unavailable.first { throw Problem(.serviceUnavailable, "partition \(partition) has no leader") }
+            if let partition = selection.unavailable.first {
+                throw Problem(.serviceUnavailable, "partition \(partition) has no leader")
+            }
             RecordStream(call, query, from: selection).start()
         }
-        guard let id = call.request.http.headers["Last-Event-ID"], !id.isEmpty else { return try query.resolve(from: .latest, then: start) }
+        guard let id = call.request.http.headers["Last-Event-ID"], !id.isEmpty else {
+            return try query.resolve(from: .latest, then: start)
+        }
         guard let selection = Base64.decode(url: id.utf8).flatMap({ RecordSelection.decode($0, topic: call["topic"]) }),
             !selection.ranges.isEmpty, selection.unavailable.isEmpty
         else { throw Problem(.badRequest, "Last-Event-ID is not the id of an event") }
@@ -59,7 +63,9 @@ final class RecordStream {
         response.headers.add("X-Accel-Buffering", "no")
         call.respond(response)
         query.decoder.onMismatch = { [unowned self] in
-            if awaitedSchemas.count < Self.maximumAwaitedSchemas, awaitedSchemas.insert($0.schema).inserted { awaitsSchema = true }
+            if awaitedSchemas.count < Self.maximumAwaitedSchemas, awaitedSchemas.insert($0.schema).inserted {
+                awaitsSchema = true
+            }
         }
         heartbeat()
     }
@@ -114,7 +120,9 @@ final class RecordStream {
     /// Writes an event, and reads on if the body takes it.
     private func send() {
         guard !hasEnded, !awaitsClient else { return }
-        guard call.client.metadata.topics[position.topic]?.id ?? position.topicID == position.topicID else { return end(topicDeleted) }
+        guard call.client.metadata.topics[position.topic]?.id ?? position.topicID == position.topicID else {
+            return end(topicDeleted)
+        }
         if let failure = query.decoder.failure { return end(Problem(failure)) }
         let deleted = deletedCount + (reader?.deletedCount ?? 0)
         switch body.write(event(deleted: deleted)) {
@@ -131,7 +139,8 @@ final class RecordStream {
             (page, deletedCount) = (Self.emptyPage, deletedCount - deleted)
             guard reader == nil, !awaitsSchema else { return }
             reader = RangeReader(
-                position.ranges, client: call.client, isolationLevel: query.isolationLevel, fetchBytes: 128 << 10, visit: visit, completion: readerEnded)
+                position.ranges, client: call.client, isolationLevel: query.isolationLevel, fetchBytes: 128 << 10,
+                visit: visit, completion: readerEnded)
         }
     }
 

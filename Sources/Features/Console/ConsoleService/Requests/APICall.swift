@@ -17,7 +17,8 @@ final class APICall {
     private var timer: DeadlineToken?
 
     init(
-        _ request: APIRequest, _ responder: HTTPResponder, _ caller: Caller, _ user: UserClient, _ worker: ConsoleWorker,
+        _ request: APIRequest, _ responder: HTTPResponder, _ caller: Caller, _ user: UserClient,
+        _ worker: ConsoleWorker,
         release: @escaping (_ isReusable: Bool) -> Void
     ) {
         (self.request, self.responder, self.caller) = (request, responder, caller)

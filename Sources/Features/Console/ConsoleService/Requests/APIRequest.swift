@@ -25,7 +25,9 @@ struct APIRequest: Sendable {
                 ?? .plain(user: body.requiredText("user"), password: body.requiredText("password"))
         } else if let header = http.headers["Authorization"] {
             credentials = SaslCredentials(httpAuthorization: header)
-            guard credentials != nil else { throw Problem(.unauthorized, "the header Authorization must be Basic or Bearer") }
+            guard credentials != nil else {
+                throw Problem(.unauthorized, "the header Authorization must be Basic or Bearer")
+            }
         } else {
             credentials = nil
         }

@@ -13,12 +13,15 @@ extension HTTPResponse {
     init(protected body: Body, type: String, _ status: HTTPStatus = .ok) {
         let headers = HTTPHeaders([
             ("Content-Type", type), ("Content-Security-Policy", Self.policy), ("X-Content-Type-Options", "nosniff"),
-            ("Cross-Origin-Resource-Policy", "same-origin"), ("Referrer-Policy", "same-origin"), ("Cache-Control", "no-store"),
+            ("Cross-Origin-Resource-Policy", "same-origin"), ("Referrer-Policy", "same-origin"),
+            ("Cache-Control", "no-store"),
         ])
         self.init(status: status, headers: headers, body: body)
     }
 
-    init(_ json: JSON, _ status: HTTPStatus = .ok) { self.init(protected: .bytes(json.line), type: "application/json", status) }
+    init(_ json: JSON, _ status: HTTPStatus = .ok) {
+        self.init(protected: .bytes(json.line), type: "application/json", status)
+    }
 
     /// An object with the member `records`, which are JSON already, and those of `rest`.
     init(records: [[UInt8]], _ rest: JSON) {

@@ -27,7 +27,9 @@ struct Listing<Item> {
     /// - Parameters:
     ///   - names: the texts in which the filter is looked for.
     ///   - keys: the first one is the default, and orders what another one finds equal.
-    init(_ parameters: Parameters, names: @escaping (Item) -> [String], keys: KeyValuePairs<String, (Item) -> SortKey>) throws {
+    init(_ parameters: Parameters, names: @escaping (Item) -> [String], keys: KeyValuePairs<String, (Item) -> SortKey>)
+        throws
+    {
         let choices = keys.flatMap { [($0, ($0, $1, false)), ("-" + $0, ($0, $1, true))] }
         (sortName, key, isDescending) = try parameters.choice("sort", choices) ?? choices[0].1
         (self.names, tieBreaker) = (names, keys[0].value)
@@ -41,7 +43,9 @@ struct Listing<Item> {
     }
 
     func page(of items: [Item]) -> [Item] {
-        sortedPlaces(items.map(key), items.map(tieBreaker), isDescending).dropFirst(offset).prefix(limit).map { items[$0] }
+        sortedPlaces(items.map(key), items.map(tieBreaker), isDescending).dropFirst(offset).prefix(limit).map {
+            items[$0]
+        }
     }
 
     func json(_ items: [Item], problems: [ClientError] = [], encode: (Item) -> JSON) -> JSON {
@@ -55,13 +59,16 @@ extension Listing where Item: JSONRepresentable {
 }
 
 private func sortedPlaces(_ keys: [SortKey], _ tieBreakers: [SortKey], _ isDescending: Bool) -> [Int] {
-    keys.indices.sorted { keys[$0] == keys[$1] ? tieBreakers[$0] < tieBreakers[$1] : (keys[$0] < keys[$1]) != isDescending }
+    keys.indices.sorted {
+        keys[$0] == keys[$1] ? tieBreakers[$0] < tieBreakers[$1] : (keys[$0] < keys[$1]) != isDescending
+    }
 }
 
 extension JSON {
     static func list(_ page: [JSON], total: Int, problems: [ClientError]) -> JSON {
         JSON(members: [
-            "items": .array(page), "total": .integer(total), "problems": problems.isEmpty ? nil : .strings(problems.map(\.message)),
+            "items": .array(page), "total": .integer(total),
+            "problems": problems.isEmpty ? nil : .strings(problems.map(\.message)),
         ])
     }
 }

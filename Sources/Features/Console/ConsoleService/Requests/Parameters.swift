@@ -32,7 +32,8 @@ struct Parameters {
     private init(_ members: [JSON.Member], isQuery: Bool, _ known: [String]) throws {
         if let unknown = members.first(where: { !known.contains($0.name) }) {
             let others = known.isEmpty ? "none" : known.joined(separator: ", ")
-            throw Problem(.badRequest, "there is no parameter '\(unknown.name.prefix(100))'; this request has \(others)")
+            throw Problem(
+                .badRequest, "there is no parameter '\(unknown.name.prefix(100))'; this request has \(others)")
         }
         (self.members, self.isQuery) = (members.filter { $0.value != .null }, isQuery)
     }
@@ -40,13 +41,17 @@ struct Parameters {
     /// For use after `??`.
     func missing<Value>(_ name: String) throws -> Value { throw Problem(.badRequest, "'\(name)' is missing") }
 
-    func value<Value>(_ name: String, _ expected: @autoclosure () -> String, _ read: (JSON) throws -> Value?) throws -> Value? {
+    func value<Value>(_ name: String, _ expected: @autoclosure () -> String, _ read: (JSON) throws -> Value?) throws
+        -> Value?
+    {
         guard let json = members.last(where: { $0.name == name })?.value else { return nil }
         guard let value = try read(json) else { throw Problem(.badRequest, "'\(name)' must be \(expected())") }
         return value
     }
 
-    func list<Value>(_ name: String, of expected: String, atMost limit: Int, _ read: (JSON) throws -> Value?) throws -> [Value]? {
+    func list<Value>(_ name: String, of expected: String, atMost limit: Int, _ read: (JSON) throws -> Value?) throws
+        -> [Value]?
+    {
         let given = members.filter { $0.name == name }
         let items = given.flatMap { $0.value.elements ?? [$0.value] }
         guard items.count <= limit, case let values = try items.compactMap(read), values.count == items.count else {
@@ -68,7 +73,9 @@ struct Parameters {
     }
 
     func choice<Value>(_ name: String, _ choices: [(String, Value)]) throws -> Value? {
-        try value(name, "one of \(choices.map(\.0).joined(separator: ", "))") { json in choices.first { $0.0 == json.stringValue }?.1 }
+        try value(name, "one of \(choices.map(\.0).joined(separator: ", "))") { json in
+            choices.first { $0.0 == json.stringValue }?.1
+        }
     }
 
     /// Milliseconds since 1970.
@@ -88,13 +95,16 @@ struct Parameters {
 
     func positions(atMost limit: Int) throws -> [(partition: Int32, offset: Int64)]? {
         try list("positions", of: "objects with a partition and an offset", atMost: limit) { json in
-            guard let partition = integer(json["partition"], in: 0...Int32.max), let offset = integer(json["offset"], in: 0...Int64.max)
+            guard let partition = integer(json["partition"], in: 0...Int32.max),
+                let offset = integer(json["offset"], in: 0...Int64.max)
             else { return nil }
             return (partition, offset)
         }
     }
 
     private func integer<Number: FixedWidthInteger>(_ json: JSON?, in range: ClosedRange<Number>) -> Number? {
-        (isQuery ? json?.stringValue : json?.description).flatMap { Number($0) }.flatMap { range.contains($0) ? $0 : nil }
+        (isQuery ? json?.stringValue : json?.description).flatMap { Number($0) }.flatMap {
+            range.contains($0) ? $0 : nil
+        }
     }
 }

@@ -8,8 +8,10 @@ import TextFormats
 /// An error of the HTTP API (RFC 9457).
 struct Problem: Error {
     private static let titles: [UInt16: String] = [
-        400: "Bad Request", 401: "Unauthorized", 403: "Forbidden", 404: "Not Found", 405: "Method Not Allowed", 409: "Conflict",
-        410: "Gone", 413: "Content Too Large", 415: "Unsupported Media Type", 429: "Too Many Requests", 501: "Not Implemented",
+        400: "Bad Request", 401: "Unauthorized", 403: "Forbidden", 404: "Not Found", 405: "Method Not Allowed",
+        409: "Conflict",
+        410: "Gone", 413: "Content Too Large", 415: "Unsupported Media Type", 429: "Too Many Requests",
+        501: "Not Implemented",
         503: "Service Unavailable",
     ]
 
@@ -19,7 +21,9 @@ struct Problem: Error {
     /// The outcome of each record of a produce.
     var records: JSON?
 
-    init(_ status: HTTPStatus, _ detail: String, code: ErrorCode? = nil) { (self.status, self.detail, self.code) = (status, detail, code) }
+    init(_ status: HTTPStatus, _ detail: String, code: ErrorCode? = nil) {
+        (self.status, self.detail, self.code) = (status, detail, code)
+    }
 
     init(_ error: any Error) {
         switch error {
@@ -32,7 +36,9 @@ struct Problem: Error {
             let status = HTTPStatus(rawValue: UInt16(number < 1_000 ? number : number / 100))
             let other: HTTPStatus = status.rawValue < 500 ? .badRequest : .serviceUnavailable
             // Further lines are advice for the command line.
-            self.init([.forbidden, .notFound].contains(status) ? status : other, String(failure.description.prefix { $0 != "\n" }))
+            self.init(
+                [.forbidden, .notFound].contains(status) ? status : other,
+                String(failure.description.prefix { $0 != "\n" }))
         default: self.init(.internalServerError, "\(error)")
         }
     }
@@ -40,7 +46,8 @@ struct Problem: Error {
     var json: JSON {
         JSON(members: [
             "type": .string("about:blank"), "title": .string(Self.titles[status.rawValue] ?? "Internal Server Error"),
-            "status": .integer(status.rawValue), "detail": .string(detail), "code": code.map { .string("\($0)") }, "records": records,
+            "status": .integer(status.rawValue), "detail": .string(detail), "code": code.map { .string("\($0)") },
+            "records": records,
         ])
     }
 
@@ -68,9 +75,13 @@ extension ClientError {
 extension ErrorCode {
     fileprivate var status: HTTPStatus {
         switch self {
-        case .topicAuthorizationFailed, .groupAuthorizationFailed, .clusterAuthorizationFailed, .transactionalIdAuthorizationFailed: .forbidden
+        case .topicAuthorizationFailed, .groupAuthorizationFailed, .clusterAuthorizationFailed,
+            .transactionalIdAuthorizationFailed:
+            .forbidden
         case .unknownTopicOrPartition, .groupIdNotFound, .transactionalIdNotFound, .resourceNotFound: .notFound
-        case .topicAlreadyExists, .nonEmptyGroup, .unknownMemberId, .securityDisabled, .policyViolation, .reassignmentInProgress: .conflict
+        case .topicAlreadyExists, .nonEmptyGroup, .unknownMemberId, .securityDisabled, .policyViolation,
+            .reassignmentInProgress:
+            .conflict
         case .unknownTopicId: .gone
         case .messageTooLarge, .recordListTooLarge: .contentTooLarge
         case .throttlingQuotaExceeded: .tooManyRequests

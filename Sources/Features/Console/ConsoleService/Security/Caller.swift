@@ -24,11 +24,15 @@ struct Caller: Sendable {
 
     var login: Login { identity.login }
     var requester: Requester { login.requester(at: peer) }
-    var audited: AuditedClient { AuditedClient(principal: login.principal, host: peer.hostText, listener: Access.httpListener) }
+    var audited: AuditedClient {
+        AuditedClient(principal: login.principal, host: peer.hostText, listener: Access.httpListener)
+    }
 
     /// Refuses early what a broker would refuse later.
     func require(_ operation: AclOperation, _ resource: Resource, audit: (Refusal) -> Void) throws(Problem) {
-        guard isEnforced, let ruling = authorizer?.decide(requester, operation, resource), !ruling.isAllowed else { return }
+        guard isEnforced, let ruling = authorizer?.decide(requester, operation, resource), !ruling.isAllowed else {
+            return
+        }
         audit(Refusal(request: "HTTP", operation: operation, resource: resource, ruling: ruling))
         throw .denied(operation, resource, to: self)
     }
@@ -43,7 +47,9 @@ struct Caller: Sendable {
     }
 
     func availableSchemas() throws -> RegistryClient {
-        guard registry?.isAvailable == true else { throw Problem(.serviceUnavailable, "the topic _schemas cannot be read now") }
+        guard registry?.isAvailable == true else {
+            throw Problem(.serviceUnavailable, "the topic _schemas cannot be read now")
+        }
         return schemas
     }
 }

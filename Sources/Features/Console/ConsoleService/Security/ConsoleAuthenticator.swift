@@ -45,7 +45,9 @@ struct ConsoleAuthenticator {
         guard let signer, let (content, expiryMs) = signer.verify(token, for: .session, nowMs: loop.wallClockMs),
             let claims = UserClaims(encoded: content)
         else { throw ended }
-        let fingerprint = claims.password.map { _ in checker.logins.passwordFingerprint(of: claims.login.principal.name.text) }
+        let fingerprint = claims.password.map { _ in
+            checker.logins.passwordFingerprint(of: claims.login.principal.name.text)
+        }
         guard fingerprint.map(signer.seal) == claims.password else { throw ended }
         return .init(claims.login, expiryMs: expiryMs, fingerprint: fingerprint)
     }

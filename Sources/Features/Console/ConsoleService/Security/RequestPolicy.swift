@@ -14,7 +14,9 @@ struct RequestPolicy: Sendable {
 
     init(_ configuration: BrokerConfiguration) {
         let settings = configuration.observability
-        (admitsAnonymous, admitsRemoteAnonymous) = (configuration.admitsAnonymousClients, settings.admitsRemoteAnonymous)
+        (admitsAnonymous, admitsRemoteAnonymous) = (
+            configuration.admitsAnonymousClients, settings.admitsRemoteAnonymous
+        )
         isSecured = !admitsAnonymous || configuration.settings.hasAuthorizer
         hosts = Set(["localhost"] + settings.consoleHosts + settings.httpListeners.map { $0.host.lowercased() })
     }
@@ -29,11 +31,14 @@ struct RequestPolicy: Sendable {
         guard isSecured || admitsAnonymous(request) else {
             throw Problem(
                 .forbidden,
-                "a broker without security serves this only on loopback; martlet.console.anonymous.remote=true opens it to everybody")
+                "a broker without security serves this only on loopback; martlet.console.anonymous.remote=true opens it to everybody"
+            )
         }
         // With TLS the browser has compared the name with the certificate.
         guard !request.isSecure, let header = request.headers["Host"] else { return }
-        guard let host = BrokerAddress(header)?.host.lowercased(), hosts.contains(host) || SocketAddress(host, port: 0) != nil else {
+        guard let host = BrokerAddress(header)?.host.lowercased(),
+            hosts.contains(host) || SocketAddress(host, port: 0) != nil
+        else {
             throw Problem(.forbidden, "the name in the header Host is unknown: add it to martlet.console.hosts")
         }
     }
@@ -56,6 +61,7 @@ extension HTTPRequest {
     /// Throws if others on the network could read a secret in the request.
     func checkConfidentiality() throws(Problem) {
         guard !isSecure, peer?.isLoopback != true else { return }
-        throw Problem(.forbidden, "passwords and tokens need HTTPS, except on loopback: use https:// in martlet.http.listeners")
+        throw Problem(
+            .forbidden, "passwords and tokens need HTTPS, except on loopback: use https:// in martlet.http.listeners")
     }
 }

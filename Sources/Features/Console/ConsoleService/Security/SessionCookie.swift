@@ -10,7 +10,8 @@ struct SessionCookie {
 
     init(of request: HTTPRequest, clusterID: String) {
         self.request = request
-        name = (request.isSecure ? "__Host-" : "") + "martlet-" + clusterID.filter { $0.isLetter || $0.isNumber }.prefix(8)
+        name =
+            (request.isSecure ? "__Host-" : "") + "martlet-" + clusterID.filter { $0.isLetter || $0.isNumber }.prefix(8)
     }
 
     var token: String? {

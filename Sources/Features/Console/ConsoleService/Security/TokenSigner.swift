@@ -22,10 +22,13 @@ struct TokenSigner: Sendable, Equatable {
 
     /// nil if the token is forged, has expired, or has another purpose.
     func verify(_ token: String, for purpose: Purpose, nowMs: Int64) -> (content: [UInt8], expiryMs: Int64)? {
-        guard token.hasPrefix(purpose.rawValue), let bytes = Base64.decode(url: token.utf8.dropFirst(purpose.rawValue.count))
+        guard token.hasPrefix(purpose.rawValue),
+            let bytes = Base64.decode(url: token.utf8.dropFirst(purpose.rawValue.count))
         else { return nil }
         let signed = Array(bytes.dropFirst(HashFunction.sha256.byteCount))
-        guard tag(of: purpose.rawValue.utf8 + signed).equalsInConstantTime(bytes.dropLast(signed.count)) else { return nil }
+        guard tag(of: purpose.rawValue.utf8 + signed).equalsInConstantTime(bytes.dropLast(signed.count)) else {
+            return nil
+        }
         let expiryMs = signed.prefix(8).reduce(Int64(0)) { $0 << 8 | Int64($1) }
         return nowMs < expiryMs ? (Array(signed.dropFirst(8)), expiryMs) : nil
     }

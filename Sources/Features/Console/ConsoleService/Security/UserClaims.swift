@@ -14,7 +14,8 @@ struct UserClaims {
 
     var encoded: [UInt8] {
         JSON(members: [
-            "principals": .strings(([login.principal] + login.groups).map(\.description)), "password": password.map(JSON.string),
+            "principals": .strings(([login.principal] + login.groups).map(\.description)),
+            "password": password.map(JSON.string),
             "host": peer.map { .string($0.hostText) }, "port": peer.map { .integer($0.port) },
         ]).serialized
     }
@@ -27,6 +28,8 @@ extension UserClaims {
         guard let user = principals.first, principals.count == names.count else { return nil }
         login = Login(user, groups: Array(principals.dropFirst()), mechanism: nil)
         password = json["password"]?.stringValue
-        peer = json["host"]?.stringValue.flatMap { SocketAddress($0, port: UInt16(clamping: json["port"]?.integerValue ?? 0)) }
+        peer = json["host"]?.stringValue.flatMap {
+            SocketAddress($0, port: UInt16(clamping: json["port"]?.integerValue ?? 0))
+        }
     }
 }

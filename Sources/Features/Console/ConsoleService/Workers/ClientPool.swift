@@ -29,7 +29,9 @@ final class ClientPool {
     /// Calls `start` now or later; with nil if too many wait, or the request has waited too long.
     func lease(for caller: Caller, start: @escaping (UserClient?) -> Void) {
         if hasCapacity(for: caller) { return start(take(for: caller)) }
-        guard waiting.count(where: { $0.caller.login.principal == caller.login.principal }) < queueLimit else { return start(nil) }
+        guard waiting.count(where: { $0.caller.login.principal == caller.login.principal }) < queueLimit else {
+            return start(nil)
+        }
         waiting.append((caller, worker.loop.now, start))
     }
 
@@ -46,8 +48,12 @@ final class ClientPool {
     }
 
     func expire() {
- while let oldest = waiting.first, worker.loop.now - oldest.since > Self.queueTimeout { waiting.removeFirst().start(nil) }
-        while let oldest = idle.first, worker.loop.now - oldest.since > Self.idleTimeout { idle.removeFirst().user.close() }
+        while let oldest = waiting.first, worker.loop.now - oldest.since > Self.queueTimeout {
+            waiting.removeFirst().start(nil)
+        }
+        while let oldest = idle.first, worker.loop.now - oldest.since > Self.idleTimeout {
+            idle.removeFirst().user.close()
+        }
     }
 
     private func hasCapacity(for caller: Caller) -> Bool {

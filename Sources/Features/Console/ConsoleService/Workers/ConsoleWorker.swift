@@ -27,7 +27,9 @@ final class ConsoleWorker {
     private let connectionLimit: Int
     private var pools: [Endpoint.Kind: ClientPool] = [:]
 
-    static func start(_ role: Role, _ context: BrokerContext, connectionLimit: Int, manager: @escaping Peers<ConsoleManager>.Sender)
+    static func start(
+        _ role: Role, _ context: BrokerContext, connectionLimit: Int, manager: @escaping Peers<ConsoleManager>.Sender
+    )
         throws -> (EventLoopHandle, Mailbox<Job>)
     {
         var options = EventLoopOptions()
@@ -38,7 +40,10 @@ final class ConsoleWorker {
         }
     }
 
-    private init(_ loop: EventLoop, _ context: BrokerContext, _ connectionLimit: Int, _ manager: @escaping Peers<ConsoleManager>.Sender) {
+    private init(
+        _ loop: EventLoop, _ context: BrokerContext, _ connectionLimit: Int,
+        _ manager: @escaping Peers<ConsoleManager>.Sender
+    ) {
         (self.loop, self.context, self.connectionLimit, self.manager) = (loop, context, connectionLimit, manager)
         sockets = SocketClientLoop(loop, context)
         loop.repeat(every: .seconds(1)) { [self] in for pool in pools.values { pool.expire() } }
@@ -49,9 +54,11 @@ final class ConsoleWorker {
         let pool = pool(for: job.request.endpoint.kind)
         pool.lease(for: job.caller) { [self] user in
             if let user {
-                APICall(job.request, job.responder, job.caller, user, self) { pool.release(user, isReusable: $0) }.start()
+                APICall(job.request, job.responder, job.caller, user, self) { pool.release(user, isReusable: $0) }
+                    .start()
             } else {
-                job.responder.respond(Problem(.tooManyRequests, "too many requests of this kind are under way").response)
+                job.responder.respond(
+                    Problem(.tooManyRequests, "too many requests of this kind are under way").response)
             }
         }
     }

@@ -20,21 +20,30 @@ final class UserClientLoop: ClientLoop {
     private let listener: String
 
     init(for caller: Caller, _ worker: ConsoleWorker) {
-        (self.worker, login, peer, signer, listener) = (worker, caller.login, caller.peer, caller.signer, caller.endpoint.listener)
+        (self.worker, login, peer, signer, listener) = (
+            worker, caller.login, caller.peer, caller.signer, caller.endpoint.listener
+        )
         ownAddress = BrokerAddress(host: caller.endpoint.host, port: caller.endpoint.port)
     }
 
     var now: MonotonicTime { worker.sockets.now }
     var wallClockMs: Int64 { worker.sockets.wallClockMs }
-    func schedule(after delay: Interval, _ action: @escaping () -> Void) -> ClientTimer { worker.sockets.schedule(after: delay, action) }
+    func schedule(after delay: Interval, _ action: @escaping () -> Void) -> ClientTimer {
+        worker.sockets.schedule(after: delay, action)
+    }
     func cancel(_ timer: ClientTimer) { worker.sockets.cancel(timer) }
     func atEndOfTick(_ action: @escaping () -> Void) { worker.sockets.atEndOfTick(action) }
 
-    func connect(to endpoint: BrokerAddress, timeout: Interval, maximumFrameSize: Int, handler: any ClientLinkHandler) -> any ClientLink {
+    func connect(to endpoint: BrokerAddress, timeout: Interval, maximumFrameSize: Int, handler: any ClientLinkHandler)
+        -> any ClientLink
+    {
         guard endpoint == ownAddress else {
-            let token = signer.sign(UserClaims(login: login, peer: peer).encoded, for: .impersonation, until: wallClockMs + Self.tokenLifetimeMs)
+            let token = signer.sign(
+                UserClaims(login: login, peer: peer).encoded, for: .impersonation,
+                until: wallClockMs + Self.tokenLifetimeMs)
             let link = UserLink(token: token, handler)
-            link.base = worker.sockets.connect(to: endpoint, timeout: timeout, maximumFrameSize: maximumFrameSize, handler: link)
+            link.base = worker.sockets.connect(
+                to: endpoint, timeout: timeout, maximumFrameSize: maximumFrameSize, handler: link)
             return link
         }
         let link = UserLink(token: nil, handler)
@@ -43,7 +52,8 @@ final class UserClientLoop: ClientLoop {
             var options = ConnectionOptions()
             options.maximumFrameSize = maximumFrameSize
             try worker.loop.adopt(near, options: options) {
-                let base = SecuredLink($0, LinkSecurer(.plaintext, on: worker.loop, pool: worker.context.resolvers), handler: link)
+                let base = SecuredLink(
+                    $0, LinkSecurer(.plaintext, on: worker.loop, pool: worker.context.resolvers), handler: link)
                 link.base = base
                 return base
             }
