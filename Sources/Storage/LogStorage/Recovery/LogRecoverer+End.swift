@@ -127,12 +127,23 @@ extension LogRecoverer {
         epochs.truncate(from: end)
         epochs.truncate(before: logStart)
         if !isClean, segments[0].exists {
-            let path = "\(place.directory)/\(LogFiles.leaderEpochCheckpoint)"
             try disk { () throws(FileError) in
-                try place.fileSystem.replace(path, with: epochs.encode(), sync: true)
+                try storeEpochs()
                 try place.fileSystem.syncDirectory(place.directory)
             }
         }
+    }
+
+    /// A file that is right already keeps its inode and its block, which makes its sync far cheaper. It is written all the same, for
+    /// the reason that `makeDurable` gives.
+    private func storeEpochs() throws(FileError) {
+        let (path, bytes) = ("\(place.directory)/\(LogFiles.leaderEpochCheckpoint)", epochs.encode())
+        guard try place.fileSystem.readAll(path) == bytes else {
+            return try place.fileSystem.replace(path, with: bytes, sync: true)
+        }
+        let file = try place.fileSystem.open(path, .readWrite)
+        try file.writeAll(bytes, at: 0)
+        try file.sync()
     }
 
     /// Syncs a segment, after writing the bytes again that may not be on the disk. After a failed sync the kernel counts

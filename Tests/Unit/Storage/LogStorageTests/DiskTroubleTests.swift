@@ -274,6 +274,19 @@ struct DiskTroubleTests {
         #expect(recovered.logEndOffset == 60)
     }
 
+    @Test func recoveryMakesUnchangedLeaderEpochsDurableWithoutANewFile() throws {
+        try harness.append(Batch(), leaderEpoch: 3)
+        let (path, recording) = ("/t-0/leader-epoch-checkpoint", RecordingFileSystem(disk))
+        let content = try #require(try disk.readAll(path))
+        try disk.replace(path, with: content, sync: false)
+        disk.withFaults { $0.script(.sync, .broken) }
+        #expect(throws: FileError.self) { try disk.open(path, .readWrite).sync() }
+        _ = try LogHarness(recording, "/t-0", configuration: .small, afterCrashWith: 0)
+        #expect(!recording.events.contains { $0.kind == .renamed(to: path) })
+        var generator = SeededGenerator(seed: 3)
+        #expect(try disk.crash(using: &generator).readAll(path) == content)
+    }
+
     /// A snapshot of the producers becomes due with every so many bytes, and is taken by a sync, which may be far away.
     @Test func aSnapshotThatNoSyncTakesDoesNotWriteTheIndexesEachTime() throws {
         let recording = RecordingFileSystem(disk)
