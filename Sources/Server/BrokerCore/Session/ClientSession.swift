@@ -99,15 +99,15 @@ package final class ClientSession: ConnectionHandler {
             }
         }
         // A request that cannot be served waits for its turn too: the requests before it are completed first.
-        let isProduce = head?.apiKey == ApiKey.produce.rawValue
         switch order.judge(
-            isProduce: isProduce, isPremature: isPremature, waitingProduces: produces.count, now: now)
+            apiKey: head?.apiKey, isPremature: isPremature, waitingProduces: produces.count, now: now)
         {
         case .hold:
             if let hurry = busy.hurry { environment.loop.perform(hurry) }
             return .hold
         case .serve(let arrived): usage.times = RequestTimes(arrived: arrived, served: now)
         }
+        let isProduce = head?.apiKey == ApiKey.produce.rawValue
         if !isProduce, frame.count >= MemoryReleaser.largeRequestBytes { environment.memory.release(after: connection) }
         if let head {
             server.serve(head, &cursor, frame, self)
@@ -203,6 +203,31 @@ package final class ClientSession: ConnectionHandler {
         goOn()
     }
 
+    // MARK: Offset commits
+
+    /// Returns a function that sends the response to an offset commit, behind those to earlier ones. Further commits may be served
+    /// before it is called, so that they share a sync. No commit may be responded to in any other way.
+    package func beginCommit<Response: KafkaResponse>(_ request: Request) -> (Response) -> Void {
+        // Quotas measure one request at a time.
+        let isLast = usage.meter != nil || request.body.count > RequestOrder.largestPipelinedCommit
+        if isLast { beginBusy() }
+        let (number, reply, ownUsage) = (order.commits.append(), request.reply, usage)
+        return { [self] response in
+            order.commits.finish(number) { session in
+                if isLast {
+                    session.respond(reply, response)
+                    session.order.finish()
+                } else {
+                    let newestUsage = exchange(&session.usage, with: ownUsage)
+                    session.respond(reply, response)
+                    session.usage = newestUsage
+                }
+            }
+            while let respond = order.commits.takeFinished() { respond(self) }
+            goOn()
+        }
+    }
+
     // MARK: Produce
 
     var pendingProduceCount: Int { produces.count }
@@ -281,9 +306,9 @@ package final class ClientSession: ConnectionHandler {
         goOn()
     }
 
-    /// Stops reading requests, and closes the connection once the earlier produce requests have their responses.
+    /// Stops reading requests, and closes the connection once the earlier requests have their responses.
     package func close(_ reason: String) {
-        guard !produces.isEmpty else { return finish(reason) }
+        guard produces.count + order.commits.count > 0 else { return finish(reason) }
         environment.log.debug(
             "taking no more requests", metadata: ["peer": "\(connection.peer)", "reason": "\(reason)"])
         order.inputEnded()

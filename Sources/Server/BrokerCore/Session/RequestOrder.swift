@@ -1,15 +1,20 @@
+import KafkaProtocol
 import Runtime
 
 /// Decides whether the next request of a connection may be served now.
 ///
 /// States: *idle*; *producing*, when produce requests wait for their batches to be committed and further ones are
-/// accepted; *busy*, when one other request is being served. Kafka serves one request of a connection at a time. Here
-/// only produce requests are served while earlier produce requests wait for the disk, so that clients see every effect
-/// in the order of their requests.
+/// accepted; *committing*, the same for offset commits; *busy*, when one other request is being served. Kafka serves one
+/// request of a connection at a time. Here only requests of the same API are served while earlier ones wait for the disk, so
+/// that clients see every effect in the order of their requests.
 struct RequestOrder {
     /// How many produce requests of a connection may wait at a time. At that limit nothing more is read from the
     /// connection until one completes.
     static let maximumPendingProduces = 1_024
+    /// The same for offset commits.
+    static let maximumPendingCommits = 16
+    /// No request is served behind a commit of more bytes, until it has its response. This limits a connection's memory.
+    static let largestPipelinedCommit = 4 << 10
 
     private(set) var isBusy = false
     /// The peer has finished sending: the connection closes once every response is out.
@@ -24,6 +29,7 @@ struct RequestOrder {
     private var nextNumber: UInt64 = 0
     /// Until when the present request for leaders waits.
     var pause: MonotonicTime?
+    var commits = CommitQueue()
 
     enum Verdict {
         /// The request may be served now. `arrived` is the time at which its frame first arrived.
@@ -33,15 +39,19 @@ struct RequestOrder {
     }
 
     /// - Parameters:
+    ///   - apiKey: nil if the request's header is malformed.
     ///   - isPremature: whether the request has to wait for another reason.
     ///   - waitingProduces: produce requests that have no response yet.
     mutating func judge(
-        isProduce: Bool, isPremature: Bool, waitingProduces: Int, now: MonotonicTime
+        apiKey: Int16?, isPremature: Bool, waitingProduces: Int, now: MonotonicTime
     ) -> Verdict {
         if heldSince == nil, postponedSince != nil { (postponedSince, checkedBatches) = (nil, nil) }
         let mayStart =
             !isBusy && !isPremature
-            && (waitingProduces == 0 || isProduce && waitingProduces < RequestOrder.maximumPendingProduces)
+            && (waitingProduces == 0
+                || apiKey == ApiKey.produce.rawValue && waitingProduces < RequestOrder.maximumPendingProduces)
+            && (commits.count == 0
+                || apiKey == ApiKey.offsetCommit.rawValue && commits.count < RequestOrder.maximumPendingCommits)
         guard mayStart else {
             holdsFrame = true
             if heldSince == nil { heldSince = now }
@@ -85,7 +95,7 @@ struct RequestOrder {
 
     /// What to do after a response is written, or after the peer has finished sending.
     mutating func next(waitingProduces: Int) -> Next {
-        if hasInputEnded, !isBusy, waitingProduces == 0 { return .close }
+        if hasInputEnded, !isBusy, waitingProduces == 0, commits.count == 0 { return .close }
         guard holdsFrame, !isBusy, waitingProduces < RequestOrder.maximumPendingProduces else { return .nothing }
         holdsFrame = false
         return .resume

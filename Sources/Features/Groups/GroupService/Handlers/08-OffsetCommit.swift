@@ -1,6 +1,7 @@
 import Authorization
 import BrokerCore
 import Bytes
+import Coordination
 import GroupCoordinator
 import KafkaMessages
 import KafkaProtocol
@@ -15,21 +16,24 @@ package enum OffsetCommitHandler {
         var body = try context.decode(
             OffsetCommitRequest.self, maximumElements: context.limits.partitions)
         guard context.may(.read, .group(body.groupId)) else {
-            return context.respond(OffsetCommitResponse.refusal(of: body, .groupAuthorizationFailed))
+            let respond: (OffsetCommitResponse) -> Void = context.session.beginCommit(context.request)
+            return respond(.refusal(of: body, .groupAuthorizationFailed))
         }
         // The record of each offset has the group's id.
         try context.limits.check(body.topics) { (body.groupId, $0.partitions.count) }
         if context.version >= 10 { name(&body, context) }
         let (known, refused) = split(body, context)
-        guard !known.isEmpty || refused.topics.isEmpty else { return context.respond(refused) }
+        let respond: (OffsetCommitResponse) -> Void = context.session.beginCommit(context.request)
+        guard !known.isEmpty || refused.topics.isEmpty else { return respond(refused) }
         body.topics = known
         let requested = body
-        context.respond(
-            via: manager, group: body.groupId, .commitOffsets(body, context.client), needs: .read,
-            response: { (reply) -> OffsetCommitResponse? in
-                guard case .commitOffsets(let response) = reply else { return nil }
-                return refused.adding(response)
-            }, failed: { refused.adding(.refusal(of: requested, $0)) })
+        manager.call(body.groupId, .commitOffsets(body, context.client)) { outcome in
+            switch outcome {
+            case .success(.commitOffsets(let response)): respond(refused.adding(response))
+            case .success: preconditionFailure("the coordinator replied to another command")
+            case .failure(let failure): respond(refused.adding(.refusal(of: requested, failure.errorCode)))
+            }
+        }
     }
 
     private static func name(_ body: inout OffsetCommitRequest, _ context: RequestContext) {
