@@ -1,6 +1,7 @@
 import ArgumentParsing
 import CommandSession
 import Glibc
+import ProtobufSchemas
 
 @main
 struct Martlet: ParsableCommand {
@@ -30,6 +31,7 @@ struct Martlet: ParsableCommand {
     }
 
     static func main() {
+        ProtobufIsolation.serveIfChild()
         let terminal = Terminal.current()
         var arguments = CommandLine.arguments.dropFirst()[...]
         if arguments.first == "version" { arguments = ["--version"] }

@@ -1,4 +1,4 @@
-// Messages to and from JSON. This is the only use of the library outside the child process.
+// Messages to and from JSON.
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
@@ -9,6 +9,7 @@
 #include <google/protobuf/util/type_resolver_util.h>
 #include <google/protobuf/wrappers.pb.h>
 
+#include <atomic>
 #include <mutex>
 
 #include "internal.h"
@@ -80,12 +81,13 @@ public:
         for (const auto &file : built_in) add_built_in(file.first, built_in);
     }
 
-    string to_json(const string &name, const string &payload) {
+    string to_json(const string &name, const string &payload, bool with_defaults) {
         // Parsing merges the occurrences of a field, which would otherwise be several members of one name.
         const string merged = rewritten(payload, type(name), Contents::wrapped, 0);
         string json;
         util::JsonPrintOptions options;
         options.preserve_proto_field_names = true;
+        options.always_print_primitive_fields = with_defaults;
         check(util::BinaryToJsonString(&resolver_, url(name), merged, &json, options));
         return json;
     }
@@ -180,13 +182,32 @@ private:
     bool has_any_ = false;
 };
 
+bool is_isolated = false;
+
 }  // namespace
 
 struct martlet_protobuf_converter {
     const string files;
     std::once_flag once;
     std::unique_ptr<Types> types;
+    // Otherwise each record of a topic could take the whole time limit.
+    std::atomic<bool> has_failed_to_decode{false};
+
+    string convert_here(const martlet::Conversion &wanted) {
+        std::call_once(once, [&] { types.reset(new Types(files)); });
+        if (wanted.direction == MARTLET_PROTOBUF_FROM_JSON) return types->from_json(wanted.type, wanted.input);
+        return types->to_json(wanted.type, wanted.input, wanted.direction == MARTLET_PROTOBUF_TO_JSON_WITH_DEFAULTS);
+    }
+
+    string convert_isolated(const martlet::Conversion &wanted) {
+        string output;
+        if (!has_failed_to_decode && martlet::convert_in_child(wanted, output)) return output;
+        if (wanted.direction != MARTLET_PROTOBUF_FROM_JSON) has_failed_to_decode = true;
+        throw Refusal{"the process that converts messages has failed, or exceeded its limits"};
+    }
 };
+
+void martlet_protobuf_isolate_conversions(void) { is_isolated = true; }
 
 martlet_protobuf_converter *martlet_protobuf_converter_new(const void *files, size_t count) {
     return new martlet_protobuf_converter{string(static_cast<const char *>(files), count), {}, nullptr};
@@ -199,11 +220,9 @@ bool martlet_protobuf_convert(
     size_t count, martlet_protobuf_output *output) {
     const LogSilencer silencer;
     try {
-        std::call_once(converter->once, [&] { converter->types.reset(new Types(converter->files)); });
-        const string bytes = count == 0 ? "" : string(static_cast<const char *>(input), count);
-        Types &types = *converter->types;
-        const bool to_json = direction == MARTLET_PROTOBUF_TO_JSON;
-        *output = martlet::output_of(to_json ? types.to_json(type, bytes) : types.from_json(type, bytes));
+        const martlet::Conversion wanted{
+            converter->files, direction, type, count == 0 ? "" : string(static_cast<const char *>(input), count)};
+        *output = martlet::output_of(is_isolated ? converter->convert_isolated(wanted) : converter->convert_here(wanted));
         return true;
     } catch (const Refusal &refusal) {
         *output = martlet::output_of(refusal.reason);

@@ -43,4 +43,13 @@ inline martlet_protobuf_output output_of(const std::string &text) {
     return {bytes, text.size()};
 }
 
+struct Conversion {
+    const std::string &files;
+    martlet_protobuf_direction direction;
+    std::string type, input;
+};
+
+// Returns false if the process cannot be started, fails, or exceeds its limits. Throws a Refusal as the library gives it.
+bool convert_in_child(const Conversion &conversion, std::string &output);
+
 }  // namespace martlet

@@ -7,6 +7,7 @@ import MartletConfiguration
 import MartletLogging
 import OfflineTools
 import PlainText
+import ProtobufSchemas
 import Runtime
 
 /// Runs a broker until SIGTERM, SIGINT or SIGHUP, then stops it cleanly.
@@ -15,6 +16,7 @@ import Runtime
 /// - Throws: the exit status of the process, unless it is success.
 func serve(_ options: BrokerOptions, logFormat: LogFormat) throws {
     ProcessSetup.tuneAllocator()
+    ProtobufIsolation.enable()
     // Records, credentials and the audit are not for the other users of the machine.
     umask(umask(0) | 0o007)
     _ = ProcessSetup.raiseDescriptorLimit()

@@ -1,5 +1,6 @@
 import Bytes
 import KafkaClientCore
+import ProtobufSchemas
 import Records
 import SchemaClient
 import SchemaCore
@@ -46,19 +47,28 @@ package final class SchemaDecoder {
         return failure == nil ? parts : nil
     }
 
+    /// - Parameter withDefaults: for Protobuf, so that a search finds `count=0`.
     @inline(__always)
-    func decode(_ part: RecordPart, of record: ConsumedRecord, in partition: TopicPartition) -> DecodedPart? {
-        record.framed(part).flatMap { decode($0, part, at: record.offset, in: partition) }
+    func decode(_ part: RecordPart, of record: ConsumedRecord, in partition: TopicPartition, withDefaults: Bool = false)
+        -> DecodedPart?
+    {
+        record.framed(part).flatMap { decode($0, part, at: record.offset, in: partition, withDefaults) }
     }
 
-    private func decode(_ framed: FramedPayload, _ part: RecordPart, at offset: Int64, in partition: TopicPartition)
+    private func decode(
+        _ framed: FramedPayload, _ part: RecordPart, at offset: Int64, in partition: TopicPartition,
+        _ withDefaults: Bool
+    )
         -> DecodedPart?
     {
         guard failure == nil else { return nil }
         do {
             let (type, schema) = try find(framed.identifier, part.subject(ofTopic: partition.topic))
             let (payload, indexes) = try framed.contents(as: type)
-            return DecodedPart(schema: framed.identifier, json: try schema.decode(payload, messageIndexes: indexes))
+            let json =
+                try (schema as? ProtobufSchema)?.decode(payload, messageIndexes: indexes, withDefaults: withDefaults)
+                ?? schema.decode(payload, messageIndexes: indexes)
+            return DecodedPart(schema: framed.identifier, json: json)
         } catch let error as PayloadError {
             mismatchCount += 1
             onMismatch(

@@ -67,7 +67,7 @@ package final class RecordFilter {
         }
         if let text, !contains(text, record, partition) { return false }
         guard !fields.isEmpty else { return true }
-        guard let decoded = decoder?.decode(.value, of: record, in: partition) else {
+        guard let decoded = decoder?.decode(.value, of: record, in: partition, withDefaults: true) else {
             return record.value.map(hasFields) ?? false
         }
         return decoded.json.serialized.withUnsafeBytes(hasFields)

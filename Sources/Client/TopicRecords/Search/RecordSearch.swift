@@ -62,7 +62,7 @@ package final class RecordSearch {
         _ record: ConsumedRecord, _ partition: TopicPartition, _ accept: (ConsumedRecord, TopicPartition) -> Bool
     ) -> Bool {
         // One response of compressed batches may take seconds.
-        if coverage.records % 256 == 255, MonotonicTime.current() > deadline { return false }
+        if coverage.records % 32 == 31, MonotonicTime.current() > deadline { return false }
         let mismatches = filter.decoder?.mismatchCount
         let isMatch = filter.matches(record, in: partition)
         let isUndecoded = filter.decoder?.mismatchCount != mismatches

@@ -30,6 +30,15 @@ struct Compiler {
     }
 }
 
+/// Keeps libprotobuf's converter, which is not made for hostile input, out of a broker's process.
+public enum ProtobufIsolation {
+    /// Does not return if the process was started to convert messages. To be called first in `main`.
+    public static func serveIfChild() { martlet_protobuf_convert_if_child() }
+
+    /// Has `ProtobufSchema` decode and encode in child processes. For a program that calls `serveIfChild`, before it starts threads.
+    public static func enable() { martlet_protobuf_isolate_conversions() }
+}
+
 /// Converts messages to and from JSON with libprotobuf. Until it is first used, it is only a copy of the descriptors.
 ///
 /// It may be sent: the C++ side builds its types exactly once, and the library lets threads share them.
@@ -42,8 +51,8 @@ final class JSONConverter: @unchecked Sendable {
 
     deinit { martlet_protobuf_converter_free(handle) }
 
-    func json(of payload: [UInt8], as message: Message) throws(PayloadError) -> [UInt8] {
-        try convert(payload, MARTLET_PROTOBUF_TO_JSON, message)
+    func json(of payload: [UInt8], as message: Message, withDefaults: Bool) throws(PayloadError) -> [UInt8] {
+        try convert(payload, withDefaults ? MARTLET_PROTOBUF_TO_JSON_WITH_DEFAULTS : MARTLET_PROTOBUF_TO_JSON, message)
     }
 
     func payload(of json: [UInt8], as message: Message) throws(PayloadError) -> [UInt8] {

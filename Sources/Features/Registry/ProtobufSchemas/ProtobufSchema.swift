@@ -79,17 +79,24 @@ public struct ProtobufSchema: ParsedSchema {
     }
 
     /// The payload in the JSON mapping of proto3, with the field names of the schema. This runs libprotobuf in the
-    /// caller's process, so it is not for brokers.
+    /// caller's process, unless `ProtobufIsolation` is enabled.
     ///
     /// - Throws: if the indexes name no message, or the payload cannot be converted.
     public func decode(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) -> JSON {
+        try decode(payload, messageIndexes: messageIndexes, withDefaults: false)
+    }
+
+    /// - Parameter withDefaults: whether fields with their default value are included, which a payload of proto3 leaves out.
+    package func decode(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int], withDefaults: Bool)
+        throws(PayloadError) -> JSON
+    {
         let position = try convertiblePosition(at: messageIndexes)
         try model.validate(payload, as: position)
-        let text = try converter.json(of: Array(payload), as: model.messages[position])
+        let text = try converter.json(of: Array(payload), as: model.messages[position], withDefaults: withDefaults)
         do { return try JSON(text) } catch { throw PayloadError("the message cannot be shown as JSON: \(error)") }
     }
 
-    /// The payload for a value in the JSON mapping of proto3. Like `decode`, this is not for brokers.
+    /// The payload for a value in the JSON mapping of proto3. It runs where `decode` does.
     ///
     /// - Throws: if the indexes name no message, or the value does not fit it.
     public func encode(_ value: JSON, messageIndexes: [Int]) throws(PayloadError) -> [UInt8] {

@@ -42,7 +42,13 @@ typedef enum martlet_protobuf_outcome {
 martlet_protobuf_outcome martlet_protobuf_compile(
     const void *request, size_t count, martlet_protobuf_limits limits, martlet_protobuf_output *output);
 
-/* Converts messages to and from JSON in the caller's process. Any number of threads may use it at a time. */
+/* Serves conversions and exits, if the program was started for that. To be called first in `main`. */
+void martlet_protobuf_convert_if_child(void);
+
+/* Has all conversions done in a child process of each thread. For a program that calls the function above, before it starts threads. */
+void martlet_protobuf_isolate_conversions(void);
+
+/* Converts messages to and from JSON. Any number of threads may use it at a time. */
 typedef struct martlet_protobuf_converter martlet_protobuf_converter;
 
 /* Copies the FileDescriptorSet of a response. The library does not see it before the first conversion. */
@@ -52,6 +58,8 @@ void martlet_protobuf_converter_free(martlet_protobuf_converter *converter);
 
 typedef enum martlet_protobuf_direction {
     MARTLET_PROTOBUF_TO_JSON,
+    /* Also with the fields that have their default value. */
+    MARTLET_PROTOBUF_TO_JSON_WITH_DEFAULTS,
     MARTLET_PROTOBUF_FROM_JSON,
 } martlet_protobuf_direction;
 
