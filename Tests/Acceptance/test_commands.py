@@ -5,6 +5,7 @@ import re
 import select
 import shutil
 import subprocess
+import termios
 import time
 
 import pytest
@@ -31,8 +32,9 @@ def produce(broker, topic, text):
 class Terminal:
     """A command on a pseudo-terminal: its error stream, its output unless that goes to a file, and its input if it `reads`."""
 
-    def __init__(self, *arguments, output=None, reads=False):
+    def __init__(self, *arguments, output=None, reads=False, columns=0):
         self.master, slave = pty.openpty()
+        termios.tcsetwinsize(slave, (24, columns))
         self.process = subprocess.Popen(
             [brokers.BINARY, *arguments], stdin=slave if reads else subprocess.DEVNULL, stdout=output or slave, stderr=slave,
             env={**os.environ, "TERM": "xterm"})

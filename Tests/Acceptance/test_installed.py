@@ -11,6 +11,7 @@ import pytest
 from confluent_kafka.admin import AdminClient, ConfigResource
 
 import brokers
+import clusters
 import fixtures
 
 pytestmark = pytest.mark.martlet
@@ -49,7 +50,7 @@ class Shell:
         self.report = os.open(report, os.O_RDWR)  # Also to write, or it would end between two responses.
         self.master, slave = pty.openpty()
         home = str(report.parent)
-        environment = {"PATH": os.environ["PATH"], "TERM": "vt100", "HOME": home, "ZDOTDIR": home}
+        environment = {"PATH": f"{brokers.BINARY.parent}:{os.environ['PATH']}", "TERM": "vt100", "HOME": home, "ZDOTDIR": home}
         self.process = subprocess.Popen(
             command, stdin=slave, stdout=slave, stderr=slave, env=environment, start_new_session=True)
         os.close(slave)
@@ -114,14 +115,14 @@ def shell(request, installed, tmp_path):
 
 
 COMPLETED = [
-    ("martlet top", "martlet topic"),
+    ("martlet topi", "martlet topic"),
     ("martlet topic cr", "martlet topic create"),
     ("martlet help topic li", "martlet help topic list"),
     ("martlet produce orders --codec zs", "martlet produce orders --codec zstd"),
     ("martlet produce orders --codec=zs", "martlet produce orders --codec=zstd"),
     ("martlet produce -z sn", "martlet produce -z snappy"),
     ("martlet produce --no-i", "martlet produce --no-idempotent"),
-    ("martlet consume orders --until", "martlet consume orders --until-end"),
+    ("martlet consume orders --until-", "martlet consume orders --until-end"),
     ("martlet completion fi", "martlet completion fish"),
     ("martlet consume --nothing-like-it", "martlet consume --nothing-like-it"),
 ]
@@ -138,7 +139,7 @@ def test_a_shell_completes(shell, tmp_path):
 
 
 def fish_offers(installed, typed):
-    script = f"source {installed}/usr/local/share/fish/vendor_completions.d/martlet.fish; complete -C {typed!r}"
+    script = f"source {installed}/usr/local/share/fish/vendor_completions.d/martlet.fish; set -p PATH {brokers.BINARY.parent}; complete -C {typed!r}"
     done = run("fish", "--no-config", "-c", script)
     assert (done.returncode, done.stderr) == (0, "")
     return [line.split("\t")[0] for line in done.stdout.splitlines()]
@@ -148,9 +149,32 @@ def test_fish_completes(installed):
     need_program("fish")
     for typed, completed in COMPLETED[:-1]:
         assert fish_offers(installed, typed) == [completed.split()[-1]], typed
-    assert fish_offers(installed, "martlet topic ") == ["alter", "create", "delete", "describe", "help", "list"]
+    assert fish_offers(installed, "martlet topic ") == ["alter", "create", "delete", "describe", "help", "list", "trim"]
     assert fish_offers(installed, "martlet produce --codec ") == ["gzip", "lz4", "none", "snappy", "zstd"]
     assert "--partitions" not in fish_offers(installed, "martlet topic list --")
+
+
+@pytest.fixture(scope="module")
+def names(tmp_path_factory):
+    """What is typed before a name, its beginning, and the name. A group's name is chosen by any client, and must not be run."""
+    with brokers.Martlet(tmp_path_factory.mktemp("names")) as broker:
+        clusters.call(broker, "topic", "create", "orders")
+        clusters.call(broker, "group", "reset-offsets", "bill $(id)", "--topic", "orders", "--to-earliest", "--execute")
+        yield [
+            (f"martlet consume -b {broker.address} ", "or", "orders"),
+            (f"martlet config get --bootstrap={broker.address} --topic ", "or", "orders"),
+            (f"martlet group describe -b {broker.address} ", "bi", "bill $(id)")]
+
+
+def test_a_shell_completes_names(shell, names):
+    for before, typed, name in names:
+        assert shell.complete(before + typed) == before + re.escape(name)
+
+
+def test_fish_completes_names(installed, names):
+    need_program("fish")
+    for before, typed, name in names:
+        assert fish_offers(installed, before + typed) == [name]
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])

@@ -8,7 +8,7 @@ struct BashCompletion {
 
         \(root.functionName)() {
             local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]}
-            local command='\(root.fullName)' word options= values= paths=
+            local command='\(root.fullName)' word options= values= paths= dynamic= words
             COMPREPLY=()
             # The equals sign is a word of its own in --option=value.
             if [[ $current == '=' ]]; then
@@ -28,6 +28,14 @@ struct BashCompletion {
             esac
             if [[ $current == -* ]]; then
                 mapfile -t COMPREPLY < <(compgen -W "$options" -- "$current")
+            elif [[ -n $dynamic ]]; then
+                # COMP_WORDS is split at colons, and compgen would expand the values.
+                read -ra words <<< "${COMP_LINE//[\\"\\']/}"
+                words=("${words[@]/#\\~/$HOME}")
+                while IFS= read -r word; do
+                    printf -v word %q "$word"
+                    [[ $word == "$current"* ]] && COMPREPLY+=("$word")
+                done < <("${words[0]}" \(Completion.request) "$dynamic" "${words[@]:1}" 2> /dev/null)
             elif [[ -n $paths ]]; then
                 compopt -o filenames 2> /dev/null
                 mapfile -t COMPREPLY < <(compgen "$paths" -- "$current")
@@ -83,6 +91,7 @@ struct BashCompletion {
     private func offer(_ kind: ValueKind) -> String {
         switch kind {
         case .text, .number: ""
+        case .dynamic(let name): " dynamic=\(name)"
         case .file: " paths=-f"
         case .directory: " paths=-d"
         case .choice(let words): " values=\(singleQuoted(words.joined(separator: " ")))"

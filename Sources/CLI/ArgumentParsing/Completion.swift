@@ -5,6 +5,9 @@ public struct Completion {
         case bash, zsh, fish
     }
 
+    /// The first argument with which a script asks the program for the values of a `ValueKind.dynamic`.
+    public static let request = "__complete"
+
     private let root: CommandDeclaration
     private let shell: Shell
 

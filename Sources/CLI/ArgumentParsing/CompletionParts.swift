@@ -40,7 +40,7 @@ extension ValueKind {
     var isOffered: Bool {
         switch self {
         case .text, .number: false
-        case .file, .directory, .choice: true
+        case .file, .directory, .choice, .dynamic: true
         }
     }
 }

@@ -25,6 +25,8 @@ public enum ValueKind: Equatable, Sendable {
     case file
     case directory
     case choice([String])
+    /// One of the lines that `PROGRAM __complete NAME WORD...` prints, where the words are those typed so far.
+    case dynamic(String)
 }
 
 extension String: ExpressibleByArgument {

@@ -23,6 +23,11 @@ struct FishCompletion {
             test "$command" = "$argv"
         end
 
+        function _\(root.functionName)_values
+            set -l words (commandline -opc | string replace -r '^~' $HOME)
+            type -q $words[1]; and $words[1] \(Completion.request) $argv $words[2..-1] 2> /dev/null
+        end
+
         complete -c \(root.fullName) -f
         \(root.family.flatMap(lines).joined(separator: "\n"))
 
@@ -70,6 +75,7 @@ struct FishCompletion {
     private func value(_ kind: ValueKind) -> String {
         switch kind {
         case .text, .number: ""
+        case .dynamic(let name): "-f -a '(_\(root.functionName)_values \(name))'"
         case .file: "-F"
         case .directory: "-f -a '(__fish_complete_directories)'"
         case .choice(let words): "-f -a \(quoted(words.joined(separator: " ")))"

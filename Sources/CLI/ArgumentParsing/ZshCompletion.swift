@@ -7,6 +7,13 @@ struct ZshCompletion {
         #compdef \(root.fullName)
         # zsh completion for \(root.fullName), made by '\(root.fullName) completion zsh'
 
+        _\(root.functionName)_values() {
+            [[ $PREFIX == -* ]] && return 1
+            local -a typed=("${(@)\(root.functionName)_words/#\\~/$HOME}")
+            local -a values=(${(f)"$($typed[1] \(Completion.request) $1 $typed[2,-1] 2> /dev/null)"})
+            compadd -a values
+        }
+
         \(root.family.map(function).joined(separator: "\n\n"))
 
         # Found in $fpath, the file is the body of the function at its first call; otherwise it was sourced.
@@ -33,9 +40,10 @@ struct ZshCompletion {
         let version =
             command.configuration.version.isEmpty
             ? "" : "\n        '(- : *)'{-V,--version}'[Show the version]' \\"
+        let words = command.path == root.path ? "\n    local -a \(root.functionName)_words=(${(Q)words})" : ""
         return """
             \(command.functionName)() {
-                local curcontext="$curcontext" state line
+                local curcontext="$curcontext" state line\(words)
                 local -a commands=(
             \(rows.map { "        \(singleQuoted($0))" }.joined(separator: "\n"))
                 )
@@ -99,6 +107,7 @@ struct ZshCompletion {
     private func action(_ kind: ValueKind) -> String {
         switch kind {
         case .text, .number: " "
+        case .dynamic(let name): "{_\(root.functionName)_values \(name)}"
         case .file: "_files"
         case .directory: "_files -/"
         case .choice(let words): "(\(words.joined(separator: " ")))"

@@ -17,10 +17,12 @@ package final class ClusterSession {
     package let pool: BlockingPool
     /// Called on SIGINT and SIGTERM. If nil, the command ends at once.
     package var onInterrupt: (() -> Void)?
+    /// Called before an error is printed.
+    var beforeError: (() -> Void)?
     private let options: ClusterOptions
     private var exitCode = ExitCode.success
     private var hasOutputFailed = false
-    private var hasFinished = false
+    package private(set) var hasFinished = false
     private var isRefused = false
     private let outage: OutageNotice
 
@@ -133,9 +135,17 @@ package final class ClusterSession {
     /// - Parameter remark: printed directly after the error.
     package func report(_ error: ClientError, _ remark: String = "") {
         if isRefused { return }
+        beforeError?()
         let style = terminal.errorStyle
         terminal.writeError("\(style.red("error")): \(error)\(remark)\n")
         if let advice = advice(on: error) { terminal.writeError("\(advice)\n") }
+    }
+
+    /// Prints why the output may be incomplete.
+    package func warn(_ problems: [some CustomStringConvertible]) {
+        for problem in problems {
+            terminal.writeError("\(terminal.errorStyle.yellow("warning")): \(problem.description.printable)\n")
+        }
     }
 
     /// Returns a command line that uses the same cluster, to suggest it to the user.

@@ -1,5 +1,6 @@
 import ArgumentParsing
 import Glibc
+import PlainText
 import Runtime
 
 /// The standard streams of the process, with the styles for text on them.
@@ -20,7 +21,7 @@ package struct Terminal {
         for name in ["NO_COLOR", "TERM", "COLUMNS"] {
             if let value = getenv(name) { environment[name] = String(cString: value) }
         }
-        let width = columns() ?? environment["COLUMNS"].flatMap(Int.init) ?? 80
+        let width = size?.columns ?? environment["COLUMNS"].flatMap(Int.init) ?? 80
         return Terminal(
             outputStyle: Style(isTerminal: isatty(1) == 1, environment: environment, width: width),
             errorStyle: Style(isTerminal: isatty(2) == 1, environment: environment, width: width),
@@ -28,10 +29,11 @@ package struct Terminal {
             showsProgress: isatty(2) == 1 && environment["TERM"] != "dumb", isInputInteractive: isatty(0) == 1)
     }
 
-    private static func columns() -> Int? {
+    /// The present size of the terminal at standard output; nil if there is none.
+    package static var size: (columns: Int, rows: Int)? {
         var size = winsize()
         guard ioctl(1, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0 else { return nil }
-        return Int(size.ws_col)
+        return (Int(size.ws_col), Int(size.ws_row))
     }
 
     /// Writes to standard output.
@@ -54,6 +56,11 @@ package struct Terminal {
 
     /// Writes to standard error. Errors are ignored, because there is nowhere to report them.
     package func writeError(_ text: String) { try? writeAll(2, Array(text.utf8)) }
+}
+
+extension TextTable {
+    /// The text for standard output: it fits a terminal, and is complete in a pipe or a file.
+    package var fitted: String { text(width: Terminal.size?.columns ?? .max) }
 }
 
 /// An error in writing to standard output.

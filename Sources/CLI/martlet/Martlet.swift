@@ -20,6 +20,7 @@ struct Martlet: ParsableCommand {
             ],
             subcommands: [
                 ServerCommand.self, TopicCommand.self, ConfigCommand.self, ProduceCommand.self, ConsumeCommand.self,
+                GetCommand.self, ReplayCommand.self, TopCommand.self,
                 GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, MirrorsCommand.self,
                 ImportCommand.self, QuotaCommand.self,
                 UserCommand.self, AclCommand.self, ProfileCommand.self,
@@ -33,6 +34,9 @@ struct Martlet: ParsableCommand {
         let terminal = Terminal.current()
         var arguments = CommandLine.arguments.dropFirst()[...]
         if arguments.first == "version" { arguments = ["--version"] }
+        if arguments.first == Completion.request {
+            arguments = NameCompletion.arguments(for: arguments.dropFirst())[...]
+        }
         exit(run(Array(arguments), terminal).rawValue)
     }
 

@@ -13,6 +13,8 @@ package struct OfflineRecoveryRun {
         package init(description: String) { self.description = description }
     }
 
+    package enum Outcome: String { case unchanged, planned, recovered }
+
     private let stopped: StoppedBroker
     private let source: CopyHolder?
     private let acceptedMissing: Set<NodeID>
@@ -28,17 +30,22 @@ package struct OfflineRecoveryRun {
         (self.stopped, self.source, self.acceptedMissing, self.report) = (stopped, source, acceptedMissing, report)
     }
 
-    package func run(_ exports: [BrokerExport], isDryRun: Bool) throws {
+    package func run(_ exports: [BrokerExport], isDryRun: Bool) throws -> Outcome {
         let etcd: EtcdContents = try wait(stopped) { recovery, done in recovery.read(then: done) }
         guard let plan = try plan(exports, etcd) else {
-            return try report("there is nothing to recover: etcd has all that the brokers have. Start them\n")
+            try report("there is nothing to recover: etcd has all that the brokers have. Start them\n")
+            return .unchanged
         }
         try report(plan.text)
-        if isDryRun { return try report("\nnothing was changed: this was a dry run\n") }
+        if isDryRun {
+            try report("\nnothing was changed: this was a dry run\n")
+            return .planned
+        }
         try wait(stopped) { (recovery, done: @escaping (Result<Void, RecoveryProblem>) -> Void) in
             recovery.store(plan) { problem in done(problem.map { .failure($0) } ?? .success(())) }
         }
         try report("\nthe metadata is in etcd: start the brokers, and delete the exported files\n")
+        return .recovered
     }
 
     /// Reports the comparison. Returns nil if etcd has lost nothing.

@@ -30,8 +30,8 @@ package struct SecuredBroker {
         self.authorityKey = authorityKey
     }
 
-    /// Writes the files, and returns what is to be done next.
-    package func prepare() throws -> String {
+    /// Writes the files, and returns what is to be done next, and the paths of the settings.
+    package func prepare() throws -> (instructions: String, serverConfig: String, commandConfig: String) {
         let folder = try SecurityFolder(data: absolutePath(data), authorityKey: authorityKey.map(absolutePath))
         let clients = HostPort(host: broker, port: UInt16(port))
         let store = try etcd.map { try SecuredEtcd($0, folder) }
@@ -58,7 +58,7 @@ package struct SecuredBroker {
             try folder.write("\(own)/server.properties", settings(folder, own) + (store?.settings(own) ?? ""))
         }
         parts.append(instructions(folder, own, clients))
-        return parts.joined(separator: "\n\n") + "\n"
+        return (parts.joined(separator: "\n\n") + "\n", folder["\(own)/server.properties"], folder["client.properties"])
     }
 
     private func hasSettingsForEtcd(_ path: String) throws -> Bool {

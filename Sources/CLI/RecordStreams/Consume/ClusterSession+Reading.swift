@@ -1,8 +1,71 @@
+import Admin
+import ArgumentParsing
+import Bytes
 import CommandSession
 import KafkaClientCore
 import KafkaProtocol
+import TopicRecords
 
 extension ClusterSession {
+    /// Finds the partitions of topics, sorted, or ends the command. Only its name selects an internal topic.
+    ///
+    /// - Parameters:
+    ///   - patterns: names, and prefixes with `*` at their end.
+    ///   - numbers: the partitions of each topic; empty for all.
+    package func findPartitions(of patterns: [String], numbers: [Int32], then: @escaping ([TopicPartition]) -> Void) {
+        let names = patterns.contains { $0.hasSuffix("*") } ? nil : Array(Set(patterns))
+        call({ client.describeCluster(topics: names, completion: $0) }) { [self] cluster in
+            var found: Set<TopicPartition> = []
+            for pattern in patterns {
+                let topics = cluster.topics.values.filter {
+                    pattern.hasSuffix("*")
+                        ? !$0.isInternal && $0.name.starts(with: pattern.dropLast()) : $0.name == pattern
+                }
+                guard !topics.isEmpty else {
+                    let code = cluster.topicErrors[pattern] ?? .unknownTopicOrPartition
+                    return fail(ClientError(code.rawValue, doing: "finding topic \(pattern)"))
+                }
+                for topic in topics {
+                    let existing = topic.partitions.map(\.index)
+                    if let missing = numbers.first(where: { !existing.contains($0) }) {
+                        return refuse(
+                            "topic \(topic.name) has no partition \(missing)",
+                            "It has \(existing.count): 0 to \(existing.count - 1).")
+                    }
+                    found.formUnion(
+                        (numbers.isEmpty ? existing : numbers).map { TopicPartition(topic: topic.name, partition: $0) })
+                }
+            }
+            then(found.sorted())
+        }
+    }
+
+    /// Says so if reading committed records up to these offsets ends at an open transaction.
+    func noteHeldRecords(at ends: [TopicPartition: Int64], then: @escaping () -> Void) {
+        admin.transactions.openTransactions(in: Set(ends.keys)) { [self] result in
+            if let open = try? result.get().transactions.first(where: { $0.startOffset == ends[$0.partition] }) {
+                terminal.writeError(
+                    "an open transaction holds \(open.partition) back from offset \(open.startOffset) on: "
+                        + "\(hint("martlet txn describe --topic \(open.partition.topic)"))\n")
+            }
+            then()
+        }
+    }
+
+    /// Prints the newest records that match the output's filter, oldest first, and ends the command.
+    package func writeNewest(
+        _ count: Int, in bounds: ReadingBounds, isolationLevel: IsolationLevel, to output: RecordOutput
+    ) {
+        var output = output
+        let reader = PageReader(client: client, isolationLevel: isolationLevel, filter: output.filter)
+        let read = orFail { [self] (page: (records: [[UInt8]], rest: OffsetRanges)) in
+            write(Array(page.records.reversed().joined()))
+            finish()
+        }
+        reader.read(
+            RecordMerge(bounds.ranges, .newest, limit: count), copy: { output.text(of: $0, $1) }, completion: read)
+    }
+
     /// Prints why a partition cannot be read and, if it is damaged, what to do.
     ///
     /// - Parameter goingOn: how to continue after the damage, as the second half of a sentence.

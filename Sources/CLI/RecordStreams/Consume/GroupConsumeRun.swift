@@ -2,12 +2,10 @@ import ArgumentParsing
 import Bytes
 import CommandSession
 import KafkaClientCore
-import KafkaProtocol
 
 /// Prints the records that a member of a group reads, and commits their offsets after they are printed.
 package final class GroupConsumeRun: GroupConsumerDelegate {
     private let session: ClusterSession
-    private let topic: String
     /// Where a partition continues whose committed offset is no longer in the log.
     private let goingOn: String
     private let untilEnd: Bool
@@ -29,7 +27,6 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         output: RecordOutput
     ) {
         self.session = session
-        topic = configuration.topics.first ?? ""
         goingOn =
             switch configuration.start {
             case .earliest: "the beginning"
@@ -47,17 +44,7 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
     package func start() {
         member.delegate = self
         session.onInterrupt = { self.end(.interrupted) }
-        session.client.describeCluster(topics: [topic]) { result in
-            switch result {
-            case .failure(let error): self.session.fail(error)
-            case .success(let cluster):
-                guard cluster.topics[self.topic] != nil else {
-                    let code = cluster.topicErrors[self.topic]?.rawValue ?? -1
-                    return self.session.fail(ClientError(code, doing: "finding topic \(self.topic)"))
-                }
-                self.member.start()
-            }
-        }
+        member.start()
     }
 
     package func groupConsumer(_ consumer: GroupConsumer, assigned partitions: [TopicPartition]) {
@@ -81,7 +68,7 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         unwritten[partition] = record.offset + 1
         count += 1
         progress.count(count)
-        if count == limit { end(.success) }
+        if output.count == limit { end(.success) }
     }
 
     package func groupConsumer(

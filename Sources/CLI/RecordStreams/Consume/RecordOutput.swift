@@ -13,21 +13,39 @@ package struct RecordOutput {
     let write: ([UInt8]) -> Bool
     /// nil if keys and values are printed as they are.
     package var decoder: SchemaDecoder?
+    /// nil if all records are printed.
+    package var filter: RecordFilter?
+    /// The number of records that were added.
+    private(set) var count = 0
+    private var hint: DecodingHint
     private var pending: [UInt8] = []
 
     package init(format: OutputFormat, null: [UInt8], write: @escaping ([UInt8]) -> Bool) {
         self.format = format
         self.null = null
         self.write = write
+        if case .raw = format { hint = DecodingHint(recordsLeft: 0) } else { hint = DecodingHint() }
     }
 
-    /// Adds a record to the output.
+    /// Adds a record to the output, if it matches the filter.
     ///
     /// - Returns: false if nothing more can be written.
     mutating func append(_ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {
+        if decoder == nil { hint.examine(record, partition) }
+        if let filter, !filter.matches(record, in: partition) { return filter.decoder?.failure == nil }
         guard let decoded = decoder == nil ? [:] : decoder?.decode(record, of: partition) else { return false }
         format.append(record, partition, decoded, null: null, to: &pending)
+        count += 1
         return pending.count < RecordOutput.flushSize || flush()
+    }
+
+    /// Formats a record that is written later.
+    package mutating func text(of record: ConsumedRecord, _ partition: TopicPartition) -> [UInt8] {
+        if decoder == nil { hint.examine(record, partition) }
+        guard let decoded = decoder == nil ? [:] : decoder?.decode(record, of: partition) else { return [] }
+        var text: [UInt8] = []
+        format.append(record, partition, decoded, null: null, to: &text)
+        return text
     }
 
     /// Writes the collected output.

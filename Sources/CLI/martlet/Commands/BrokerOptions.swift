@@ -18,7 +18,7 @@ struct BrokerOptions: ParsableArguments {
     var config: String?
     @Option(
         name: .customLong("set"), valueName: "KEY=VALUE", help: "A setting. It overrides the environment and the file.")
-    var settings: [KeyValueArgument]
+    var settings: [SettingArgument]
 
     func validate() throws {
         for (option, address) in [("--listen", listen), ("--advertise", advertise)] {

@@ -4,6 +4,7 @@ import EtcdGateway
 import OfflineTools
 import PlainText
 import TLS
+import TextFormats
 
 struct SecureCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -38,6 +39,7 @@ struct SecureCommand: ParsableCommand {
     var etcd: String?
     @Option(valueName: "FILE", kind: .file, help: "Where the authority's key is. (default: DIR/security/authority.key)")
     var authorityKey: String?
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         // These go into settings and into command lines without quotes.
@@ -60,6 +62,13 @@ struct SecureCommand: ParsableCommand {
         let secured = SecuredBroker(
             data: data, broker: broker, port: port, interBrokerPort: interBrokerPort, user: user, etcd: etcd,
             authorityKey: authorityKey)
-        try Terminal.current().write(secured.prepare())
+        let (instructions, serverConfig, commandConfig) = try secured.prepare()
+        try Terminal.current().write(
+            output.choose(
+                instructions, result: "secured",
+                [
+                    "serverConfig": .string(serverConfig), "commandConfig": .string(commandConfig),
+                    "instructions": .string(instructions),
+                ]))
     }
 }

@@ -4,6 +4,7 @@ import CommandSession
 import Glibc
 import KafkaConnections
 import PlainText
+import TextFormats
 
 struct UserCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -28,13 +29,16 @@ struct UserAddCommand: ParsableCommand {
 
     @Argument(help: "The name of the user.")
     var user: String
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let password = try readPassword()
         try ClusterSession.run(connection) { session in
             session.call({ session.admin.users.setPassword(password, of: user, completion: $0) }) {
-                session.write("the user \(user.printable) has the password now\n")
+                session.write(
+                    output.choose(
+                        "the user \(user.printable) has the password now\n", result: "set", ["user": .string(user)]))
                 session.finish()
             }
         }
@@ -75,7 +79,7 @@ struct UserListCommand: ParsableCommand {
         } else {
             var table = TextTable(["user", "mechanisms"])
             for user in users { table.append([user.name, user.mechanisms.joined(separator: ", ")]) }
-            session.write(table.text)
+            session.write(table.fitted)
         }
         session.finish()
     }
@@ -95,6 +99,7 @@ struct UserDeleteCommand: ParsableCommand {
     @Argument(help: "The name of the user.")
     var user: String
     @OptionGroup var confirmation: ConfirmationOptions
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     /// Whoever deletes another user keeps the right to add one, so only this can leave a cluster without an administrator.
@@ -111,7 +116,8 @@ struct UserDeleteCommand: ParsableCommand {
         try confirmOwnDeletion()
         try ClusterSession.run(connection) { session in
             session.call({ session.admin.users.delete(user, completion: $0) }) {
-                session.write("deleted the user \(user.printable)\n")
+                session.write(
+                    output.choose("deleted the user \(user.printable)\n", result: "deleted", ["user": .string(user)]))
                 session.finish()
             }
         }

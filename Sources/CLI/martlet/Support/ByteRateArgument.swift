@@ -1,10 +1,12 @@
+import Admin
 import ArgumentParsing
 
-/// Bytes in a second: `50M` for 50 MiB.
+/// Bytes in a second: `50MiB`, or `50M` for the same.
 struct ByteRateArgument: ExpressibleByArgument, Equatable {
     let bytesPerSecond: Int64
 
     init(argument: String) throws(InvalidArgument) {
+        let argument = SettingUnits.expand(argument, of: "bytes")
         let shifts: [Character: Int64] = ["K": 10, "M": 20, "G": 30]
         let shift = argument.last.flatMap { shifts[$0] }
         let number = Int64(shift == nil ? argument[...] : argument.dropLast()) ?? 0

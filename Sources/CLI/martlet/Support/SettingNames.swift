@@ -33,8 +33,8 @@ extension ClusterSession {
 
     /// Prints what was changed, and suggests similar names: brokers accept unknown names for their own settings, and
     /// unset any name.
-    func report(_ changes: [SettingOverride], of resource: SettingsOwner) {
-        write(changes.map { $0.report(for: resource) }.joined())
+    func report(_ changes: [SettingOverride], of resource: SettingsOwner, _ output: OutputOptions) {
+        write(changes.map { $0.report(for: resource, output) }.joined())
         guard let suggestion = resource.suggestion(for: changes.map(\.name)) else { return }
         terminal.writeError("There is no such setting. \(suggestion)\n")
     }

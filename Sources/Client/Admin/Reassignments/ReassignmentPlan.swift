@@ -1,5 +1,6 @@
 import Bytes
 import PlainText
+import TextFormats
 
 /// New replicas for some partitions of a cluster.
 package struct ReassignmentPlan {
@@ -216,5 +217,12 @@ extension ClusterLayout {
         partitions.values.reduce(into: [:]) { counts, state in
             if let first = state.replicas.first { counts[first, default: 0] += 1 }
         }
+    }
+}
+
+extension ReassignmentPlan.Move: JSONRepresentable {
+    package var json: JSON {
+        func list(_ ids: [Int32]) -> JSON { .array(ids.map { .integer($0) }) }
+        return partition.json.merging(JSON(members: ["from": list(from), "to": list(to), "bytes": .integer(bytes)]))
     }
 }

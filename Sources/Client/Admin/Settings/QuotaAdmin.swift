@@ -100,16 +100,21 @@ extension DescribedQuotas {
     }
 }
 
+extension QuotaEntity {
+    package var json: JSON {
+        .object(
+            QuotaEntityKind.allCases.compactMap { kind in self[kind].map { JSON.Member(kind.rawValue, .nullable($0)) } }
+        )
+    }
+}
+
 extension DescribedQuotas: JSONRepresentable {
     package var json: JSON {
-        let parts = QuotaEntityKind.allCases.compactMap { kind in
-            entity[kind].map { JSON.Member(kind.rawValue, .nullable($0)) }
-        }
         let quotas = values.sorted { $0.key < $1.key }.map { key, value in
             JSON.Member(key, value.isFinite ? .number(value.quotaText) : .null)
         }
         return JSON(members: [
-            "entity": .object(parts), "quotas": .object(quotas),
+            "entity": entity.json, "quotas": .object(quotas),
         ])
     }
 }

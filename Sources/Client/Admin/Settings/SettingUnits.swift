@@ -13,7 +13,10 @@ package enum SettingUnits {
         guard let count = Int64(digits) else { return value }
         let (unit, words) = (value[digits.endIndex...], name.split(separator: "."))
         if words.last == "ms" { return unit == "ms" ? "\(count)" : Instant.duration(value).map { "\($0)" } ?? value }
-        guard words.contains("bytes"), let size = sizes[unit], count <= .max / size else { return value }
+        let isSize =
+            words.contains("bytes")
+            || ["_byte_rate", ".throttled.rate", ".buffer.size"].contains(where: name.hasSuffix)
+        guard isSize, let size = sizes[unit], count <= .max / size else { return value }
         return "\(count * size)"
     }
 }

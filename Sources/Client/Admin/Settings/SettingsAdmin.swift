@@ -88,7 +88,7 @@ public struct SettingsAdmin {
             completion(
                 resources.map { resource in
                     byName.flatMap { rows -> Result<[DescribedSetting], ClientError> in
-let found = rows[resource.name]?.first { $0.resourceType == resource.type }
+                        let found = rows[resource.name]?.first { $0.resourceType == resource.type }
                         guard let found else { return .failure(.leftOut("\(resource)")) }
                         guard found.errorCode == 0 else {
                             return .failure(
@@ -206,6 +206,18 @@ extension DescribedSetting {
         case .broker: source == .broker || source == .startOfBroker
         case .brokerDefaults: source == .brokerDefaults
         case .brokerLoggers: source == .brokerLogger
+        }
+    }
+}
+
+extension SettingsOwner: JSONRepresentable {
+    package var json: JSON {
+        switch self {
+        case .topic(let name): JSON(members: ["topic": .string(name)])
+        case .group(let name): JSON(members: ["group": .string(name)])
+        case .broker(let id): JSON(members: ["broker": .integer(id)])
+        case .brokerDefaults: JSON(members: ["broker": .null])
+        case .brokerLoggers(let id): JSON(members: ["logger": .integer(id)])
         }
     }
 }

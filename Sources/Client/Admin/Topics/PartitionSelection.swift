@@ -1,5 +1,6 @@
 import Bytes
 import KafkaClientCore
+import TextFormats
 
 /// A topic, or some partitions of it.
 package struct PartitionSelection: Equatable, Sendable {
@@ -16,6 +17,10 @@ package struct PartitionSelection: Equatable, Sendable {
     package func chosen(from all: some Sequence<TopicPartition>) -> [TopicPartition] {
         all.filter { $0.topic == topic && (partitions?.contains($0.partition) ?? true) }
     }
+}
+
+extension TopicPartition: JSONRepresentable {
+    package var json: JSON { JSON(members: ["topic": .string(topic), "partition": .integer(partition)]) }
 }
 
 extension ClusterMetadata {

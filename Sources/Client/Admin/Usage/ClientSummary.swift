@@ -21,3 +21,12 @@ extension ClientSummary: JSONRepresentable {
         ])
     }
 }
+
+extension [ClientSummary] {
+    package var busiestFirst: [ClientSummary] {
+        func rank(_ client: DescribeUsageResponse.ConnectedClient) -> (Double, String, Int64) {
+            (-client.rates.bytesIn - client.rates.bytesOut, client.clientId, client.connectedMs)
+        }
+        return sorted { rank($0.connection) < rank($1.connection) }
+    }
+}

@@ -1,9 +1,11 @@
+import Admin
 import Bytes
 import KafkaClientCore
 import Metadata
 import Mirroring
 import PlainText
 import Runtime
+import TextFormats
 
 /// `mirror run` into a cluster that is not Martlet. A `RecordExporter` mirrors the records, and `ExportRound`s keep all else in line.
 package final class MirrorExport {
@@ -190,5 +192,17 @@ package final class MirrorExport {
             Summary(
                 exports: exports.map { ($0.name, $0.table.position, $0.table.targetEnd) }, bytes: bytes.transferred,
                 groupCount: ledgers.count, isInterrupted: isInterrupted))
+    }
+}
+
+extension MirrorExport.Summary: JSONRepresentable {
+    package var json: JSON {
+        let partitions = exports.map {
+            $0.name.json.merging(
+                JSON(members: ["sourceOffset": .integer($0.sourceOffset), "targetOffset": .integer($0.targetOffset)]))
+        }
+        return JSON(members: [
+            "bytes": .integer(bytes), "groups": .integer(groupCount), "partitions": .array(partitions),
+        ])
     }
 }

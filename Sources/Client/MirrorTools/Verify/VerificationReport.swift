@@ -18,8 +18,9 @@ package struct VerificationReport {
     /// Whether all was compared, and no difference was found.
     package var isEqual: Bool { total(\.different) == 0 && problems.isEmpty }
 
-    package var text: String {
-        var table = TextTable(["partition", "up to", "equal", "retention", "compaction", "different"])
+    /// - Parameter width: of the table, at most.
+    package func text(width: Int) -> String {
+        var table = TextTable(["partition", "up to", "equal", "retention", "compaction", "different"], overflow: .wrap)
         var lines: [String] = []
         for check in checks {
             let (name, outcome) = (check.mirrored.name, check.comparison.outcome)
@@ -46,7 +47,7 @@ package struct VerificationReport {
         lines.append(
             "\(counted(total(\.equal), "record")) equal, \(different == 0 ? "no difference" : counted(different, "difference"))"
                 + (problems.isEmpty ? "" : ", \(counted(problems.count, "partition")) not compared"))
-        return (table.isEmpty ? "" : table.text) + lines.map { $0.printable + "\n" }.joined()
+        return (table.isEmpty ? "" : table.text(width: width)) + lines.map { $0.printable + "\n" }.joined()
     }
 
     /// One for each partition.

@@ -8,17 +8,26 @@ extension [UInt8] {
     /// Appends a record as the JSON object that `RecordParser` reads.
     ///
     /// - Parameter asBase64: whether text is written as base64, too.
-    package mutating func appendJSON(_ record: ConsumedRecord, _ partition: TopicPartition, _ decoded: DecodedParts, asBase64: Bool = false)
-    {
+    package mutating func appendJSON(
+        _ record: ConsumedRecord, _ partition: TopicPartition, _ decoded: DecodedParts, asBase64: Bool = false
+    ) {
         append(contentsOf: "{\"topic\":".utf8)
         appendJSON(partition.topic.utf8)
         let numbers =
             ",\"partition\":\(partition.partition),\"offset\":\(record.offset),\"timestamp\":\(record.timestamp)"
         append(contentsOf: numbers.utf8)
-        appendJSON(member: "key", record.key, decoded[.key], asBase64)
-        appendJSON(member: "value", record.value, decoded[.value], asBase64)
+        finishJSON(key: record.key, value: record.value, headers: record.headers, decoded, asBase64: asBase64)
+    }
+
+    /// Appends the last members of a record's object, and closes it.
+    package mutating func finishJSON(
+        key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?, headers: RecordHeaders,
+        _ decoded: DecodedParts = [:], asBase64: Bool = false
+    ) {
+        appendJSON(member: "key", key, decoded[.key], asBase64)
+        appendJSON(member: "value", value, decoded[.value], asBase64)
         append(contentsOf: ",\"headers\":[".utf8)
-        for (index, header) in record.headers.enumerated() {
+        for (index, header) in headers.enumerated() {
             append(contentsOf: (index > 0 ? ",{\"key\":" : "{\"key\":").utf8)
             appendJSON(String(decoding: header.key, as: UTF8.self).utf8)
             appendJSON(member: "value", header.value, nil, asBase64)
@@ -29,8 +38,12 @@ extension [UInt8] {
 
     /// Appends a further member. Bytes that are valid UTF-8 become a string, others become base64 under the name with
     /// `Base64` appended.
-    private mutating func appendJSON(member name: String, _ bytes: UnsafeRawBufferPointer?, _ decoded: DecodedPart?, _ asBase64: Bool) {
-        if let decoded { return append(contentsOf: ",\"\(name)\":\(decoded.json),\"\(name)Schema\":\"\(decoded.schema)\"".utf8) }
+    private mutating func appendJSON(
+        member name: String, _ bytes: UnsafeRawBufferPointer?, _ decoded: DecodedPart?, _ asBase64: Bool
+    ) {
+        if let decoded {
+            return append(contentsOf: ",\"\(name)\":\(decoded.json),\"\(name)Schema\":\"\(decoded.schema)\"".utf8)
+        }
         guard let bytes else { return append(contentsOf: ",\"\(name)\":null".utf8) }
         if !asBase64, String(validating: bytes, as: UTF8.self) != nil {
             append(contentsOf: ",\"\(name)\":".utf8)

@@ -25,7 +25,8 @@ struct CommandLineTests {
         ["log", "verify", "-h"], ["doctor", "-h"], ["bench", "-h"], ["bench", "produce", "-h"],
         ["bench", "consume", "-h"], ["bench", "latency", "-h"],
         ["txn", "-h"], ["txn", "list", "-h"], ["txn", "describe", "-h"], ["txn", "abort", "-h"],
-        ["txn", "find-hanging", "-h"], ["help", "completion"], ["help", "manual"],
+        ["txn", "find-hanging", "-h"], ["help", "completion"], ["help", "manual"], ["top", "-h"], ["get", "-h"],
+        ["replay", "-h"], ["topic", "trim", "-h"], ["cluster", "clients", "-h"],
     ])
     func helpTeaches(arguments: [String]) throws {
         let outcome = try Program.run(arguments)
@@ -51,6 +52,9 @@ struct CommandLineTests {
         (["cluster", "move", "orders"], "--to is missing"),
         (["cluster", "move", "t", "--to", "1,1"], "names a broker twice"),
         (["cluster", "move", "t", "--to", "b1"], "must be ids of brokers such as 1,2,3"),
+        (["topic", "trim", "t"], "give one of"), (["topic", "trim", "t", "--before", "5"], "must be a time"),
+        (["consume", "a*b"], "is no pattern"), (["consume", "t", "--where", "id"], "must be FIELD=VALUE"),
+        (["replay", "a", "b", "--record", "7"], "must be PARTITION:OFFSET"),
         (["completion", "csh"], "must be one of bash, zsh, fish"),
         (["server", "--set", "novalue"], "must be KEY=VALUE"),
         (["doctor", "--listen", "9392"], "--listen 9392 is not HOST:PORT"),

@@ -4,6 +4,7 @@ import Authorization
 import CommandSession
 import Metadata
 import PlainText
+import TextFormats
 
 struct AclGrantCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -22,12 +23,13 @@ struct AclGrantCommand: ParsableCommand {
     }
 
     @OptionGroup var arguments: AclRuleArguments
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let rules = try arguments.rules(.allow)
         try ClusterSession.run(connection) { session in
-            session.add(rules) {
+            session.add(rules, output) {
                 if arguments.role == .reader, !arguments.topics.isEmpty, arguments.scope.group.isEmpty {
                     let command =
                         "martlet acl grant \(arguments.principal.argumentText.shellWord) reader --group 'NAME'"
@@ -48,12 +50,13 @@ struct AclDenyCommand: ParsableCommand {
     }
 
     @OptionGroup var arguments: AclRuleArguments
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let rules = try arguments.rules(.deny)
         try ClusterSession.run(connection) { session in
-            session.add(rules) { session.noteIfUnknown(arguments.principal) { session.finish() } }
+            session.add(rules, output) { session.noteIfUnknown(arguments.principal) { session.finish() } }
         }
     }
 }
@@ -71,13 +74,16 @@ struct AclRevokeCommand: ParsableCommand {
     @OptionGroup var arguments: AclRuleArguments
     @Flag(help: "Take back a denial.")
     var deny = false
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let rules = try arguments.rules(deny ? .deny : .allow)
         try ClusterSession.run(connection) { session in
             let done = session.orFail { (removed: [AclBinding]) in
-                for rule in removed { session.write("removed: \(rule.text.printable)\n") }
+                for rule in removed {
+                    session.write(output.choose("removed: \(rule.text.printable)\n", result: "removed", of: rule.json))
+                }
                 for rule in rules where !removed.contains(rule) {
                     session.terminal.writeError("there is no rule to \(rule.text.printable)\n")
                 }
@@ -103,6 +109,7 @@ struct AclSuggestCommand: ParsableCommand {
 
     @Flag(help: "Add the rules.")
     var apply = false
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
@@ -119,19 +126,30 @@ struct AclSuggestCommand: ParsableCommand {
 
     private func suggest(_ rules: [AclBinding], _ session: ClusterSession) {
         if rules.isEmpty { session.terminal.writeError("no rule is missing for what was observed\n") }
-        for rule in rules where !rule.isSafeToSuggest { session.write("# not suggested: \(rule.text.printable)\n") }
+        for rule in rules where !rule.isSafeToSuggest {
+            session.write(output.choose("# not suggested: \(rule.text.printable)\n", result: "unsafe", of: rule.json))
+        }
         let safe = rules.filter(\.isSafeToSuggest)
-        if apply { return session.add(safe) { session.finish() } }
-        for rule in safe { session.write(session.hint("martlet acl grant \(rule.arguments)") + "\n") }
+        if apply { return session.add(safe, output) { session.finish() } }
+        for rule in safe {
+            session.write(
+                output.choose(
+                    session.hint("martlet acl grant \(rule.arguments)") + "\n", result: "suggested", of: rule.json))
+        }
         session.finish()
     }
 }
 
 extension ClusterSession {
     /// Adds rules and prints them, or fails the command.
-    fileprivate func add(_ rules: [AclBinding], then: @escaping () -> Void) {
+    fileprivate func add(_ rules: [AclBinding], _ output: OutputOptions, then: @escaping () -> Void) {
         admin.acls.create(
-            rules, report: { for rule in $0 { self.write("added: \(rule.text.printable)\n") } },
+            rules,
+            report: {
+                for rule in $0 {
+                    self.write(output.choose("added: \(rule.text.printable)\n", result: "added", of: rule.json))
+                }
+            },
             completion: orFail(then))
     }
 }

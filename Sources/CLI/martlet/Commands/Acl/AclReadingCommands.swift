@@ -5,6 +5,7 @@ import Bytes
 import CommandSession
 import Metadata
 import PlainText
+import TextFormats
 
 struct AclListCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -24,7 +25,7 @@ struct AclListCommand: ParsableCommand {
         try ClusterSession.run(connection) { session in
             session.readPolicy { policy in
                 let headings = ["permission", "principal", "operation", "type", "pattern", "host"]
-                var table = TextTable(headings)
+                var table = TextTable(headings, overflow: .wrap)
                 for rule in policy.rules.sorted()
                 where principal == nil || [principal, .everybody].contains(rule.principal) {
                     let cells = [
@@ -35,7 +36,7 @@ struct AclListCommand: ParsableCommand {
                     if json { session.write(rule.jsonLine) }
                 }
                 if !json, table.isEmpty { session.terminal.writeError("no rules\n") }
-                if !json, !table.isEmpty { session.write(table.text) }
+                if !json, !table.isEmpty { session.write(table.fitted) }
                 session.finish()
             }
         }
@@ -63,6 +64,7 @@ struct AclExplainCommand: ParsableCommand {
     var topics: [String]
     @Option(valueName: "NAME", help: "A group in the user's OAuth token.")
     var memberOf: [String]
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Other resources") var scope: AclScopeOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -73,24 +75,28 @@ struct AclExplainCommand: ParsableCommand {
         try ClusterSession.run(connection) { session in
             session.readPolicy { policy in
                 let authorizer = policy.authorizer
-                let rulings = resources.map { authorizer.decide(requester, operation, $0) }
-                for (resource, ruling) in zip(resources, rulings) { explain(ruling, on: resource, session) }
-                if policy.isObserving {
+                let explanations = resources.map {
+                    AccessExplanation(requester, operation, $0, by: authorizer, isEnforced: !policy.isObserving)
+                }
+                for (resource, explanation) in zip(resources, explanations) {
+                    let object = JSON(members: ["resource": .string("\(resource)")]).merging(explanation.json)
+                    session.write(output.choose(text(explanation, on: resource, session), object: object))
+                }
+                if policy.isObserving, !output.json {
                     session.write("Nothing is refused while martlet.authorizer.mode is observe.\n")
                 }
-                session.finish(rulings.allSatisfy(\.isAllowed) ? .success : .failure)
+                session.finish(explanations.allSatisfy(\.ruling.isAllowed) ? .success : .failure)
             }
         }
     }
 
-    private func explain(_ ruling: Ruling, on resource: Resource, _ session: ClusterSession) {
-        session.write("\(principal) may \(ruling.isAllowed ? "" : "not ")\(operation.name) \(resource)\n")
-        session.write("  because: \(ruling.description.printable)\n")
-        let guarded = resource.topicOfSubject ?? resource
-        var command =
-            "grant " + AclBinding(.allow, principal, operation, ResourcePattern(guarded.type, guarded.name)).arguments
-        if case .rule(let rule) = ruling { command = "revoke --deny \(rule.arguments)" }
-        if !ruling.isAllowed { session.write("  to change that: \(session.hint("martlet acl \(command)"))\n") }
+    private func text(_ explanation: AccessExplanation, on resource: Resource, _ session: ClusterSession) -> String {
+        let ruling = explanation.ruling
+        var command = explanation.missing.map { "grant \($0.arguments)" }
+        if case .rule(let rule) = ruling, !ruling.isAllowed { command = "revoke --deny \(rule.arguments)" }
+        let advice = command.map { "  to change that: \(session.hint("martlet acl \($0)"))\n" } ?? ""
+        return "\(principal) may \(ruling.isAllowed ? "" : "not ")\(operation.name) \(resource)\n"
+            + "  because: \(ruling.description.printable)\n\(advice)"
     }
 }
 

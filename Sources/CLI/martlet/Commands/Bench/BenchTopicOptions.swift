@@ -5,7 +5,7 @@ import Benchmarking
 /// The topic that a benchmark writes to and reads from.
 struct BenchTopicOptions: ParsableArguments {
     @Option(
-        name: .long(short: "t"), valueName: "TOPIC",
+        name: .long(short: "t"), valueName: "TOPIC", kind: .topic,
         help: "An existing topic. Without this option, a topic is created and deleted afterwards.")
     var topic: String?
     @Option(name: .long(short: "p"), valueName: "N", help: "Partitions of the created topic.")
@@ -14,7 +14,7 @@ struct BenchTopicOptions: ParsableArguments {
     var replicationFactor: Int16?
     @Option(
         name: .customLong("config", short: "c"), valueName: "KEY=VALUE", help: "A setting of the created topic.")
-    var settings: [KeyValueArgument]
+    var settings: [SettingArgument]
 
     func validate() throws {
         guard partitions > 0 else { throw ValidationError("--partitions must be at least 1") }

@@ -36,7 +36,7 @@ struct ClusterBrokersCommand: ParsableCommand {
                 session.eventLoop.schedule(after: .seconds(1)) { show(session, notice) }
                 return
             }
-            session.write(json ? layout.brokerSummaries.jsonLines : layout.brokerTable.text)
+            session.write(json ? layout.brokerSummaries.jsonLines : layout.brokerTable.fitted)
             session.finish()
         }
     }
@@ -44,7 +44,8 @@ struct ClusterBrokersCommand: ParsableCommand {
 
 extension ClusterLayout {
     fileprivate var brokerTable: TextTable {
-        var table = TextTable(["broker", "address", "rack", "leads", "partitions", "size", "behind", ""])
+        var table = TextTable(
+            ["broker", "address", "rack", "leads", "partitions", "size", "behind", ""], overflow: .wrap)
         for summary in brokerSummaries {
             let (broker, load) = (summary.broker, summary.load)
             table.append([

@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import Bytes
 import CommandSession
+import TextFormats
 
 struct ClusterCancelCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -14,8 +15,11 @@ struct ClusterCancelCommand: ParsableCommand {
             ], seeAlso: ["martlet cluster move"])
     }
 
-    @Argument(isRequired: false, valueName: "TOPIC[:N,…]", help: "Topics, or some partitions of them. (default: all)")
+    @Argument(
+        isRequired: false, valueName: "TOPIC[:N,…]", kind: .topic,
+        help: "Topics, or some partitions of them. (default: all)")
     var topics: [PartitionSelection]
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
@@ -27,8 +31,10 @@ struct ClusterCancelCommand: ParsableCommand {
 
     private func show(_ event: ReassignmentCancellation.Event, _ session: ClusterSession) {
         switch event {
-        case .cancelled(let partition): session.write("\(partition) stays where it was\n")
-        case .alreadyMoved(let partition): session.write("\(partition) has moved already\n")
+        case .cancelled(let partition):
+            session.write(output.choose("\(partition) stays where it was\n", result: "cancelled", of: partition.json))
+        case .alreadyMoved(let partition):
+            session.write(output.choose("\(partition) has moved already\n", result: "moved", of: partition.json))
         case .failed(let error): session.report(error)
         }
     }
@@ -37,7 +43,7 @@ struct ClusterCancelCommand: ParsableCommand {
         switch outcome {
         case .impossible(let error): session.refuse(error.reason, error.advice)
         case .nothingMoving:
-            session.write("no partition is moving\n")
+            session.write(output.choose("no partition is moving\n", result: "unchanged"))
             session.finish()
         case .finished(let hadFailures): session.finish(hadFailures ? .failure : .success)
         }

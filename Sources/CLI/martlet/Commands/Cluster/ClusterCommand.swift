@@ -17,7 +17,8 @@ struct ClusterCommand: ParsableCommand {
                 Example("show what would move to empty broker 4", "martlet cluster drain 4 --dry-run"),
             ],
             subcommands: [
-                ClusterShowCommand.self, ClusterBrokersCommand.self, ClusterMoveCommand.self, ClusterDrainCommand.self,
+                ClusterShowCommand.self, ClusterBrokersCommand.self, ClusterClientsCommand.self,
+                ClusterMoveCommand.self, ClusterDrainCommand.self,
                 ClusterBalanceCommand.self, ClusterCancelCommand.self, ClusterRemoveCommand.self,
                 ClusterGrowCommand.self, ClusterShrinkCommand.self, ClusterExportCommand.self,
                 ClusterRecoverCommand.self,

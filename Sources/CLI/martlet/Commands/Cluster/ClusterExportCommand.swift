@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import Broker
 import CommandSession
@@ -8,6 +9,7 @@ import MartletConfiguration
 import Metadata
 import OfflineTools
 import PlainText
+import TextFormats
 
 struct ClusterExportCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -29,6 +31,7 @@ struct ClusterExportCommand: ParsableCommand {
 
     @Argument(valueName: "FILE", kind: .file, help: "The file to write.")
     var file: String
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Settings of the broker") var broker: BrokerOptions
 
     func run() throws {
@@ -41,7 +44,13 @@ struct ClusterExportCommand: ParsableCommand {
         try fileSystem.replacePrivate(file, with: export.encoded)
         let metadata = export.copy.map { "the metadata up to record \($0.newest.position.offset)" }
         try terminal.write(
-            "\(file) has broker \(export.node): \(metadata ?? "no copy of the metadata"), and the ends of "
-                + "\(counted(export.logs.count, "log"))\n")
+            output.choose(
+                "\(file) has broker \(export.node): \(metadata ?? "no copy of the metadata"), and the ends of "
+                    + "\(counted(export.logs.count, "log"))\n", result: "exported",
+                [
+                    "file": .string(file), "broker": .integer(export.node.rawValue),
+                    "metadataOffset": .nullable(export.copy?.newest.position.offset),
+                    "logs": .integer(export.logs.count),
+                ]))
     }
 }

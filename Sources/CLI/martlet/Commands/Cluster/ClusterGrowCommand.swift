@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import CommandSession
+import TextFormats
 
 struct ClusterGrowCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -25,6 +26,7 @@ struct ClusterGrowCommand: ParsableCommand {
         valueName: "ADDRESS",
         help: "Where the cluster keeps its metadata: etcd://HOST:PORT,HOST:PORT/NAME, with a name of your choice.")
     var store: String
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
@@ -34,7 +36,8 @@ struct ClusterGrowCommand: ParsableCommand {
                 case .alreadyCluster(let count):
                     session.refuse("there are \(count) brokers: this is a cluster already", nil)
                 case .grown(let broker):
-                    session.write(advice(after: broker, session))
+                    session.write(
+                        output.choose(advice(after: broker, session), result: "grown", ["broker": .integer(broker)]))
                     session.finish()
                 }
             }

@@ -20,7 +20,7 @@ struct ClusterMoveCommand: ParsableCommand {
             ], seeAlso: ["martlet cluster balance", "martlet topic describe"])
     }
 
-    @Argument(isRequired: true, valueName: "TOPIC[:N,…]", help: "Topics, or some partitions of them.")
+    @Argument(isRequired: true, valueName: "TOPIC[:N,…]", kind: .topic, help: "Topics, or some partitions of them.")
     var topics: [PartitionSelection]
     @Option(valueName: "NODE,…", help: "The brokers, by their node.id.")
     var to: BrokersArgument
@@ -45,6 +45,7 @@ struct PlanOptions: ParsableArguments {
         valueName: "RATE",
         help: "Bytes per second that each broker replicates at most, such as 500K or 50M, until all have moved.")
     var throttle: ByteRateArgument?
+    @OptionGroup var output: OutputOptions
 }
 
 /// Different brokers, separated by commas: `1,2,3`.

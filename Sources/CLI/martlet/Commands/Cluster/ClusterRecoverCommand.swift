@@ -8,6 +8,7 @@ import Files
 import MartletConfiguration
 import OfflineTools
 import Runtime
+import TextFormats
 
 struct ClusterRecoverCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -46,6 +47,7 @@ struct ClusterRecoverCommand: ParsableCommand {
     var acceptMissing: BrokersArgument?
     @Flag(help: "Only show what would be stored.")
     var dryRun = false
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options, without files") var connection: ClusterOptions
     @OptionGroup(title: "Settings of a broker, with files") var broker: BrokerOptions
 
@@ -73,9 +75,10 @@ struct ClusterRecoverCommand: ParsableCommand {
         let stopped = StoppedBroker(try BrokerConfiguration(try broker.configurationInput()), RealFileSystem())
         let missing = Set((acceptMissing?.ids ?? []).map { NodeID($0) })
         let recovery = OfflineRecoveryRun(stopped, source: source?.holder, acceptedMissing: missing) {
-            try terminal.write($0)
+            if output.json { terminal.writeError($0) } else { try terminal.write($0) }
         }
-        try recovery.run(exports, isDryRun: dryRun)
+        let outcome = try recovery.run(exports, isDryRun: dryRun)
+        try terminal.write(output.choose("", result: outcome.rawValue))
     }
 
     private func read(_ file: String) throws -> BrokerExport {
@@ -87,10 +90,20 @@ struct ClusterRecoverCommand: ParsableCommand {
         switch event {
         case .examined(let broker, let offset):
             let state = offset.map { "has the metadata up to record \($0)" } ?? "does not respond"
-            session.write("broker \(broker) \(state)\n")
+            session.write(
+                output.choose(
+                    "broker \(broker) \(state)\n", result: "examined",
+                    ["broker": .integer(broker), "metadataOffset": .nullable(offset)]))
         case .newerThanSource(let broker, let source):
-            session.write("broker \(broker) has newer metadata than broker \(source): the recovery stops it\n")
-        case .stored(let source): session.write("broker \(source) has stored its metadata in etcd\n")
+            session.write(
+                output.choose(
+                    "broker \(broker) has newer metadata than broker \(source): the recovery stops it\n",
+                    result: "newer", ["broker": .integer(broker)]))
+        case .stored(let source):
+            session.write(
+                output.choose(
+                    "broker \(source) has stored its metadata in etcd\n", result: "stored", ["broker": .integer(source)]
+                ))
         }
     }
 
@@ -106,12 +119,15 @@ struct ClusterRecoverCommand: ParsableCommand {
                 "a broker that does not respond may have newer metadata",
                 "If it has stopped, go on without it: \(session.hint("martlet cluster recover --from \(source)"))")
         case .wouldStore(let source):
-            session.write("etcd has lost metadata: broker \(source) would store its own there\n")
+            session.write(
+                output.choose(
+                    "etcd has lost metadata: broker \(source) would store its own there\n", result: "planned",
+                    ["broker": .integer(source)]))
             session.finish()
         case .lagging(let broker):
             session.refuse("broker \(broker) does not follow the metadata yet", "Its log says why.")
         case .recovered:
-            session.write("the brokers follow the metadata in etcd again\n")
+            session.write(output.choose("the brokers follow the metadata in etcd again\n", result: "recovered"))
             session.finish()
         }
     }

@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import CommandSession
 import PlainText
+import TextFormats
 
 struct ClusterRemoveCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -16,6 +17,7 @@ struct ClusterRemoveCommand: ParsableCommand {
 
     @Argument(valueName: "NODE", help: "The broker, by its node.id.")
     var node: Int32
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
@@ -27,7 +29,8 @@ struct ClusterRemoveCommand: ParsableCommand {
                         "broker \(node) has \(counted(count, "partition"))",
                         "Move them to other brokers first: \(session.hint("martlet cluster drain \(node)"))")
                 case .removed:
-                    session.write("removed broker \(node)\n")
+                    session.write(
+                        output.choose("removed broker \(node)\n", result: "removed", ["broker": .integer(node)]))
                     session.finish()
                 }
             }

@@ -38,9 +38,9 @@ struct ClusterShowCommand: ParsableCommand {
 
 extension ClusterDescription {
     func text(_ style: Style) -> String {
-        var sections = ["\(style.bold("cluster"))  \(id ?? "without id")\n", brokerTable.text]
-        if !features.isEmpty { sections.append(featureTable.text) }
-        if !directoryTable.isEmpty { sections.append(directoryTable.text) }
+        var sections = ["\(style.bold("cluster"))  \(id ?? "without id")\n", brokerTable.fitted]
+        if !features.isEmpty { sections.append(featureTable.fitted) }
+        if !directoryTable.isEmpty { sections.append(directoryTable.fitted) }
         return sections.joined(separator: "\n")
     }
 
@@ -65,7 +65,7 @@ extension ClusterDescription {
     }
 
     private var directoryTable: TextTable {
-        var table = TextTable(["broker", "log directory", "partitions", "size", "free", "of", ""])
+        var table = TextTable(["broker", "log directory", "partitions", "size", "free", "of", ""], overflow: .wrap)
         for broker in brokers {
             for directory in directories(of: broker) {
                 table.append([

@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import CommandSession
+import TextFormats
 
 struct ClusterShrinkCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -40,7 +41,10 @@ struct ClusterShrinkCommand: ParsableCommand {
             let running = brokers.map { "\($0)" }.joined(separator: ", ")
             session.refuse("other brokers still run: \(running)", "Stop them, then run the command again.")
         case .removeBrokers where plan.dryRun:
-            session.write("no partition has to move: broker \(to) can be alone\n")
+            session.write(
+                plan.output.choose(
+                    "no partition has to move: broker \(to) can be alone\n", result: "planned", ["broker": .integer(to)]
+                ))
             session.finish()
         case .removeBrokers(let brokers): remove(brokers, session)
         }
@@ -49,14 +53,18 @@ struct ClusterShrinkCommand: ParsableCommand {
     private func remove(_ brokers: [Int32], _ session: ClusterSession) {
         let shrunk = session.orFail { (_: Void) in
             session.write(
-                """
-                broker \(to) is alone now: its metadata is in its own log directory, and it needs no etcd
-                If its configuration has martlet.metadata.store, remove that line.
+                plan.output.choose(
+                    """
+                    broker \(to) is alone now: its metadata is in its own log directory, and it needs no etcd
+                    If its configuration has martlet.metadata.store, remove that line.
 
-                """)
+                    """, result: "shrunk", ["broker": .integer(to)]))
             session.finish()
         }
         session.admin.cluster.shrink(
-            to: to, removing: brokers, report: { session.write("removed broker \($0)\n") }, completion: shrunk)
+            to: to, removing: brokers,
+            report: {
+                session.write(plan.output.choose("removed broker \($0)\n", result: "removed", ["broker": .integer($0)]))
+            }, completion: shrunk)
     }
 }

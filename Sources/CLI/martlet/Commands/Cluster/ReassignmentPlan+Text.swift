@@ -1,5 +1,6 @@
 import Admin
 import Bytes
+import CommandSession
 import PlainText
 
 extension ReassignmentPlan {
@@ -9,18 +10,18 @@ extension ReassignmentPlan {
     /// The moves, and what each broker has before and after them.
     var text: String {
         let moves = moves
-        var table = TextTable(["topic", "partition", "from", "to", "replicates"])
+        var table = TextTable(["topic", "partition", "from", "to", "replicates"], overflow: .wrap)
         for move in moves.prefix(ReassignmentPlan.shownMoves) {
             table.append([
                 move.partition.topic, "\(move.partition.partition)", list(move.from), list(move.to),
                 move.added.isEmpty ? "nothing" : byteCountText(move.bytes),
             ])
         }
-        var text = table.text
+        var text = table.fitted
         if moves.count > ReassignmentPlan.shownMoves {
             text += "and \(counted(moves.count - ReassignmentPlan.shownMoves, "more partition"))\n"
         }
-        return "\(text)\n\(brokerTable.text)\n"
+        return "\(text)\n\(brokerTable.fitted)\n"
     }
 
     private var brokerTable: TextTable {

@@ -3,17 +3,19 @@ import ArgumentParsing
 import Bytes
 import CommandSession
 import PlainText
+import TextFormats
 
 /// Shows a plan, and the progress of its `Reassignment`.
 struct ReassignmentRun {
     private let session: ClusterSession
     /// Printed when everything is done.
     private let conclusion: String
+    private let output: OutputOptions
     private let progress: ProgressLine
     private let notice: WaitNotice
 
-    private init(_ session: ClusterSession, conclusion: String) {
-        (self.session, self.conclusion) = (session, conclusion)
+    private init(_ session: ClusterSession, conclusion: String, _ output: OutputOptions) {
+        (self.session, self.conclusion, self.output) = (session, conclusion, output)
         (progress, notice) = (ProgressLine(session: session, verb: "moved"), WaitNotice(session.terminal))
     }
 
@@ -71,12 +73,14 @@ struct ReassignmentRun {
             plan, client: session.client, bytesPerSecond: options.throttle?.bytesPerSecond, electsAll: electsAll,
             follows: follows)
         let (moves, elections, followed) = (plan.moves, reassignment.elections, reassignment.followed)
-        if !moves.isEmpty { session.write(plan.text) }
-        if !elections.isEmpty {
-            session.write("\(counted(elections.count, "partition")) can get the preferred leader\n")
-        }
+        let output = options.output
+        var text = moves.isEmpty ? "" : plan.text
+        if !elections.isEmpty { text += "\(counted(elections.count, "partition")) can get the preferred leader\n" }
+        session.write(
+            output.choose(
+                text, result: "planned", ["moves": .array(moves.map(\.json)), "elections": .integer(elections.count)]))
         if moves.isEmpty, followed.isEmpty, elections.isEmpty {
-            session.write("nothing has to move: \(conclusion)\n")
+            session.write(output.choose("nothing has to move: \(conclusion)\n", result: "unchanged"))
             return session.finish()
         }
         if options.dryRun {
@@ -86,7 +90,7 @@ struct ReassignmentRun {
                     : "nothing was changed; leave out --dry-run to do it\n")
             return session.finish()
         }
-        let run = ReassignmentRun(session, conclusion: conclusion)
+        let run = ReassignmentRun(session, conclusion: conclusion, output)
         session.onInterrupt = { run.interrupted(isThrottled: reassignment.isThrottled) }
         reassignment.measuresProgress = session.terminal.showsProgress
         reassignment.start(report: run.show, completion: session.orFail(run.finish))
@@ -135,7 +139,10 @@ struct ReassignmentRun {
         case .arrived(let count, let hadFailures):
             progress.clear()
             let moved = count == 0 ? "" : "moved \(counted(count, "partition")): "
-            if !hadFailures { session.write("\(moved)\(conclusion)\n") }
+            if !hadFailures {
+                session.write(
+                    output.choose("\(moved)\(conclusion)\n", result: "moved", ["partitions": .integer(count)]))
+            }
             session.finish(hadFailures ? .failure : .success)
         }
     }

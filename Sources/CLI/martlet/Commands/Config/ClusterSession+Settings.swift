@@ -2,6 +2,8 @@ import Admin
 import ArgumentParsing
 import CommandSession
 import KafkaClientCore
+import PlainText
+import TextFormats
 
 extension ClusterSession {
     /// Calls `body` if the broker that `resource` names exists, or if it names none. Otherwise ends the command with an
@@ -11,7 +13,7 @@ extension ClusterSession {
     }
 
     /// Changes settings, prints the changes, and ends the command.
-    func alter(_ resource: SettingsOwner, _ changes: [SettingOverride]) {
+    func alter(_ resource: SettingsOwner, _ changes: [SettingOverride], _ output: OutputOptions) {
         reach(resource) {
             self.client.admin.settings.alter(of: resource, changes) { result in
                 switch result {
@@ -19,7 +21,7 @@ extension ClusterSession {
                     self.report(error, changing: changes.map(\.name), of: resource)
                     self.finish(.failure)
                 case .success:
-                    self.report(changes, of: resource)
+                    self.report(changes, of: resource, output)
                     self.finish()
                 }
             }
@@ -29,7 +31,10 @@ extension ClusterSession {
 
 extension SettingOverride {
     /// The line that reports this change.
-    func report(for resource: SettingsOwner) -> String {
-        value.map { "set \(name)=\($0) for \(resource)\n" } ?? "unset \(name) for \(resource)\n"
+    func report(for resource: SettingsOwner, _ output: OutputOptions) -> String {
+        let text = value.map { "set \(name)=\($0) for \(resource)" } ?? "unset \(name) for \(resource)"
+        return output.choose(
+            text.printable + "\n", result: value == nil ? "unset" : "set",
+            of: resource.json.merging(JSON(members: ["name": .string(name), "value": .nullable(value)])))
     }
 }

@@ -67,13 +67,13 @@ struct ConfigGetCommand: ParsableCommand {
     }
 
     private func table(_ settings: [DescribedSetting]) -> String {
-        var table = TextTable(["setting", "value", "source", ""])
+        var table = TextTable(["setting", "value", "source", ""], overflow: .wrap)
         for setting in settings {
             table.append([
                 setting.name, setting.shownValue, setting.source.text, setting.isReadOnly ? "read-only" : "",
             ])
         }
-        return table.text
+        return table.fitted
     }
 }
 

@@ -24,8 +24,11 @@ struct ConfigSetCommand: ParsableCommand {
             ], seeAlso: ["martlet config get", "martlet config unset"])
     }
 
-    @Argument(isRequired: true, valueName: "KEY=VALUE", help: "Settings and their new values.")
-    var settings: [KeyValueArgument]
+    @Argument(
+        isRequired: true, valueName: "KEY=VALUE",
+        help: "Settings and their new values. Times and sizes may have units: 7d, 10GiB.")
+    var settings: [SettingArgument]
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Whose settings") var target: ResourceOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -46,6 +49,6 @@ struct ConfigSetCommand: ParsableCommand {
             let level = isOfLogger ? try? LogLevelArgument(argument: setting.value) : nil
             return SettingOverride(name: setting.key, value: level?.kafkaName ?? setting.value)
         }
-        try ClusterSession.run(connection) { session in session.alter(target.resource, changes) }
+        try ClusterSession.run(connection) { session in session.alter(target.resource, changes, output) }
     }
 }

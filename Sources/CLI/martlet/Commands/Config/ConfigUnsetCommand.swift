@@ -18,11 +18,12 @@ struct ConfigUnsetCommand: ParsableCommand {
 
     @Argument(isRequired: true, valueName: "KEY", help: "Names of settings.")
     var keys: [String]
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Whose settings") var target: ResourceOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let changes = keys.map { SettingOverride(name: $0, value: nil) }
-        try ClusterSession.run(connection) { session in session.alter(target.resource, changes) }
+        try ClusterSession.run(connection) { session in session.alter(target.resource, changes, output) }
     }
 }

@@ -3,10 +3,10 @@ import ArgumentParsing
 
 /// The options that name the owner of settings: a topic, a group, a broker, all brokers, or a broker's loggers.
 struct ResourceOptions: ParsableArguments {
-    @Option(name: .long(short: "t"), valueName: "NAME", help: "The settings of this topic.")
+    @Option(name: .long(short: "t"), valueName: "NAME", kind: .topic, help: "The settings of this topic.")
     var topic: String?
     @Option(
-        name: .long(short: "g"), valueName: "NAME",
+        name: .long(short: "g"), valueName: "NAME", kind: .group,
         help: "The settings of this group. They apply if the broker assigns its partitions. The group need not exist.")
     var group: String?
     @Option(valueName: "ID", help: "The settings of this broker, or of all brokers with 'default'.")

@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import CommandSession
+import TextFormats
 
 struct GroupDeleteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -10,9 +11,10 @@ struct GroupDeleteCommand: ParsableCommand {
             seeAlso: ["martlet group list", "martlet group delete-offsets"])
     }
 
-    @Argument(isRequired: true, valueName: "GROUP", help: "Names of the groups.")
+    @Argument(isRequired: true, valueName: "GROUP", kind: .group, help: "Names of the groups.")
     var groups: [String]
     @OptionGroup var confirmation: ConfirmationOptions
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
@@ -25,7 +27,8 @@ struct GroupDeleteCommand: ParsableCommand {
         guard let name = names.first else { return session.finish(hasFailed ? .failure : .success) }
         session.admin.groups.delete(name) { result in
             switch result {
-            case .success: session.write("deleted \(name)\n")
+            case .success:
+                session.write(output.choose("deleted \(name)\n", result: "deleted", ["group": .string(name)]))
             case .failure(let error): session.report(error)
             }
             let isFailure = if case .failure = result { true } else { false }

@@ -3,6 +3,7 @@ import ArgumentParsing
 import Bytes
 import CommandSession
 import KafkaClientCore
+import TextFormats
 
 struct GroupDeleteOffsetsCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -15,11 +16,12 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
             ], seeAlso: ["martlet group describe", "martlet group delete"])
     }
 
-    @Argument(valueName: "GROUP", help: "The name of the group.")
+    @Argument(valueName: "GROUP", kind: .group, help: "The name of the group.")
     var group: String
-    @Option(name: .long(short: "t"), valueName: "TOPIC[:N,…]", help: "A topic, or some partitions of it.")
+    @Option(name: .long(short: "t"), valueName: "TOPIC[:N,…]", kind: .topic, help: "A topic, or some partitions of it.")
     var topic: [PartitionSelection]
     @OptionGroup var confirmation: ConfirmationOptions
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws {
@@ -46,7 +48,11 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
             var errors: Set<String> = []
             for partition in partitions {
                 switch outcomes[partition] ?? .failure(.leftOut(partition.description)) {
-                case .success: session.write("deleted the offset of \(group) in \(partition)\n")
+                case .success:
+                    session.write(
+                        output.choose(
+                            "deleted the offset of \(group) in \(partition)\n", result: "deleted",
+                            of: JSON(members: ["group": .string(group)]).merging(partition.json)))
                 case .failure(let error): if errors.insert(error.message).inserted { session.report(error) }
                 }
             }

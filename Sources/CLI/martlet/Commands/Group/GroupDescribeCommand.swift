@@ -22,7 +22,7 @@ struct GroupDescribeCommand: ParsableCommand {
             ], seeAlso: ["martlet group list", "martlet group explain"])
     }
 
-    @Argument(isRequired: false, valueName: "GROUP", help: "Names of the groups. (default: all)")
+    @Argument(isRequired: false, valueName: "GROUP", kind: .group, help: "Names of the groups. (default: all)")
     var groups: [String]
     @Flag(help: "Write one JSON object per line.")
     var json = false
@@ -113,7 +113,7 @@ extension GroupReport {
             let instance = hasInstances ? [row.member?.instanceId] : []
             table.append((cells + instance + [row.member?.clientId, row.member?.host]).map { $0 ?? "-" })
         }
-        return table.text
+        return table.fitted
     }
 }
 

@@ -25,7 +25,7 @@ struct GroupExplainCommand: ParsableCommand {
             ], seeAlso: ["martlet group describe"])
     }
 
-    @Argument(valueName: "GROUP", help: "The name of the group.")
+    @Argument(valueName: "GROUP", kind: .group, help: "The name of the group.")
     var group: String
     @Flag(help: "Write the events and the awaited members, one JSON object per line.")
     var json = false

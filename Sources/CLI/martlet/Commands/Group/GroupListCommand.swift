@@ -1,15 +1,20 @@
 import Admin
 import ArgumentParsing
 import CommandSession
+import KafkaClientCore
 import PlainText
 
 struct GroupListCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "list", abstract: "List groups",
+            commandName: "list", abstract: "List groups with their lag",
+            discussion: """
+                A terminal shows a table; a pipe or a file gets only the names, unless --long is given. The lag is the \
+                number of records after the group's committed offsets.
+                """,
             examples: [
-                Example("names, one per line", "martlet group list"),
-                Example("with their types and states", "martlet group list --long"),
+                Example("all groups", "martlet group list"),
+                Example("those that read a topic", "martlet group list --long | grep orders"),
                 Example("groups without members, as JSON", "martlet group list --state empty --json"),
             ], seeAlso: ["martlet group describe"])
     }
@@ -18,7 +23,7 @@ struct GroupListCommand: ParsableCommand {
     var state: GroupStates?
     @Option(valueName: "TYPE[,…]", help: "List only groups of these types: classic, consumer, share or streams.")
     var type: GroupTypes?
-    @Flag(name: .long(short: "l"), help: "Also show types and states.")
+    @Flag(name: .long(short: "l"), help: "Write the table also to a pipe or a file.")
     var long = false
     @Flag(help: "Write one JSON object per line.")
     var json = false
@@ -30,11 +35,15 @@ struct GroupListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.admin.groups.list { result in
-                switch result {
-                case .failure(let error): session.fail(error)
-                case .success(let groups):
-                    session.write(text(groups.filter(isWanted)))
+            session.call(session.admin.groups.list) { all in
+                let groups = all.filter(isWanted)
+                guard json || long || session.terminal.isOutputInteractive else {
+                    session.write(groups.map { "\($0.name.printable)\n" }.joined())
+                    return session.finish()
+                }
+                session.call({ session.admin.groups.summarize(groups, completion: $0) }) {
+                    session.write(json ? $0.items.jsonLines : groups.isEmpty ? "" : TextTable(groups: $0.items).fitted)
+                    session.warn($0.problems)
                     session.finish()
                 }
             }
@@ -45,12 +54,17 @@ struct GroupListCommand: ParsableCommand {
         (state?.names.contains(GroupStates.plain(group.state ?? "")) ?? true)
             && (type?.names.contains(group.type?.lowercased() ?? "") ?? true)
     }
+}
 
-    private func text(_ groups: [ListedGroup]) -> String {
-        if json { return groups.jsonLines }
-        guard long else { return groups.map { "\($0.name.printable)\n" }.joined() }
-        var table = TextTable(["group", "type", "state", "protocol"])
-        for group in groups { table.append([group.name, group.type ?? "-", group.state ?? "-", group.protocolType]) }
-        return table.isEmpty ? "" : table.text
+extension TextTable {
+    init(groups: some Sequence<GroupSummary>) {
+        self.init(["group", "lag", "state", "topics", "type", "protocol"])
+        for summary in groups {
+            let group = summary.group
+            append([
+                group.name, Cell.count(summary.lag), group.state ?? "-", Cell.names(summary.topics), group.type ?? "-",
+                group.protocolType,
+            ])
+        }
     }
 }

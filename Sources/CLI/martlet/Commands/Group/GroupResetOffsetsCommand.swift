@@ -35,9 +35,9 @@ struct GroupResetOffsetsCommand: ParsableCommand {
             ], seeAlso: ["martlet group describe", "martlet group delete-offsets"])
     }
 
-    @Argument(valueName: "GROUP", help: "The name of the group.")
+    @Argument(valueName: "GROUP", kind: .group, help: "The name of the group.")
     var group: String
-    @Option(name: .long(short: "t"), valueName: "TOPIC[:N,…]", help: "A topic, or some partitions of it.")
+    @Option(name: .long(short: "t"), valueName: "TOPIC[:N,…]", kind: .topic, help: "A topic, or some partitions of it.")
     var topic: [PartitionSelection]
     @Flag(help: "All partitions for which the group has an offset.")
     var allTopics = false

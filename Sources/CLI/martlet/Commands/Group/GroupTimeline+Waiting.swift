@@ -1,4 +1,5 @@
 import Admin
+import CommandSession
 import PlainText
 
 /// The members that a group waits for, as readable text.
@@ -15,7 +16,8 @@ extension GroupTimeline {
         var text = "It waits for \(counted(history.awaited.count, "member"))\(limit):\n"
         let hasInstances = history.awaited.contains { $0.member.instanceId != nil }
         let headings = ["member", "client", "host"] + (hasInstances ? ["instance"] : [])
-        var table = TextTable(headings + ["awaited", "for", "last heard from", "removed"], indentation: 2)
+        var table = TextTable(
+            headings + ["awaited", "for", "last heard from", "removed"], indentation: 2, overflow: .wrap)
         for awaited in history.awaited {
             let member = [awaited.member.id, awaited.member.clientId, awaited.member.host]
             let instance = hasInstances ? [awaited.member.instanceId ?? ""] : []
@@ -26,7 +28,7 @@ extension GroupTimeline {
             ]
             table.append((member + instance + [awaited.task] + times).map { $0.isEmpty ? "-" : $0 })
         }
-        text += table.text
+        text += table.fitted
         return text
     }
 }

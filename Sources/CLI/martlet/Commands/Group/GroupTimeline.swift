@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import PlainText
 
 /// The history of a group as readable text.
@@ -80,14 +81,14 @@ struct GroupTimeline {
     private func table(_ history: GroupHistory) -> String {
         let hasInstances = history.events.contains { $0.member?.instanceId != nil }
         let headings = ["time", "generation", "event", "member", "client", "host"]
-        var table = TextTable(headings + (hasInstances ? ["instance"] : []) + ["why"])
+        var table = TextTable(headings + (hasInstances ? ["instance"] : []) + ["why"], overflow: .wrap)
         for event in history.events {
             let member = event.member.map { [$0.id, $0.clientId, $0.host] } ?? ["", "", ""]
             let instance = hasInstances ? [event.member?.instanceId ?? ""] : []
             let cells = ["\(event.generation)", event.kind] + member + instance
             table.append([Instant.text(event.time)] + cells.map { $0.isEmpty ? "-" : $0 } + [event.why])
         }
-        return table.text
+        return table.fitted
     }
 
     // MARK: Lag

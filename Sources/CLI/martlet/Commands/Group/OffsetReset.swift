@@ -87,14 +87,14 @@ final class OffsetReset {
     }
 
     private func table(_ moves: [OffsetMove]) -> String {
-        var table = TextTable(["topic", "partition", "from", "to", ""])
+        var table = TextTable(["topic", "partition", "from", "to", ""], overflow: .wrap)
         for move in moves {
             table.append([
                 move.partition.topic, "\(move.partition.partition)", move.from.map { "\($0)" } ?? "-", "\(move.to)",
                 move.note ?? "",
             ])
         }
-        return table.text
+        return table.fitted
     }
 
     private func set(_ moves: [OffsetMove]) {

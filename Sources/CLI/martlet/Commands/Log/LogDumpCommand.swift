@@ -1,3 +1,4 @@
+import Admin
 import ArgumentParsing
 import CommandSession
 import Files
@@ -6,6 +7,7 @@ import PlainText
 import RecordStreams
 import Records
 import Runtime
+import TextFormats
 
 struct LogDumpCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -29,6 +31,8 @@ struct LogDumpCommand: ParsableCommand {
     var files: [String]
     @Flag(name: .long(short: "r"), help: "Also show each record with its key, value and headers.")
     var records = false
+    @Flag(help: "Write one JSON object per batch, and with --records per record.")
+    var json = false
 
     func run() throws {
         ProcessSetup.ignoreBrokenPipes()
@@ -56,14 +60,18 @@ struct LogDumpCommand: ParsableCommand {
         var isWhole = true
         var reader = try LogFileReader(
             replay == nil ? path : resolvedPath(path) ?? path, RealFileSystem(), after: replay)
-        var output = Array("\(path)\n".utf8)
+        var output = json ? [] : Array("\(path)\n".utf8)
         let scratch = CodecScratch()
         var position = reader.position
         while let batch = try reader.next() {
             let isValid = batch.isChecksumValid
             isWhole = isWhole && isValid
-            output.append(contentsOf: LogDumpCommand.line(batch.header, at: position, isValid: isValid).utf8)
-            if records, isValid { isWhole = output.appendRecords(of: batch, scratch) && isWhole }
+            let line =
+                json
+                ? "\(Self.object(batch.header, in: path, at: position, isValid: isValid))\n"
+                : Self.line(batch.header, at: position, isValid: isValid)
+            output.append(contentsOf: line.utf8)
+            if records, isValid { isWhole = output.appendRecords(of: batch, scratch, asJSON: json) && isWhole }
             position = reader.position
             if output.count >= 64 << 10 {
                 try terminal.write(output)
@@ -74,6 +82,20 @@ struct LogDumpCommand: ParsableCommand {
         guard reader.remaining > 0 else { return isWhole }
         terminal.writeError("\(path):\(position): no whole batch begins here; \(reader.remaining) bytes follow\n")
         return false
+    }
+
+    private static func object(_ header: RecordBatchHeader, in path: String, at position: Int64, isValid: Bool) -> JSON
+    {
+        JSON(members: [
+            "path": .string(path), "position": .integer(position), "baseOffset": .integer(header.baseOffset),
+            "lastOffset": .integer(header.lastOffset), "size": .integer(header.totalSize),
+            "records": .integer(header.recordCount), "maxTimestamp": .integer(header.maxTimestamp),
+            "compression": .nullable(header.attributes.compression?.name),
+            "leaderEpoch": .integer(header.partitionLeaderEpoch), "producerId": .integer(header.producerId),
+            "producerEpoch": .integer(header.producerEpoch), "baseSequence": .integer(header.baseSequence),
+            "transactional": .bool(header.attributes.isTransactional), "control": .bool(header.attributes.isControl),
+            "deleteHorizon": .nullable(header.deleteHorizon), "valid": .bool(isValid),
+        ])
     }
 
     private static func line(_ header: RecordBatchHeader, at position: Int64, isValid: Bool) -> String {

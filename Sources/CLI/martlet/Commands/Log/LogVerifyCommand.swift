@@ -1,9 +1,11 @@
+import Admin
 import ArgumentParsing
 import CommandSession
 import LogStorage
 import OfflineTools
 import PlainText
 import Runtime
+import TextFormats
 
 struct LogVerifyCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -24,6 +26,7 @@ struct LogVerifyCommand: ParsableCommand {
     @Argument(
         isRequired: true, valueName: "DIR", kind: .directory, help: "Log directories, or partition directories.")
     var directories: [String]
+    @OptionGroup var output: OutputOptions
 
     func run() throws {
         ProcessSetup.ignoreBrokenPipes()
@@ -38,11 +41,24 @@ struct LogVerifyCommand: ParsableCommand {
             }
         }
         do throws(OutputError) {
-            try terminal.write(LogVerifyCommand.report(verification.found, verification.partitionCount))
+            let (found, count) = (verification.found, verification.partitionCount)
+            try terminal.write(output.choose(Self.report(found, count), object: Self.json(found, count)))
         } catch {
             if error != .closed { throw error }
         }
         if !verification.found.damage.isEmpty { throw ExitCode.failure }
+    }
+
+    private static func json(_ found: LogVerification, _ partitionCount: Int) -> JSON {
+        let damage = found.damage.map {
+            JSON(members: [
+                "path": .string($0.path), "position": .nullable($0.position), "reason": .string("\($0.reason)"),
+            ])
+        }
+        return JSON(members: [
+            "partitions": .integer(partitionCount), "segments": .integer(found.segments),
+            "batches": .integer(found.batches), "bytes": .integer(found.bytes), "damage": .array(damage),
+        ])
     }
 
     private static func report(_ found: LogVerification, _ partitionCount: Int) -> String {

@@ -7,6 +7,7 @@ import KafkaMessages
 import MirrorTools
 import Mirroring
 import PlainText
+import TextFormats
 
 struct ImportCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -33,6 +34,7 @@ struct ImportCommand: ParsableCommand {
     var force = false
     @Option(valueName: "NAME", help: "The mirror's name.")
     var name = "import"
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Source options") var source: SourceOptions
     @OptionGroup(title: "What is mirrored; here --acls all and --follow-deletions are the default") var options:
         MirrorOptions
@@ -60,13 +62,17 @@ struct ImportCommand: ParsableCommand {
         }
         let list = CheckList(facts, hint: session.hint)
         let isClear = list.diagnosis.isHealthy(isStrict: false)
-        session.write(list.diagnosis.text(session.terminal.outputStyle) + "\n")
+        session.write(
+            output.choose(list.diagnosis.text(session.terminal.outputStyle) + "\n", object: list.diagnosis.json))
         if dryRun {
-            session.write("Nothing was changed. Without --dry-run the import begins.\n")
+            if !output.json { session.write("Nothing was changed. Without --dry-run the import begins.\n") }
             return session.finish(isClear ? .success : .failure)
         }
         if let status = facts.status {
-            session.write("The import exists; '\(session.hint("martlet mirror alter \(name)"))' changes its options.\n")
+            if !output.json {
+                session.write(
+                    "The import exists; '\(session.hint("martlet mirror alter \(name)"))' changes its options.\n")
+            }
             let changes = status.mirrorState == .promoted ? [] : list.transfer.changes
             return set(changes[...], session) { show(status, session) }
         }
@@ -86,14 +92,22 @@ struct ImportCommand: ParsableCommand {
         guard let (owner, setting) = changes.first else { return then() }
         session.admin.settings.alter(of: owner, [setting]) { result in
             switch result {
-            case .success: session.write(setting.report(for: owner).dropLast().printable + "\n")
-            case .failure(let error): session.write("\(setting.name) is not set: \(error)".printable + "\n")
+            case .success: session.write(setting.report(for: owner, output))
+            case .failure(let error):
+                session.write(
+                    output.choose(
+                        "\(setting.name) is not set: \(error)".printable + "\n", result: "failed",
+                        ["name": .string(setting.name), "error": .string("\(error)")]))
             }
             set(changes.dropFirst(), session, then: then)
         }
     }
 
     private func show(_ status: MirrorStatus, _ session: ClusterSession) {
+        if output.json {
+            session.write(status.jsonLine)
+            return session.finish()
+        }
         let state = [
             "mirror \(name): \(status.mirrorState)", counted(status.topics.count, "topic"),
             counted(status.groups, "group"),

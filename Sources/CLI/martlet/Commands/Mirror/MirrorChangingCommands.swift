@@ -5,6 +5,7 @@ import KafkaMessages
 import MirrorTools
 import Mirroring
 import PlainText
+import TextFormats
 
 struct MirrorCreateCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -28,6 +29,7 @@ struct MirrorCreateCommand: ParsableCommand {
     var topics: [String]
     @Option(valueName: "NAME", help: "The mirror's name; the default is the source's host.")
     var name: String?
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Source options") var source: SourceOptions
     @OptionGroup(title: "What is mirrored") var options: MirrorOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
@@ -38,8 +40,11 @@ struct MirrorCreateCommand: ParsableCommand {
             session.mirrorSession().create(mirror) { status in
                 let mirroredNames = status.topics.filter { !$0.isPromoted }.map(\.name)
                 session.write(
-                    "created mirror \(mirror.name): "
-                        + (mirroredNames.isEmpty ? "no topic is mirrored yet\n" : "mirroring \(named(mirroredNames))\n")
+                    output.choose(
+                        "created mirror \(mirror.name): "
+                            + (mirroredNames.isEmpty
+                                ? "no topic is mirrored yet\n" : "mirroring \(named(mirroredNames))\n"),
+                        result: "created", of: status.json)
                 )
                 for remark in status.remarks + status.contextLines {
                     session.terminal.writeError("note: \(remark.printable)\n")
@@ -61,9 +66,10 @@ struct MirrorPauseCommand: ParsableCommand {
 
     @Argument(valueName: "MIRROR", help: "The mirror.")
     var name: String
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
-    func run() throws { try MirrorCommand(name, becomes: .paused).run(connection, saying: "paused \(name)") }
+    func run() throws { try MirrorCommand(name, becomes: .paused).run(connection, output, result: "paused") }
 }
 
 struct MirrorResumeCommand: ParsableCommand {
@@ -76,10 +82,11 @@ struct MirrorResumeCommand: ParsableCommand {
 
     @Argument(valueName: "MIRROR", help: "The mirror.")
     var name: String
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
-        try MirrorCommand(resuming: name).run(connection, saying: "resumed \(name)")
+        try MirrorCommand(resuming: name).run(connection, output, result: "resumed")
     }
 }
 
@@ -103,6 +110,7 @@ struct MirrorAlterCommand: ParsableCommand {
     var topics: [String]
     @Option(valueName: "KEY", help: "Remove a setting that 'martlet mirror status --json' shows; can be repeated.")
     var unset: [String] = []
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Source options") var source: SourceOptions
     @OptionGroup(title: "What is mirrored") var options: MirrorOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
@@ -112,7 +120,7 @@ struct MirrorAlterCommand: ParsableCommand {
         if !topics.isEmpty { settings[MirrorSettings.Key.topics.rawValue] = topics.joined(separator: ",") }
         for key in unset { settings.updateValue(nil, forKey: key) }
         guard !settings.isEmpty else { throw ValidationError("say what is to change") }
-        try MirrorCommand(.alter, name, settings: settings).run(connection, saying: "changed \(name)")
+        try MirrorCommand(.alter, name, settings: settings).run(connection, output, result: "changed")
     }
 }
 
@@ -133,13 +141,14 @@ struct MirrorRecopyCommand: ParsableCommand {
     @Argument(isRequired: true, valueName: "TOPIC", help: "The mirrored topics, by their names in this cluster.")
     var topics: [String]
     @OptionGroup var confirmation: ConfirmationOptions
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try confirmation.confirmDeletion(
             of: "all that was mirrored into \(listed("topic", topics))", at: connection.bootstrap.argumentText)
         try MirrorCommand(.recopy, name, topics: topics).run(
-            connection, saying: "deleted \(named(topics)), to be mirrored anew")
+            connection, output, result: "recopying", saying: "deleted \(named(topics)), to be mirrored anew")
     }
 }
 
@@ -153,16 +162,20 @@ struct MirrorDeleteCommand: ParsableCommand {
 
     @Argument(valueName: "MIRROR", help: "The mirror.")
     var name: String
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
-    func run() throws { try MirrorCommand(.delete, name).run(connection, saying: "deleted \(name)") }
+    func run() throws { try MirrorCommand(.delete, name).run(connection, output, result: "deleted") }
 }
 
 extension MirrorCommand {
-    fileprivate func run(_ connection: ClusterOptions, saying result: String) throws {
+    fileprivate func run(
+        _ connection: ClusterOptions, _ output: OutputOptions, result: String, saying text: String? = nil
+    ) throws {
         try ClusterSession.runOnMirrors(connection) { session in
             session.mirrorSession().send(self) { _ in
-                session.write(result + "\n")
+                let line = text ?? "\(result) \(name)"
+                session.write(output.choose(line + "\n", result: result, ["name": .string(name)]))
                 session.finish()
             }
         }

@@ -34,7 +34,7 @@ struct MirrorOptions: ParsableArguments {
     @Option(
         name: .customLong("set"), valueName: "KEY=VALUE",
         help: "A topic setting that the mirrored topics have instead of the source's.")
-    var overrides: [KeyValueArgument] = []
+    var overrides: [SettingArgument] = []
     @Flag(help: "Delete records when the source deletes them, and not only by this cluster's retention.")
     var followDeletions = false
 

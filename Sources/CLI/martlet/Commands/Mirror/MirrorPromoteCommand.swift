@@ -5,6 +5,7 @@ import KafkaMessages
 import MirrorTools
 import Mirroring
 import PlainText
+import TextFormats
 
 struct MirrorPromoteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -33,6 +34,7 @@ struct MirrorPromoteCommand: ParsableCommand {
     var now = false
     @Option(valueName: "SECONDS", help: "For how long the source must have taken no record.")
     var quiet: UInt16 = 3
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
@@ -50,9 +52,11 @@ struct MirrorPromoteCommand: ParsableCommand {
         for (name, _, partition) in status.rows {
             table.append([name, "\(partition.verifiedOffset)", partition.lag.map { "\($0)" } ?? "unknown"])
         }
-        session.write(
-            "promoted \(counted(status.topics.count, "topic")) of \(name)\n" + (table.isEmpty ? "" : table.text))
-        session.write(warnings.map { "\($0.printable)\n" }.joined())
+        var text =
+            "promoted \(counted(status.topics.count, "topic")) of \(name)\n" + (table.isEmpty ? "" : table.fitted)
+        text += warnings.map { "\($0.printable)\n" }.joined()
+        let subject = status.json.merging(JSON(members: ["warnings": .strings(warnings)]))
+        session.write(output.choose(text, result: "promoted", of: subject))
         session.finish()
     }
 }

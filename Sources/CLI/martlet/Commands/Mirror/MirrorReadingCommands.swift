@@ -26,7 +26,7 @@ struct MirrorListCommand: ParsableCommand {
                         each.behindText,
                     ])
                 }
-                if table.isEmpty { session.noteNoMirrors() } else { session.write(table.text) }
+                if table.isEmpty { session.noteNoMirrors() } else { session.write(table.fitted) }
                 session.finish()
             }
         }

@@ -4,6 +4,7 @@ import CommandSession
 import MirrorTools
 import Mirroring
 import PlainText
+import TextFormats
 
 struct MirrorRunCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -34,6 +35,7 @@ struct MirrorRunCommand: ParsableCommand {
     var name: String?
     @Flag(help: "End when all is mirrored that the source had at the start.")
     var untilEnd = false
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Source options") var source: SourceOptions
     @OptionGroup(title: "What is mirrored") var options: MirrorOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
@@ -60,10 +62,16 @@ struct MirrorRunCommand: ParsableCommand {
     private func show(_ outcome: AttendedMirror.Outcome, of mirror: NewMirror, _ session: ClusterSession) {
         switch outcome {
         case .stopped(let state):
-            session.write("\(mirror.name) is \(state)\n")
+            session.write(
+                output.choose(
+                    "\(mirror.name) is \(state)\n",
+                    object: JSON(members: ["name": .string(mirror.name), "state": .string("\(state)")])))
             session.finish(state == .promoted ? .success : .failure)
         case .paused(let mirrors, let reason):
-            session.write(mirrors.map { $0.text(session.terminal.outputStyle, hint: session.hint) }.joined())
+            session.write(
+                output.json
+                    ? mirrors.jsonLines
+                    : mirrors.map { $0.text(session.terminal.outputStyle, hint: session.hint) }.joined())
             session.terminal.writeError(
                 "Run the same command again to mirror more; '\(session.hint("martlet mirror promote \(mirror.name) --now"))' lets the mirrored topics take records.\n"
             )
@@ -80,7 +88,9 @@ struct MirrorRunCommand: ParsableCommand {
             session.terminal.outputStyle.bold(mirror.name), "from \(mirror.settings.source)",
             "\(byteCountText(summary.bytes)) mirrored", counted(summary.groupCount, "group"),
         ]
-        session.write(head.joined(separator: "  ") + "\n" + (table.isEmpty ? "" : table.text))
+        session.write(
+            output.choose(
+                head.joined(separator: "  ") + "\n" + (table.isEmpty ? "" : table.fitted), object: summary.json))
         session.terminal.writeError(
             "Run the same command again to mirror more, as long as nothing else is written to the mirrored topics.\n")
         session.finish(summary.isInterrupted ? .interrupted : .success)

@@ -1,5 +1,6 @@
 import Admin
 import ArgumentParsing
+import CommandSession
 import KafkaMessages
 import Mirroring
 import PlainText
@@ -10,7 +11,8 @@ extension MirrorStatus {
         var head = [style.bold(name), "from \(self[.source] ?? "")".printable, stateText]
         if let limit = self[.bytesPerSecond].flatMap({ Int64($0) }) { head.append("at most \(byteCountText(limit))/s") }
         if roundAgeMs >= 0 { head += [counted(groups, "group"), counted(schemas, "schema")] }
-        var table = TextTable(["partition", "state", "verified", "source end", "lag", "behind"], indentation: 2)
+        var table = TextTable(
+            ["partition", "state", "verified", "source end", "lag", "behind"], indentation: 2, overflow: .wrap)
         for (name, _, partition) in rows {
             let numbers = [partition.verifiedOffset, partition.sourceEndOffset, partition.lag ?? -1].map {
                 $0 < 0 ? "-" : "\($0)"
@@ -22,7 +24,7 @@ extension MirrorStatus {
         let nothing = "  no topic of the source matches \(self[.topics] ?? "")".printable + "\n"
         let notes = troubles + gapLines + abortedLines + remarks + contextLines
         return head.joined(separator: "  ") + "\n"
-            + (table.isEmpty && problem == nil ? nothing : table.isEmpty ? "" : table.text)
+            + (table.isEmpty && problem == nil ? nothing : table.isEmpty ? "" : table.fitted)
             + notes.map { "  \($0.printable)\n" }.joined() + haltAdvice(hint)
     }
 }

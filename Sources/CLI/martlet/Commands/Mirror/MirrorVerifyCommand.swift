@@ -40,7 +40,10 @@ struct MirrorVerifyCommand: ParsableCommand {
             bytesPerSecond: rate?.bytesPerSecond)
         try ClusterSession.run(connection) { session in
             VerificationPlan(request, session.mirrorSession()) { report in
-                session.write(json ? report.objects.map { "\($0)\n" }.joined() : report.text)
+                session.write(
+                    json
+                        ? report.objects.map { "\($0)\n" }.joined() : report.text(width: Terminal.size?.columns ?? .max)
+                )
                 session.finish(report.isEqual ? .success : .failure)
             }.start()
         }

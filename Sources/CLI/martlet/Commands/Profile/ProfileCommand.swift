@@ -1,6 +1,8 @@
+import Admin
 import ArgumentParsing
 import CommandSession
 import PlainText
+import TextFormats
 
 struct ProfileCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -22,16 +24,26 @@ struct ProfileListCommand: ParsableCommand {
             commandName: "list", abstract: "Show the profiles",
             examples: [Example("the current one has a star", "martlet profile list")])
     }
+    @OptionGroup var output: OutputOptions
 
     func run() throws {
         let (profiles, terminal) = (try Profiles(), Terminal.current())
-        var table = TextTable([" ", "profile", "bootstrap", "command-config"])
+        if output.json {
+            let objects = profiles.all.map {
+                JSON(members: [
+                    "profile": .string($0.name), "current": .bool($0.name == profiles.current),
+                    "bootstrap": .nullable($0.bootstrap), "commandConfig": .nullable($0.commandConfig),
+                ])
+            }
+            throw terminal.show(objects.map { "\($0)\n" }.joined())
+        }
+        var table = TextTable([" ", "profile", "bootstrap", "command-config"], overflow: .wrap)
         for profile in profiles.all {
             let mark = profile.name == profiles.current ? "*" : " "
             table.append([mark, profile.name, profile.bootstrap ?? "-", profile.commandConfig ?? "-"])
         }
         if table.isEmpty { return terminal.writeError("there is no profile; 'martlet profile add' makes one\n") }
-        try terminal.write(table.text)
+        try terminal.write(table.fitted)
     }
 }
 
@@ -54,6 +66,7 @@ struct ProfileAddCommand: ParsableCommand {
     var bootstrap: BootstrapServers?
     @Option(valueName: "FILE", kind: .file, help: "Kafka's client settings, for TLS and the login.")
     var commandConfig: String?
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard !name.isEmpty, name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }) else {
@@ -70,7 +83,9 @@ struct ProfileAddCommand: ParsableCommand {
             adding: .init(
                 name: name, bootstrap: bootstrap?.argumentText, commandConfig: commandConfig.map(absolutePath)))
         try Terminal.current().write(
-            "added the profile \(name); 'martlet profile use \(name)' makes it the current one\n")
+            output.choose(
+                "added the profile \(name); 'martlet profile use \(name)' makes it the current one\n", result: "added",
+                ["profile": .string(name)]))
     }
 }
 
@@ -88,6 +103,7 @@ struct ProfileUseCommand: ParsableCommand {
     var name: String?
     @Flag(help: "Use no profile.")
     var none = false
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard none == (name == nil) else { throw ValidationError("give the name of a profile, or --none") }
@@ -95,6 +111,9 @@ struct ProfileUseCommand: ParsableCommand {
 
     func run() throws {
         try Profiles().save(using: name)
-        try Terminal.current().write("commands use \(name.map { "the profile \($0)" } ?? "no profile") now\n")
+        try Terminal.current().write(
+            output.choose(
+                "commands use \(name.map { "the profile \($0)" } ?? "no profile") now\n", result: "set",
+                ["profile": .nullable(name)]))
     }
 }

@@ -38,13 +38,13 @@ struct QuotaGetCommand: ParsableCommand {
         } else if quotas.isEmpty {
             session.terminal.writeError("no quota is set\n")
         } else {
-            var table = TextTable(["for", "quota", "value"])
+            var table = TextTable(["for", "quota", "value"], overflow: .wrap)
             for entry in quotas {
                 for (key, value) in entry.values.sorted(by: { $0.key < $1.key }) {
                     table.append([entry.entity.text, key, value.quotaText])
                 }
             }
-            session.write(table.text)
+            session.write(table.fitted)
         }
         session.finish()
     }

@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import CommandSession
 import Metadata
+import TextFormats
 
 struct QuotaSetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -11,7 +12,7 @@ struct QuotaSetCommand: ParsableCommand {
             examples: [
                 Example(
                     "limit a client id to a megabyte per second",
-                    "martlet quota set --client-id batch producer_byte_rate=1048576"),
+                    "martlet quota set --client-id batch producer_byte_rate=1MiB"),
                 Example(
                     "limit a user to half of a thread's time", "martlet quota set --user ann request_percentage=50"),
                 Example(
@@ -25,6 +26,7 @@ struct QuotaSetCommand: ParsableCommand {
 
     @Argument(isRequired: true, valueName: "KEY=NUMBER", help: "Quotas and their values.")
     var quotas: [QuotaArgument]
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Whose quotas") var target: QuotaEntityOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -32,7 +34,7 @@ struct QuotaSetCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.alterQuotas(of: target.entity, quotas.map { ($0.key, $0.value) })
+            session.alterQuotas(of: target.entity, quotas.map { ($0.key, $0.value) }, output)
         }
     }
 }
@@ -43,7 +45,7 @@ struct QuotaArgument: ExpressibleByArgument {
     let value: Double
 
     init(argument: String) throws(InvalidArgument) {
-        let pair = try KeyValueArgument(argument: argument)
+        let pair = try SettingArgument(argument: argument)
         guard let number = Double(pair.value), number.isFinite, number >= 0 else {
             throw InvalidArgument("must be KEY=NUMBER")
         }
@@ -56,14 +58,18 @@ struct QuotaArgument: ExpressibleByArgument {
 
 extension ClusterSession {
     /// Changes quotas, prints the changes, and ends the command.
-    func alterQuotas(of entity: QuotaEntity, _ changes: [(key: String, value: Double?)]) {
+    func alterQuotas(of entity: QuotaEntity, _ changes: [(key: String, value: Double?)], _ output: OutputOptions) {
         client.admin.quotas.alter(of: entity, changes) { result in
             switch result {
             case .failure(let error): self.fail(error)
             case .success:
                 for change in changes {
                     let what = change.value.map { "set \(change.key)=\($0.quotaText)" } ?? "unset \(change.key)"
-                    self.write("\(what) for \(entity.text)\n")
+                    let value = change.value.map { JSON.number($0.quotaText) } ?? .null
+                    self.write(
+                        output.choose(
+                            "\(what) for \(entity.text)\n", result: value == .null ? "unset" : "set",
+                            ["entity": entity.json, "name": .string(change.key), "value": value]))
                 }
                 guard case let user?? = entity[.user], changes.contains(where: { $0.value != nil }) else {
                     return self.finish()

@@ -17,6 +17,7 @@ struct QuotaUnsetCommand: ParsableCommand {
 
     @Argument(isRequired: true, valueName: "KEY", help: "Names of quotas.")
     var keys: [String]
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Whose quotas") var target: QuotaEntityOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -24,7 +25,7 @@ struct QuotaUnsetCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.alterQuotas(of: target.entity, keys.map { ($0, nil) })
+            session.alterQuotas(of: target.entity, keys.map { ($0, nil) }, output)
         }
     }
 }

@@ -1,4 +1,5 @@
 import ArgumentParsing
+import Bytes
 import CommandSession
 import KafkaClientCore
 import RecordStreams
@@ -10,19 +11,24 @@ struct ConsumeCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "consume", abstract: "Read records and print them",
             discussion: """
-                Reads all partitions of a topic, or those given by --partition, from the position given by --from. \
+                Reads all partitions of the topics, or those given by --partition, from the position given by --from. \
                 Continues as records arrive, until --count or --until-end is reached or the command is interrupted. \
                 Records of one partition are in order; records of different partitions are mixed. No position is \
                 stored: the next run starts at its own --from.
                 With --group the command reads as a member of a consumer group: the group's members share the \
                 partitions, each partition continues at the group's offset, and the offsets of printed records are \
                 committed. --from applies to partitions without an offset.
-                Fields of --format: {topic} {partition} {offset} {timestamp} {time} {key} {value} {headers}; \\t and \
-                \\n are a tab and a line end, {{ is a brace.
+                A record has to meet all filters. They decode records by the schema registry, if the brokers have one. \
+                A group also commits the records that they leave out.
+                In --format, \\t and \\n are a tab and a line end, and {{ is a brace.
                 """,
             examples: [
                 Example("records that arrive from now on", "martlet consume orders"),
                 Example("all records that there are now", "martlet consume orders --from beginning --until-end"),
+                Example("the ten newest", "martlet consume orders --last 10"),
+                Example("search a topic", "martlet consume orders --until-end --where customer.id=7 --grep refund"),
+                Example(
+                    "one hour of several topics", "martlet consume payments 'orders.*' --from 2h --until 1h --json"),
                 Example("the last ten of each partition", "martlet consume orders --from -10 --until-end"),
                 Example(
                     "the last quarter of an hour, with keys", "martlet consume orders --from 15m --key-separator :"),
@@ -38,51 +44,51 @@ struct ConsumeCommand: ParsableCommand {
                 Example(
                     "only the records that the group has not read yet",
                     "martlet consume orders --group billing --from beginning --until-end"),
-            ], seeAlso: ["martlet produce", "martlet topic describe", "martlet group describe"])
+            ], seeAlso: ["martlet produce", "martlet get", "martlet topic describe", "martlet group describe"])
     }
 
-    @Argument(valueName: "TOPIC", help: "The topic to read.")
-    var topic: String
+    @Argument(
+        isRequired: true, valueName: "TOPIC", kind: .topic,
+        help: "Names, or prefixes with * at their end for the topics that exist at the start.")
+    var topics: [String]
     @Option(name: .long(short: "p"), valueName: "N", help: "A partition to read. (default: all)")
     var partition: [Int32]
-    @Option(name: .long(short: "g"), valueName: "GROUP", help: "Read as a member of this consumer group.")
+    @Option(name: .long(short: "g"), valueName: "GROUP", kind: .group, help: "Read as a member of this consumer group.")
     var group: String?
     @Option(
         name: .long(short: "f"), valueName: "START",
         help: """
             Where to start: beginning, end, an offset, -N for the last N records of each partition, a time like \
-            2026-11-25T20:45:56Z, or a duration like 15m for that long ago.
+            2026-11-25T20:45:56Z, or a duration like 15m for that long ago. (default: end; without --group, \
+            beginning for --until-end, --until and --last)
             """)
-    var from: StartArgument = .end
+    var from: StartArgument?
     @Flag(name: .long(short: "e"), help: "End when all records that existed at the start have been read.")
     var untilEnd = false
+    @Option(
+        valueName: "TIME",
+        help: "Like --until-end, but end each partition before its first record of this time or later.")
+    var until: PastTimeArgument?
+    @Option(valueName: "N", help: "Print the N newest records of all partitions together, oldest first, and end.")
+    var last: Int?
     @Option(name: .long(short: "n"), valueName: "N", help: "End after this many records.")
     var count: Int?
-    @Flag(name: .long(short: "j"), help: "Write one JSON object per line.")
-    var json = false
-    @Flag(name: .long(short: "d"), help: "Print keys and values that name a registered schema as JSON.")
-    var decode = false
-    @Flag(help: "Write only the values, without anything between them.")
-    var raw = false
-    @Option(valueName: "TEMPLATE", help: "Write each record in this form; see above.")
-    var format: OutputTemplate?
-    @Option(name: .long(short: "K"), valueName: "TEXT", help: "Write the key and this text in front of each value.")
-    var keySeparator: EscapedText?
-    @Option(valueName: "TEXT", help: "The text for a key or value that is null.")
-    var null = ""
     @Option(
         name: .customLong("isolation", aliases: ["isolation-level"]), valueName: "LEVEL",
         help: "With read_committed, aborted records are skipped, and a partition ends at its first open transaction.")
     var isolation: IsolationArgument = .readUncommitted
+    @OptionGroup(title: "Filters") var filters: FilterOptions
+    @OptionGroup(title: "Output options") var format: RecordFormatOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws {
-        let forms = [json, raw, format != nil, keySeparator != nil].filter { $0 }.count
-        guard forms <= 1 else {
-            throw ValidationError("--json, --raw, --format and --key-separator exclude each other")
-        }
         if let count, count < 1 { throw ValidationError("--count must be at least 1") }
+        if let last, last < 1 { throw ValidationError("--last must be at least 1") }
+        if last != nil, count != nil { throw ValidationError("--last and --count exclude each other") }
+        if let wrong = topics.first(where: { $0.dropLast().contains("*") }) {
+            throw ValidationError("'\(wrong)' is no pattern: give a name, or a prefix with * at its end")
+        }
         if let negative = partition.first(where: { $0 < 0 }) {
             throw ValidationError("--partition \(negative) must be 0 or more")
         }
@@ -91,45 +97,54 @@ struct ConsumeCommand: ParsableCommand {
             if !partition.isEmpty {
                 throw ValidationError("--group and --partition exclude each other: the group assigns the partitions")
             }
+            if last != nil || until != nil { throw ValidationError("--group excludes --last and --until") }
             if case .last = from { throw ValidationError("--from -N and --group exclude each other") }
         }
-        if from == .end, untilEnd, group == nil {
+        if from == .end, isBounded, group == nil {
             throw ValidationError(
-                "--until-end with --from end reads nothing", hint: "Add --from beginning, an offset or a time.")
+                "with --from end, --until-end, --until or --last reads nothing",
+                hint: "Add --from beginning, an offset or a time.")
         }
     }
 
     func run() throws {
-        let decoder = decode ? SchemaDecoder(warningWith: try registry.client(connection)) : nil
+        let decoder = try format.decoder(registry, connection)
+        let filter = filters.isEmpty ? nil : try filters.filter(registry, connection)
         try ClusterSession.run(connection, createsTopics: true) { session in
-            var output = RecordOutput(format: outputFormat, null: Array(null.utf8), write: session.write)
-            output.decoder = decoder
-            guard let group else {
-                let run = ConsumeRun(
-                    session: session, topic: topic, partitions: partition, from: from, untilEnd: untilEnd, limit: count,
-                    output: output, configuration: configuration)
-                return run.start()
+            var output = format.output(decoder: decoder, session)
+            output.filter = filter
+            session.findPartitions(of: topics, numbers: partition) { partitions in
+                guard let group else { return read(partitions, to: output, session) }
+                var membership = GroupConsumerConfiguration(group: group, topics: Set(partitions.map(\.topic)).sorted())
+                membership.start = (from ?? .end).position(nowMs: session.eventLoop.wallClockMs)
+                membership.fetching = configuration
+                GroupConsumeRun(
+                    session: session, configuration: membership, untilEnd: untilEnd, limit: count, output: output
+                ).start()
             }
-            var membership = GroupConsumerConfiguration(group: group, topics: [topic])
-            membership.start = from.position(nowMs: session.eventLoop.wallClockMs)
-            membership.fetching = configuration
-            let run = GroupConsumeRun(
-                session: session, configuration: membership, untilEnd: untilEnd, limit: count, output: output)
-            run.start()
         }
-        if let failure = decoder?.failure { throw failure }
+        if let failure = decoder?.failure ?? filter?.decoder?.failure { throw failure }
     }
 
-    private var outputFormat: OutputFormat {
-        if json { return .json }
-        if raw { return .raw }
-        if let format { return .template(format) }
-        return .text(keySeparator: keySeparator?.bytes)
+    private var isBounded: Bool { untilEnd || until != nil || last != nil }
+
+    private func read(_ partitions: [TopicPartition], to output: RecordOutput, _ session: ClusterSession) {
+        let start = from ?? (isBounded ? .beginning : .end)
+        let end = until?.position(nowMs: session.eventLoop.wallClockMs) ?? (isBounded ? .latest : nil)
+        let level = isolation.level
+        ReadingBounds.lookUp(partitions, from: start, until: end, isolationLevel: level, session) { bounds in
+            guard let last else {
+                return ConsumeRun(
+                    session: session, bounds: bounds, limit: count, output: output, configuration: configuration
+                ).start()
+            }
+            session.writeNewest(last, in: bounds, isolationLevel: level, to: output)
+        }
     }
 
     private var configuration: ConsumerConfiguration {
         var configuration = ConsumerConfiguration()
-        configuration.isolationLevel = isolation == .readCommitted ? .readCommitted : .readUncommitted
+        configuration.isolationLevel = isolation.level
         return configuration
     }
 }
@@ -137,4 +152,6 @@ struct ConsumeCommand: ParsableCommand {
 enum IsolationArgument: String, CaseIterable, ExpressibleByArgument {
     case readCommitted = "read_committed"
     case readUncommitted = "read_uncommitted"
+
+    var level: IsolationLevel { self == .readCommitted ? .readCommitted : .readUncommitted }
 }

@@ -43,7 +43,7 @@ struct ProduceCommand: ParsableCommand {
             ], seeAlso: ["martlet consume", "martlet topic create", "martlet txn"])
     }
 
-    @Argument(valueName: "TOPIC", help: "The topic to write to.")
+    @Argument(valueName: "TOPIC", kind: .topic, help: "The topic to write to.")
     var topic: String
     @Option(
         name: .long(short: "K"), valueName: "TEXT",

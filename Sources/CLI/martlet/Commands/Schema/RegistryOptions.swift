@@ -5,6 +5,7 @@ import KafkaClientCore
 import KafkaConnections
 import Runtime
 import SchemaClient
+import TopicRecords
 
 /// The option that says where the schema registry is.
 struct RegistryOptions: ParsableArguments {
@@ -12,14 +13,30 @@ struct RegistryOptions: ParsableArguments {
     var registry: String?
 
     func client(_ connection: ClusterOptions) throws -> RegistryClient {
-        let configured = connection.settings["schema.registry.url"].map { String($0.prefix { $0 != "," }) }
-        let url = try registry ?? configured ?? RegistryOptions.find(connection)
-        return RegistryClient(
+        try client(at: url(of: locate(connection), connection), connection)
+    }
+
+    /// A decoder with which records are compared; nil if no registry is known.
+    func filterDecoder(_ connection: ClusterOptions) throws -> SchemaDecoder? {
+        switch try locate(connection) {
+        case .found(let url): return SchemaDecoder(try client(at: url, connection))
+        case .unknown: return nil
+        case .notAuthorized:
+            Terminal.current().writeError(
+                "note: records with a schema are compared as bytes; --registry URL decodes them\n")
+            return nil
+        }
+    }
+
+    private func client(at url: String, _ connection: ClusterOptions) throws -> RegistryClient {
+        RegistryClient(
             url: url, timeout: .seconds(Int64(connection.timeout)),
             access: try RegistryAccess(to: url, connection.settings))
     }
 
-    private static func find(_ connection: ClusterOptions) throws -> String {
+    private func locate(_ connection: ClusterOptions) throws -> RegistryLocation {
+        let configured = connection.settings["schema.registry.url"].map { String($0.prefix { $0 != "," }) }
+        if let url = registry ?? configured { return .found(url: url) }
         var location = RegistryLocation.unknown
         try ClusterSession.run(connection) { session in
             let preferred = connection.bootstrap.endpoints
@@ -28,6 +45,10 @@ struct RegistryOptions: ParsableArguments {
                 session.finish()
             }
         }
+        return location
+    }
+
+    private func url(of location: RegistryLocation, _ connection: ClusterOptions) throws -> String {
         switch location {
         case .found(let url): return url
         case .notAuthorized:

@@ -1,7 +1,9 @@
+import Admin
 import ArgumentParsing
 import CommandSession
 import SchemaClient
 import SchemaRegistry
+import TextFormats
 
 struct SchemaRegisterCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -23,14 +25,19 @@ struct SchemaRegisterCommand: ParsableCommand {
     @OptionGroup var file: SchemaFileOptions
     @Flag(help: "Store the schema in a form in which orders without meaning do not count.")
     var normalize = false
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         let schema = try file.read(path)
         switch try registry.client(connection).register(schema, in: subject, normalize: normalize) {
-        case .alreadyRegistered(let known): throw Terminal.current().show("the schema is \(known.title) already\n")
-        case .registered(let added): throw Terminal.current().show("registered \(added?.title ?? subject)\n")
+        case .alreadyRegistered(let known):
+            throw Terminal.current().show(
+                output.choose("the schema is \(known.title) already\n", result: "unchanged", of: known.json))
+        case .registered(let added):
+            throw Terminal.current().show(
+                output.choose("registered \(added?.title ?? subject)\n", result: "registered", of: added?.json))
         }
     }
 }
@@ -55,6 +62,7 @@ struct SchemaCheckCommand: ParsableCommand {
     @OptionGroup var file: SchemaFileOptions
     @Flag(help: "Do not fail if the subject does not exist.")
     var allowNew = false
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -62,11 +70,20 @@ struct SchemaCheckCommand: ParsableCommand {
         func place(_ level: String) -> String { "\(subject), whose compatibility is \(level)" }
         let schema = try file.read(path)
         switch try registry.client(connection).check(schema, in: subject, allowsNewSubject: allowNew) {
-        case .alreadyRegistered(let known): throw Terminal.current().show("the schema is \(known.title) already\n")
+        case .alreadyRegistered(let known):
+            throw Terminal.current().show(
+                output.choose("the schema is \(known.title) already\n", result: "unchanged", of: known.json))
         case .unknownSubject(let failure):
             throw SchemaFailure("\(failure)\nFor the first schema of a subject add --allow-new.")
-        case .compatible(let level): throw Terminal.current().show("the schema can be registered for \(place(level))\n")
+        case .compatible(let level):
+            throw Terminal.current().show(
+                output.choose(
+                    "the schema can be registered for \(place(level))\n", result: "compatible",
+                    ["compatibility": .string(level)]))
         case .incompatible(let level, let reasons):
+            try Terminal.current().write(
+                output.choose(
+                    "", result: "incompatible", ["compatibility": .string(level), "reasons": .strings(reasons)]))
             throw SchemaFailure(lines: ["the schema cannot be registered for \(place(level)):"] + reasons)
         }
     }
@@ -92,6 +109,7 @@ struct SchemaCompatibilityCommand: ParsableCommand {
     var subject: String?
     @Option(valueName: "LEVEL", help: "The level from now on.")
     var set: CompatibilityLevel?
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -101,7 +119,9 @@ struct SchemaCompatibilityCommand: ParsableCommand {
         if let subject, (try? client.versions(of: subject)) == nil {
             Terminal.current().writeError("\(subject) has no schema yet; 'martlet schema list' shows the subjects.\n")
         }
-        throw Terminal.current().show(try client.compatibility(of: subject) + "\n")
+        let level = try client.compatibility(of: subject)
+        let object = JSON(members: ["subject": .nullable(subject), "compatibility": .string(level)])
+        throw Terminal.current().show(output.choose(level + "\n", object: object))
     }
 }
 
@@ -134,6 +154,7 @@ struct SchemaDeleteCommand: ParsableCommand {
     @Flag(help: "Also forget the schema's text. This cannot be undone.")
     var permanent = false
     @OptionGroup var confirmation: ConfirmationOptions
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -146,6 +167,12 @@ struct SchemaDeleteCommand: ParsableCommand {
         guard try client.delete(target.subject, version: target.number, permanently: permanent) else {
             throw SchemaFailure("\(target.argumentText) is deleted already; --permanent forgets it")
         }
-        throw Terminal.current().show("deleted \(target.argumentText)\(permanent ? " permanently" : "")\n")
+        throw Terminal.current().show(
+            output.choose(
+                "deleted \(target.argumentText)\(permanent ? " permanently" : "")\n", result: "deleted",
+                [
+                    "subject": .string(target.subject), "version": .nullable(target.number),
+                    "permanent": .bool(permanent),
+                ]))
     }
 }

@@ -37,7 +37,7 @@ struct SchemaListCommand: ParsableCommand {
             let remark = schema.json["deleted"] == .bool(true) ? "deleted" : ""
             table.append([schema.subject, "\(schema.version)", "\(schema.id)", schema.content.type.rawValue, remark])
         }
-        throw terminal.show(table.text)
+        throw terminal.show(table.fitted)
     }
 }
 
@@ -92,6 +92,7 @@ struct SchemaDiffCommand: ParsableCommand {
         help: "The old and the new schema. One alone is compared with the latest.")
     var sides: [String]
     @OptionGroup var file: SchemaFileOptions
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -105,7 +106,8 @@ struct SchemaDiffCommand: ParsableCommand {
         let (old, new) = (try load(sides[0], client), try load(sides[1], client))
         let terminal = Terminal.current()
         let diff = SchemaDiff(from: old.schema, to: new.schema)
-        throw terminal.show("--- \(old.title)\n+++ \(new.title)\n" + diff.text(terminal.outputStyle))
+        throw terminal.show(
+            output.choose("--- \(old.title)\n+++ \(new.title)\n" + diff.text(terminal.outputStyle), object: diff.json))
     }
 
     private func bothSides(_ client: RegistryClient) throws -> [String] {

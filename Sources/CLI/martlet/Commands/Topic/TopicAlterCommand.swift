@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import CommandSession
+import TextFormats
 
 struct TopicAlterCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -15,18 +16,19 @@ struct TopicAlterCommand: ParsableCommand {
                 Example("increase the number of partitions to twelve", "martlet topic alter orders --partitions 12"),
                 Example(
                     "keep records for a day, and use the brokers' segment size",
-                    "martlet topic alter orders --config retention.ms=86400000 --unset segment.bytes"),
+                    "martlet topic alter orders --config retention.ms=1d --unset segment.bytes"),
             ], seeAlso: ["martlet topic describe", "martlet config set"])
     }
 
-    @Argument(valueName: "TOPIC", help: "The name of the topic.")
+    @Argument(valueName: "TOPIC", kind: .topic, help: "The name of the topic.")
     var topic: String
     @Option(name: .long(short: "p"), valueName: "N", help: "The new total number of partitions.")
     var partitions: Int32?
     @Option(name: .customLong("config", short: "c"), valueName: "KEY=VALUE", help: "A setting of the topic.")
-    var settings: [KeyValueArgument]
+    var settings: [SettingArgument]
     @Option(valueName: "KEY", help: "A setting to remove from the topic, so that the brokers' default applies.")
     var unset: [String]
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws {
@@ -50,7 +52,7 @@ struct TopicAlterCommand: ParsableCommand {
                     session.report(error, changing: changes.map(\.name), of: resource)
                     session.finish(.failure)
                 case .success:
-                    session.report(changes, of: resource)
+                    session.report(changes, of: resource, output)
                     addPartitions(session)
                 }
             }
@@ -63,7 +65,10 @@ struct TopicAlterCommand: ParsableCommand {
             switch result {
             case .failure(let error): session.fail(error)
             case .success:
-                session.write("\(topic) has \(partitions) partitions\n")
+                session.write(
+                    output.choose(
+                        "\(topic) has \(partitions) partitions\n", result: "changed",
+                        ["topic": .string(topic), "partitions": .integer(partitions)]))
                 session.finish()
             }
         }

@@ -3,7 +3,7 @@ import ArgumentParsing
 struct TopicCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "topic", abstract: "Create, list, describe, alter and delete topics",
+            commandName: "topic", abstract: "Create, list, describe, alter, trim and delete topics",
             examples: [
                 Example("create a topic with three partitions", "martlet topic create orders --partitions 3"),
                 Example("list all topics", "martlet topic list"),
@@ -12,7 +12,7 @@ struct TopicCommand: ParsableCommand {
             ],
             subcommands: [
                 TopicCreateCommand.self, TopicListCommand.self, TopicDescribeCommand.self, TopicAlterCommand.self,
-                TopicDeleteCommand.self,
+                TopicTrimCommand.self, TopicDeleteCommand.self,
             ], seeAlso: ["martlet produce", "martlet consume"])
     }
 }

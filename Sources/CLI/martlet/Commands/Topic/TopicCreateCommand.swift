@@ -4,17 +4,19 @@ import CommandSession
 import KafkaClientCore
 import KafkaProtocol
 import PlainText
+import TextFormats
 
 struct TopicCreateCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "create", abstract: "Create topics",
-            discussion: "The brokers' defaults apply to everything that is not given.",
+            discussion:
+                "The brokers' defaults apply to everything that is not given. Times and sizes may have units: 7d, 10GiB.",
             examples: [
                 Example("a topic with the default settings", "martlet topic create orders"),
                 Example(
                     "twelve partitions, records kept for a week",
-                    "martlet topic create orders --partitions 12 --config retention.ms=604800000"),
+                    "martlet topic create orders --partitions 12 --config retention.ms=7d"),
                 Example(
                     "keep only the last record of each key",
                     "martlet topic create customers --config cleanup.policy=compact"),
@@ -28,9 +30,10 @@ struct TopicCreateCommand: ParsableCommand {
     @Option(name: .long(short: "r"), valueName: "N", help: "The number of replicas of each partition.")
     var replicationFactor: Int16?
     @Option(name: .customLong("config", short: "c"), valueName: "KEY=VALUE", help: "A setting of the topics.")
-    var settings: [KeyValueArgument]
+    var settings: [SettingArgument]
     @Flag(help: "Do not fail if a topic exists already.")
     var ifNotExists = false
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws {
@@ -52,9 +55,12 @@ struct TopicCreateCommand: ParsableCommand {
                 for (name, result) in results {
                     switch result {
                     case .success(let topic):
-                        session.write("created \(name)\(TopicCreateCommand.shape(topic))\n")
+                        session.write(
+                            output.choose(
+                                "created \(name)\(TopicCreateCommand.shape(topic))\n", result: "created", of: topic.json
+                            ))
                     case .failure(let error) where ifNotExists && error.code == .broker(.topicAlreadyExists):
-                        session.write("\(name) exists\n")
+                        session.write(output.choose("\(name) exists\n", result: "unchanged", ["topic": .string(name)]))
                     case .failure(let error):
                         hasFailed = true
                         session.report(error, changing: settings.map(\.key), of: .topic(name))

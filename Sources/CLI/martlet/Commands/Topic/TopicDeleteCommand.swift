@@ -3,6 +3,7 @@ import ArgumentParsing
 import CommandSession
 import KafkaClientCore
 import KafkaProtocol
+import TextFormats
 
 struct TopicDeleteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -15,11 +16,12 @@ struct TopicDeleteCommand: ParsableCommand {
             ], seeAlso: ["martlet topic list"])
     }
 
-    @Argument(isRequired: true, valueName: "TOPIC", help: "Names of the topics.")
+    @Argument(isRequired: true, valueName: "TOPIC", kind: .topic, help: "Names of the topics.")
     var topics: [String]
     @Flag(help: "Do not fail if a topic does not exist.")
     var ifExists = false
     @OptionGroup var confirmation: ConfirmationOptions
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
@@ -30,9 +32,11 @@ struct TopicDeleteCommand: ParsableCommand {
                 var hasFailed = false
                 for (name, result) in results {
                     switch result {
-                    case .success: session.write("deleted \(name)\n")
+                    case .success:
+                        session.write(output.choose("deleted \(name)\n", result: "deleted", ["topic": .string(name)]))
                     case .failure(let error) where ifExists && error.code == .broker(.unknownTopicOrPartition):
-                        session.write("\(name) does not exist\n")
+                        session.write(
+                            output.choose("\(name) does not exist\n", result: "unchanged", ["topic": .string(name)]))
                     case .failure(let error):
                         hasFailed = true
                         session.report(error)

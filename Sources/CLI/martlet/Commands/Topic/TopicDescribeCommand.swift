@@ -8,14 +8,14 @@ import PlainText
 struct TopicDescribeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "describe", abstract: "Show the settings, partitions, leaders and replicas of topics",
+            commandName: "describe", abstract: "Show the settings, replicas, offsets and sizes of topics",
             examples: [
                 Example("one topic", "martlet topic describe orders"),
                 Example("all topics, one JSON object per line", "martlet topic describe --json"),
             ], seeAlso: ["martlet topic list", "martlet config get"])
     }
 
-    @Argument(isRequired: false, valueName: "TOPIC", help: "Names of the topics. (default: all)")
+    @Argument(isRequired: false, valueName: "TOPIC", kind: .topic, help: "Names of the topics. (default: all)")
     var topics: [String]
     @Flag(help: "Write one JSON object per line.")
     var json = false
@@ -36,7 +36,7 @@ struct TopicDescribeCommand: ParsableCommand {
             let problem: ClientError?
             switch result {
             case .success(let found):
-                output += json ? found.jsonLine : description(found.topic, found.settings, session.terminal.outputStyle)
+                output += json ? found.jsonLine : description(found, session.terminal.outputStyle)
                 output += advice(on: found.topic.name, found.awaitedBrokers, session)
                 problem = found.settingsError
             case .failure(let error): problem = error
@@ -52,19 +52,25 @@ struct TopicDescribeCommand: ParsableCommand {
         session.finish(hasFailed ? .failure : .success)
     }
 
-    private func description(_ topic: ClusterMetadata.Topic, _ own: [DescribedSetting], _ style: Style) -> String {
+    private func description(_ found: TopicDescription, _ style: Style) -> String {
+        let topic = found.topic
         let count = topic.partitions.count
         let head = "\(style.bold(topic.name))  \(counted(count, "partition"))"
-        var text = "\(head)  id \(topic.id)\(topic.isInternal ? "  internal" : "")\n"
-        for setting in own { text += "  \(setting.name)=\(setting.shownValue)\n" }
-        var table = TextTable(["partition", "leader", "epoch", "replicas", "in sync"], indentation: 2)
+        var text = "\(head)  id \(topic.id)\(topic.isInternal ? "  internal" : "")"
+        if let records = found.summary?.records { text += "  \(counted(records, "record"))" }
+        text += found.summary?.size.map { "  \(byteCountText($0))\n" } ?? "\n"
+        for setting in found.settings { text += "  \(setting.name)=\(setting.shownValue)\n" }
+        var table = TextTable(
+            ["partition", "leader", "epoch", "replicas", "in sync", "records", "size", "start", "end"], indentation: 2)
         for partition in topic.partitions {
+            let extent = found.summary?.partitions[partition.index]
             table.append([
                 "\(partition.index)", partition.leader.map { "\($0)" } ?? "none", "\(partition.leaderEpoch)",
-                list(partition.replicas), list(partition.inSyncReplicas),
+                list(partition.replicas), list(partition.inSyncReplicas), Cell.count(extent?.records),
+                Cell.size(extent?.size), Cell.offset(extent?.start), Cell.offset(extent?.end),
             ])
         }
-        return text + table.text
+        return text + table.fitted
     }
 
     /// What the topic's partitions without a leader wait for, and the way out.

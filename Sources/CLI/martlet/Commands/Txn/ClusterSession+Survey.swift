@@ -16,9 +16,9 @@ extension ClusterSession {
         if json {
             for row in rows { text += "\(row.json(now: now))\n" }
         } else if !rows.isEmpty {
-            var table = TextTable(TransactionSurvey.Row.headings)
+            var table = TextTable(TransactionSurvey.Row.headings, overflow: .wrap)
             for row in rows { table.append(row.cells(now: now)) }
-            text = table.text
+            text = table.fitted
             let commands = rows.filter(\.isHanging).map { "  \(hint($0.abortCommand))\n" }
             if !commands.isEmpty { text += "\nTo abort what hangs:\n\(commands.joined())" }
         }

@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import Bytes
+import CommandSession
 import PlainText
 
 extension TransactionDescription {
@@ -30,6 +31,6 @@ extension TransactionDescription {
                 partition.description, offset.map(String.init) ?? "-", offset == nil ? "-" : isOldest ? "yes" : "no",
             ])
         }
-        return table.isEmpty ? text : text + table.text
+        return table.isEmpty ? text : text + table.fitted
     }
 }

@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import CommandSession
 import PlainText
+import TextFormats
 
 struct TxnAbortCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -24,6 +25,7 @@ struct TxnAbortCommand: ParsableCommand {
     var id: String?
     @Option(valueName: "OFFSET", help: "The offset of the hanging transaction's first record.")
     var startOffset: Int64?
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Partition options") var scope: PartitionOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -53,7 +55,10 @@ struct TxnAbortCommand: ParsableCommand {
         }
         switch outcome {
         case .fenced(let transaction):
-            session.write("fenced the producer of \(transaction.id.printable), and aborted what it had not committed\n")
+            session.write(
+                output.choose(
+                    "fenced the producer of \(transaction.id.printable), and aborted what it had not committed\n",
+                    result: "aborted", ["transactionalId": .string(transaction.id)]))
             session.finish()
         case .notOngoing(let transaction):
             let state = transaction.state.lowercasedWords.printable
@@ -61,7 +66,10 @@ struct TxnAbortCommand: ParsableCommand {
                 "\(transaction.id.printable) has no ongoing transaction: its state is \(state)",
                 "If consumers still wait, try '\(session.hint("martlet txn find-hanging"))'.")
         case .markerWritten(let open):
-            session.write("aborted \(name(open))\n")
+            session.write(
+                output.choose(
+                    "aborted \(name(open))\n", result: "aborted",
+                    of: open.partition.json.merging(JSON(members: ["startOffset": .integer(open.startOffset)]))))
             session.finish()
         case .notOpen:
             session.refuse(

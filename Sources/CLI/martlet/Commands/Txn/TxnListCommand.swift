@@ -44,7 +44,7 @@ struct TxnListCommand: ParsableCommand {
                     each.clientId ?? "-", each.clientHost ?? "-",
                 ])
             }
-            session.write(table.text)
+            session.write(table.fitted)
         }
         session.finish()
     }

@@ -1,0 +1,19 @@
+import ArgumentParsing
+import KafkaClientCore
+
+/// A time, or a duration for that long ago.
+package struct PastTimeArgument: ExpressibleByArgument {
+    package let argumentText: String
+    private let time: StartArgument
+
+    package init(argument: String) throws(InvalidArgument) {
+        (argumentText, time) = (argument, (try? StartArgument(argument: argument)) ?? .end)
+        switch time {
+        case .time, .ago: break
+        default:
+            throw InvalidArgument("must be a time like 2026-11-25T20:45:56Z, or a duration like 15m for that long ago")
+        }
+    }
+
+    package func position(nowMs: Int64) -> StartPosition { time.position(nowMs: nowMs) }
+}

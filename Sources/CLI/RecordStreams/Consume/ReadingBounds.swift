@@ -1,0 +1,45 @@
+import Admin
+import Bytes
+import CommandSession
+import KafkaClientCore
+import Runtime
+
+/// The offsets at which the reading of each partition starts and ends.
+package struct ReadingBounds {
+    let starts: [TopicPartition: Int64]
+    /// Empty if reading continues as records arrive.
+    let ends: [TopicPartition: Int64]
+
+    package var ranges: OffsetRanges {
+        Dictionary(uniqueKeysWithValues: ends.map { ($0, min(starts[$0] ?? 0, $1)..<$1) })
+    }
+
+    /// Asks the brokers. An error ends the command.
+    package static func lookUp(
+        _ partitions: [TopicPartition], from start: StartArgument, until end: StartPosition?,
+        isolationLevel: IsolationLevel, _ session: ClusterSession, then: @escaping (ReadingBounds) -> Void
+    ) {
+        func offsets(at position: StartPosition, _ found: @escaping ([TopicPartition: Int64]) -> Void) {
+            session.admin.topics.offsets(
+                of: partitions, at: position, isolationLevel: isolationLevel, completion: session.orFail(found))
+        }
+        func addEnds(to starts: [TopicPartition: Int64]) {
+            guard let end else { return then(ReadingBounds(starts: starts, ends: [:])) }
+            offsets(at: end) { ends in
+                if case .offset(let offset) = start, end == .latest, let last = ends.max(by: { $0.value < $1.value }),
+                    offset > last.value
+                {
+                    session.terminal.writeError(
+                        "offset \(offset) is beyond the end of \(last.key.topic), which is \(last.value)\n")
+                }
+                let bounds = ReadingBounds(starts: starts, ends: ends)
+                guard isolationLevel == .readCommitted else { return then(bounds) }
+                session.noteHeldRecords(at: ends) { then(bounds) }
+            }
+        }
+        offsets(at: start.position(nowMs: session.eventLoop.wallClockMs)) { starts in
+            guard case .last(let count) = start else { return addEnds(to: starts) }
+            offsets(at: .earliest) { addEnds(to: starts.merging($0) { end, earliest in max(earliest, end - count) }) }
+        }
+    }
+}

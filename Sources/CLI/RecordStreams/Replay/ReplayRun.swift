@@ -1,0 +1,96 @@
+import ArgumentParsing
+import Bytes
+import CommandSession
+import KafkaClientCore
+import PlainText
+import SchemaRegistry
+import TextFormats
+import TopicRecords
+
+/// Takes the steps of a search to its end, and writes the matches to a topic or only counts them.
+package final class ReplayRun {
+    /// The sums of the completed steps.
+    package struct Outcome {
+        package var status = ExitCode.success
+        package var matches = 0
+        package var scanned = 0
+        package var deleted: Int64 = 0
+        package var undecoded = 0
+        package var rest: OffsetRanges
+        /// The first matches, if nothing is written.
+        package var preview = TextTable(["record", "key", "value", "time"])
+    }
+
+    private static let previewedRecords = 10
+
+    private let session: ClusterSession
+    private let search: RecordSearch
+    private let decoder: SchemaDecoder?
+    private let target: (topic: String, producer: Producer)?
+    private let progress: ProgressLine
+    private let completion: (Outcome) -> Void
+    private var outcome: Outcome
+
+    /// - Parameter topic: nil for a preview.
+    package init(
+        _ selection: RecordSelection, _ filter: RecordFilter, isolationLevel: IsolationLevel, to topic: String?,
+        _ session: ClusterSession, completion: @escaping (Outcome) -> Void
+    ) {
+        (self.session, self.completion, decoder) = (session, completion, filter.decoder)
+        search = RecordSearch(selection, filter, isolationLevel: isolationLevel, client: session.client)
+        var configuration = ProducerConfiguration()
+        (configuration.maximumRequestSize, configuration.stopsAtFirstLoss) = (64 << 20, true)
+        target = topic.map { ($0, Producer(client: session.client, configuration: configuration)) }
+        progress = ProgressLine(session: session, verb: "read")
+        outcome = Outcome(rest: selection.ranges.filter { !$0.value.isEmpty })
+    }
+
+    /// The first interrupt lets the step end, so that it is known what is written. A second one ends the command.
+    package func start() {
+        session.onInterrupt = { [self] in (outcome.status, session.onInterrupt) = (.interrupted, nil) }
+        step()
+    }
+
+    private func step() {
+        guard outcome.status == .success, !outcome.rest.isEmpty else {
+            progress.clear()
+            return completion(outcome)
+        }
+        guard let target else { return search.step(accept: preview, completion: finishStep) }
+        search.replayStep(to: target.topic, by: target.producer) { [self] result in
+            outcome.matches += (try? result.get().count) ?? 0
+            finishStep(result.map(\.coverage))
+        }
+    }
+
+    private func finishStep(_ result: Result<RecordSearch.Coverage, ClientError>) {
+        switch result {
+        case .success(let coverage):
+            outcome.scanned += coverage.records
+            outcome.deleted &+= coverage.deleted
+            outcome.undecoded += coverage.undecoded
+            outcome.rest = coverage.rest.ranges
+            progress.count(outcome.scanned)
+        case .failure(let error):
+            progress.clear()
+            session.report(error)
+            if outcome.status == .success { outcome.status = .failure }
+        }
+        step()
+    }
+
+    private func preview(_ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {
+        outcome.matches += 1
+        guard outcome.matches <= Self.previewedRecords else { return true }
+        let decoded = decoder?.decode(record, of: partition)
+        func cell(_ part: RecordPart, _ bytes: UnsafeRawBufferPointer?) -> String {
+            let text = decoded?[part]?.json.description ?? bytes.map { String(decoding: $0, as: UTF8.self) }
+            return text?.shortened(to: 80) ?? "null"
+        }
+        outcome.preview.append([
+            "\(partition.partition):\(record.offset)", cell(.key, record.key), cell(.value, record.value),
+            Instant.text(record.timestamp),
+        ])
+        return true
+    }
+}

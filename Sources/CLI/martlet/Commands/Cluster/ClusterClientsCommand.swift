@@ -1,0 +1,65 @@
+import Admin
+import ArgumentParsing
+import CommandSession
+import KafkaClientCore
+import KafkaMessages
+import PlainText
+
+struct ClusterClientsCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "clients", abstract: "Show who is connected, and what they write and read",
+            discussion: """
+                There is a row for each connection, the busiest first. A user who may not describe the cluster sees only \
+                their own. Apache Kafka does not report its clients.
+                """,
+            examples: [
+                Example("all connections", "martlet cluster clients"),
+                Example("who uses a topic", "martlet cluster clients --topic orders"),
+            ], seeAlso: ["martlet top", "martlet quota set"])
+    }
+
+    @Option(
+        name: .long(short: "t"), valueName: "TOPIC", kind: .topic, help: "Only those that write or read this topic.")
+    var topic: String?
+    @OptionGroup var output: OutputOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        try ClusterSession.run(connection) { session in
+            session.admin.usage.clients { result in
+                switch result {
+                case .failure(let error) where error.code == .unsupportedVersion:
+                    session.refuse(
+                        "these brokers do not report their clients",
+                        "'\(session.hint("martlet group describe"))' shows the members of groups.")
+                case .failure(let error): session.fail(error)
+                case .success(let all):
+                    let clients = all.items.filter(isWanted).busiestFirst
+                    session.write(output.json ? clients.jsonLines : TextTable(clients: clients).fitted)
+                    session.warn(all.problems)
+                    session.finish()
+                }
+            }
+        }
+    }
+
+    private func isWanted(_ client: ClientSummary) -> Bool {
+        guard let topic else { return true }
+        return client.connection.writes.contains(topic) || client.connection.reads.contains(topic)
+    }
+}
+
+extension TextTable {
+    init(clients: some Sequence<ClientSummary>) {
+        self.init(["client", "in/s", "out/s", "writes", "reads", "host", "user", "broker", "software"])
+        for summary in clients {
+            let client = summary.connection
+            append([
+                client.clientId, Cell.byteRate(client.rates.bytesIn), Cell.byteRate(client.rates.bytesOut),
+                Cell.names(client.writes), Cell.names(client.reads), client.host, client.principal, "\(summary.broker)",
+                client.software ?? "-",
+            ])
+        }
+    }
+}

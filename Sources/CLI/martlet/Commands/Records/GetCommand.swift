@@ -1,0 +1,69 @@
+import ArgumentParsing
+import Bytes
+import CommandSession
+import KafkaClientCore
+import PlainText
+import RecordStreams
+import TopicRecords
+
+struct GetCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "get", abstract: "Print the latest value of a key",
+            discussion: """
+                Searches the committed records of all partitions, since producers place keys differently and topics get \
+                more partitions. If several have the key, the latest timestamp decides. There is no index: for a key that \
+                is missing or not in its usual partition, most of the topic is read.
+                The status is 1 if there is no record with the key, or if the latest is a tombstone, which only --json prints.
+                """,
+            examples: [
+                Example("the value", "martlet get customers ann"),
+                Example(
+                    "with its offset, time and headers, decoded by its schema",
+                    "martlet get customers ann --json --decode"),
+            ], seeAlso: ["martlet consume"])
+    }
+
+    @Argument(valueName: "TOPIC", kind: .topic, help: "The topic to search.")
+    var topic: String
+    @Argument(valueName: "KEY", help: "The key; as JSON if it has a schema.")
+    var key: String
+    @Option(name: .long(short: "p"), valueName: "N", help: "A partition to search. (default: all)")
+    var partition: [Int32]
+    @OptionGroup(title: "Output options") var format: RecordFormatOptions
+    @OptionGroup(title: "Connection options") var registry: RegistryOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    /// `deletion` says where the record is, if it is a tombstone.
+    private typealias Found = (text: [UInt8], deletion: String?)
+
+    func validate() throws {
+        if topic.contains("*") { throw ValidationError("give the name of one topic") }
+    }
+
+    func run() throws {
+        let decoder = try format.decoder(registry, connection)
+        let keyDecoder = try decoder.map { SchemaDecoder($0.client) } ?? registry.filterDecoder(connection)
+        try ClusterSession.run(connection) { session in
+            var output = format.output(decoder: decoder, session)
+            let copy = { (record: ConsumedRecord, partition: TopicPartition) -> Found in
+                let place = "\(Instant.text(record.timestamp)) (offset \(record.offset) of \(partition))"
+                return (output.text(of: record, partition), record.value == nil ? place : nil)
+            }
+            let lookup = KeyLookup(key: Array(key.utf8), decoder: keyDecoder, client: session.client)
+            session.findPartitions(of: [topic], numbers: partition) {
+                ReadingBounds.lookUp($0, from: .beginning, until: .latest, isolationLevel: .readCommitted, session) {
+                    lookup.find(in: $0.ranges, copy: copy, completion: session.orFail { show($0, session) })
+                }
+            }
+        }
+        if let failure = decoder?.failure { throw failure }
+    }
+
+    private func show(_ found: Found?, _ session: ClusterSession) {
+        guard let found else { return session.refuse("\(topic) has no record with the key \(key.printable)", nil) }
+        if found.deletion == nil || format.json { session.write(found.text) }
+        guard let deletion = found.deletion else { return session.finish() }
+        session.refuse("the key \(key.printable) was deleted at \(deletion)", nil)
+    }
+}

@@ -1,0 +1,129 @@
+import Admin
+import ArgumentParsing
+import Bytes
+import CommandSession
+import KafkaClientCore
+import PlainText
+import RecordStreams
+import Runtime
+import TextFormats
+import TopicRecords
+
+struct ReplayCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "replay", abstract: "Write chosen records of a topic to a topic again",
+            discussion: """
+                Without --execute it only shows what it would write. It copies the keys, values and headers of the committed \
+                records that exist at the start. The copies get the present time, and the partition of their key. The source \
+                stays as it is, so a second run writes them again.
+                A record has to meet all filters. They decode records by the schema registry, if the brokers have one.
+                """,
+            examples: [
+                Example("see the dead letters of one day", "martlet replay orders.dlq orders --from 1d"),
+                Example("retry some of them", "martlet replay orders.dlq orders --header error=timeout --execute"),
+                Example("two records", "martlet replay orders.dlq orders --record 0:17 --record 2:5 --execute"),
+            ], seeAlso: ["martlet consume", "martlet topic trim"])
+    }
+
+    @Argument(valueName: "SOURCE", kind: .topic, help: "The topic to read.")
+    var source: String
+    @Argument(valueName: "TARGET", kind: .topic, help: "The topic to write to. It must exist.")
+    var target: String
+    @Option(name: .long(short: "p"), valueName: "N", help: "A partition to read. (default: all)")
+    var partition: [Int32]
+    @Option(name: .long(short: "f"), valueName: "START", help: "Where to start, as for 'martlet consume'.")
+    var from: StartArgument = .beginning
+    @Option(valueName: "TIME", help: "End each partition before its first record of this time or later.")
+    var until: PastTimeArgument?
+    @Option(valueName: "PARTITION:OFFSET", help: "Only this record.")
+    var record: [RecordArgument]
+    @Option(valueName: "LEVEL", help: "With read_uncommitted, records of aborted and open transactions are copied too.")
+    var isolation: IsolationArgument = .readCommitted
+    @Flag(help: "Write the records.")
+    var execute = false
+    @OptionGroup var output: OutputOptions
+    @OptionGroup(title: "Filters") var filters: FilterOptions
+    @OptionGroup(title: "Connection options") var registry: RegistryOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    private var offsets: [Int32: Set<Int64>] {
+        Dictionary(grouping: record, by: \.partition).mapValues { Set($0.map(\.offset)) }
+    }
+
+    func run() throws {
+        let filter = try filters.filter(offsets: record.isEmpty ? nil : offsets, registry, connection)
+        try ClusterSession.run(connection) { session in
+            session.call({
+                session.admin.topics.find(PartitionSelection(topic: target, partitions: nil), completion: $0)
+            }) { _ in
+                select(session) { selection in
+                    ReplayRun(selection, filter, isolationLevel: isolation.level, to: execute ? target : nil, session) {
+                        show($0, session)
+                    }.start()
+                }
+            }
+        }
+    }
+
+    private func select(_ session: ClusterSession, then: @escaping (RecordSelection) -> Void) {
+        let numbers = partition.isEmpty ? Array(offsets.keys) : partition
+        let end = until?.position(nowMs: session.eventLoop.wallClockMs) ?? .latest
+        let selection = PartitionSelection(topic: source, partitions: numbers.isEmpty ? nil : numbers)
+        session.call({ session.admin.topics.find(selection, completion: $0) }) { partitions in
+            let id = session.client.metadata.topics[source]?.id ?? .zero
+            ReadingBounds.lookUp(partitions, from: from, until: end, isolationLevel: isolation.level, session) {
+                then(RecordSelection(topic: source, topicID: id, ranges: $0.ranges, unavailable: []))
+            }
+        }
+    }
+
+    private func show(_ outcome: ReplayRun.Outcome, _ session: ClusterSession) {
+        var text = outcome.preview.isEmpty ? "" : outcome.preview.fitted
+        text += "\(execute ? "replayed" : "would replay") \(grouped(outcome.matches)) of "
+        text += "\(counted(outcome.scanned, "record")) from \(source) to \(target)\n"
+        let isComplete = outcome.status == .success
+        session.write(
+            output.choose(
+                text, result: !isComplete ? "incomplete" : execute ? "replayed" : "planned",
+                [
+                    "source": .string(source), "target": .string(target), "records": .integer(outcome.matches),
+                    "scanned": .integer(outcome.scanned), "deleted": .integer(outcome.deleted),
+                    "undecoded": .integer(outcome.undecoded),
+                ]))
+        let gaps = [
+            ("offsets that were deleted before they were read", Int(outcome.deleted)),
+            ("records that could not be decoded, and were compared as bytes", outcome.undecoded),
+            (
+                "records of --record that are missing or do not match",
+                isComplete ? offsets.values.sum(\.count) - outcome.matches : 0
+            ),
+        ]
+        session.warn(gaps.filter { $1 > 0 }.map { "\($0): \(grouped($1))" })
+        if execute {
+            for (partition, range) in outcome.rest.sorted(by: { $0.key < $1.key }) {
+                session.terminal.writeError(
+                    "left to replay: --partition \(partition.partition) --from \(range.lowerBound)\n")
+            }
+        } else if outcome.matches > 0 {
+            session.terminal.writeError("nothing was written; add --execute to do it\n")
+        }
+        session.finish(outcome.status)
+    }
+}
+
+/// `PARTITION:OFFSET`
+struct RecordArgument: ExpressibleByArgument {
+    let partition: Int32
+    let offset: Int64
+
+    init(argument: String) throws(InvalidArgument) {
+        let parts = argument.split(separator: ":", omittingEmptySubsequences: false)
+        guard parts.count == 2, let partition = Int32(parts[0]), let offset = Int64(parts[1]), partition >= 0,
+            offset >= 0
+        else { throw InvalidArgument("must be PARTITION:OFFSET, such as 0:17") }
+        (self.partition, self.offset) = (partition, offset)
+    }
+
+    var argumentText: String { "\(partition):\(offset)" }
+}

@@ -1,0 +1,64 @@
+import Admin
+import ArgumentParsing
+import CommandSession
+import KafkaClientCore
+import Runtime
+
+struct TopCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "top", abstract: "Watch the busiest topics and clients, and the groups that lag",
+            discussion: """
+                The keys t, g and c show only topics, groups or clients, a shows all, and q ends the command. Without a \
+                terminal it prints once.
+                Rates are those of the last five seconds. Apache Kafka reports neither rates nor clients: there, records per \
+                second are computed from the offsets, over one interval.
+                """,
+            examples: [
+                Example("watch the cluster", "martlet top"),
+                Example("print all rows once", "martlet top --once"),
+                Example("the group that lags most", "martlet top --json | jq '.groups[0]'"),
+            ], seeAlso: ["martlet topic list", "martlet group list", "martlet cluster clients"])
+    }
+
+    @Option(valueName: "SECONDS", help: "The time between two updates.")
+    var interval: UInt16 = 2
+    @Flag(help: "Print once, and end.")
+    var once = false
+    @Flag(help: "Write one JSON object, and end.")
+    var json = false
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    private var pause: Interval { .seconds(Int64(interval)) }
+
+    func validate() throws {
+        if interval < 1 { throw ValidationError("--interval must be at least 1") }
+    }
+
+    func run() throws {
+        if once || json || !FullScreen.isAvailable { return try ClusterSession.run(connection) { printOnce($0) } }
+        try FullScreen.run(connection) { session, screen in
+            session.call({ session.admin.sampleActivity(after: nil, completion: $0) }) {
+                TopRun(view(of: $0, session), every: pause, on: screen, session).start()
+            }
+        }
+    }
+
+    private func printOnce(_ session: ClusterSession, after earlier: ClusterActivity? = nil) {
+        session.call({ session.admin.sampleActivity(after: earlier, completion: $0) }) { activity in
+            if earlier == nil, activity.topics.contains(where: { $0.recordsIn == nil }) {
+                session.eventLoop.schedule(after: pause) { printOnce(session, after: activity) }
+                return
+            }
+            session.write(json ? activity.jsonLine : view(of: activity, session).text)
+            session.warn(activity.problems)
+            session.finish()
+        }
+    }
+
+    private func view(of activity: ClusterActivity, _ session: ClusterSession) -> TopView {
+        TopView(
+            cluster: connection.bootstrap.argumentText, style: session.terminal.outputStyle, activity: activity,
+            timeMs: session.eventLoop.wallClockMs)
+    }
+}

@@ -1,0 +1,50 @@
+import Admin
+import ArgumentParsing
+import CommandSession
+import KafkaClientCore
+import KafkaConnections
+import Runtime
+
+/// Keeps a `TopView` up to date on the screen. While brokers are away it shows the last sample, and why.
+final class TopRun {
+    private let session: ClusterSession
+    private let screen: FullScreen
+    private let interval: Interval
+    private var view: TopView { didSet { draw() } }
+    private var size = (columns: 80, rows: 24)
+
+    init(_ view: TopView, every interval: Interval, on screen: FullScreen, _ session: ClusterSession) {
+        (self.view, self.interval, self.screen, self.session) = (view, interval, screen, session)
+    }
+
+    func start() {
+        session.client.onConnectionChange = { [self] change in
+            if case .failed(let address, let reason) = change { view.failure = "\(address): \(reason)" }
+        }
+        session.eventLoop.repeat(every: .milliseconds(100), pollTerminal)
+        session.eventLoop.schedule(after: interval, sample)
+        draw()
+    }
+
+    private func sample() {
+        session.admin.sampleActivity(after: view.activity) { [self] result in
+            view.update(result, at: session.eventLoop.wallClockMs)
+            session.eventLoop.schedule(after: interval, sample)
+        }
+    }
+
+    private func pollTerminal() {
+        for key in screen.readKeys() {
+            if key == "q" { return session.finish() }
+            if key == "a" { view.sections = TopView.Section.allCases }
+            if let section = TopView.Section(rawValue: key) { view.sections = [section] }
+        }
+        if let now = Terminal.size, now != size { draw() }
+    }
+
+    private func draw() {
+        guard !session.hasFinished else { return }
+        size = Terminal.size ?? size
+        screen.show(view.lines(width: size.columns, height: max(size.rows, 1)))
+    }
+}

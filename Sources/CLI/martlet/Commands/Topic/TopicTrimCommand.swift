@@ -1,0 +1,85 @@
+import Admin
+import ArgumentParsing
+import Bytes
+import CommandSession
+import KafkaClientCore
+import KafkaProtocol
+import PlainText
+import RecordStreams
+import Runtime
+
+struct TopicTrimCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "trim", abstract: "Delete the oldest records of a topic",
+            discussion: """
+                The topic, its settings and the offsets of the other records stay. This cannot be undone. On a terminal \
+                the command asks first.
+                """,
+            examples: [
+                Example("how many records are older than a week", "martlet topic trim orders --before 7d --dry-run"),
+                Example("the start of one partition", "martlet topic trim orders --before-offset 1000 --partition 0"),
+                Example("empty a topic", "martlet topic trim orders --all"),
+            ], seeAlso: ["martlet topic describe", "martlet topic delete"])
+    }
+
+    @Argument(valueName: "TOPIC", kind: .topic, help: "The name of the topic.")
+    var topic: String
+    @Option(valueName: "N", help: "Delete the records before this offset.")
+    var beforeOffset: Int64?
+    @Option(
+        valueName: "TIME", help: "Delete the records before a time like 2026-11-25T20:45:56Z, or 7d for that long ago.")
+    var before: PastTimeArgument?
+    @Flag(help: "Delete all records.")
+    var all = false
+    @Option(name: .long(short: "p"), valueName: "N", help: "A partition to trim. (default: all)")
+    var partition: [Int32]
+    @Flag(help: "Only show what would be deleted.")
+    var dryRun = false
+    @OptionGroup var confirmation: ConfirmationOptions
+    @OptionGroup var output: OutputOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func validate() throws {
+        guard [beforeOffset != nil, before != nil, all].count(where: \.self) == 1 else {
+            throw ValidationError("give one of --before-offset, --before and --all")
+        }
+        if let beforeOffset, beforeOffset < 0 { throw ValidationError("--before-offset must be 0 or more") }
+    }
+
+    func run() throws {
+        let selection = PartitionSelection(topic: topic, partitions: partition.isEmpty ? nil : partition)
+        let limit = beforeOffset.map { " before offset \($0)" } ?? before.map { " older than \($0.argumentText)" } ?? ""
+        if !dryRun {
+            try confirmation.confirmDeletion(
+                of: "all records of \(selection.argumentText)\(limit)", at: connection.bootstrap.argumentText)
+        }
+        try ClusterSession.run(connection) { session in
+            let position =
+                beforeOffset.map(StartPosition.offset) ?? before?.position(nowMs: session.eventLoop.wallClockMs)
+                ?? .latest
+            session.admin.topics.planTrim(of: selection, before: { _ in position }) { result in
+                switch result {
+                case .failure(let error) where error.code == .broker(.offsetOutOfRange):
+                    session.refuse(
+                        error.message, "Nothing is deleted. --partition chooses partitions, --all empties them.")
+                case .failure(let error): session.fail(error)
+                case .success(let moves) where dryRun: show(moves, session)
+                case .success(let moves):
+                    session.admin.topics.trim(by: moves, completion: session.orFail { show(moves, session) })
+                }
+            }
+        }
+    }
+
+    private func show(_ moves: [OffsetMove], _ session: ClusterSession) {
+        func count(_ move: OffsetMove) -> Int64 { move.to - (move.from ?? move.to) }
+        var table = TextTable(["partition", "old start", "new start", "records"])
+        for move in moves {
+            table.append(["\(move.partition.partition)", Cell.offset(move.from), "\(move.to)", grouped(count(move))])
+        }
+        let summary = "\(dryRun ? "would delete" : "deleted") \(counted(moves.sum(count), "record")) of \(topic)\n"
+        session.write(output.json ? moves.jsonLines : table.fitted + summary)
+        session.finish()
+    }
+}

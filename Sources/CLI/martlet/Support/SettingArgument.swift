@@ -1,0 +1,15 @@
+import Admin
+import ArgumentParsing
+
+/// `KEY=VALUE` for a setting, whose value may have a unit: `retention.ms=7d`.
+struct SettingArgument: ExpressibleByArgument {
+    let key: String
+    let value: String
+
+    init(argument: String) throws(InvalidArgument) {
+        let pair = try KeyValueArgument(argument: argument)
+        (key, value) = (pair.key, SettingUnits.expand(pair.value, of: pair.key))
+    }
+
+    var argumentText: String { "\(key)=\(value)" }
+}

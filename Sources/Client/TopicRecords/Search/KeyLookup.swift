@@ -1,0 +1,48 @@
+import Admin
+import Bytes
+import KafkaClientCore
+
+/// Finds the latest committed record of a key: within a partition the last one, among partitions the one with the latest time.
+///
+/// It looks in the key's partition first. After a match there, the others are read only from its time on.
+package struct KeyLookup {
+    private let client: Client
+    private let filter: RecordFilter
+
+    package init(key: [UInt8], decoder: SchemaDecoder?, client: Client) {
+        (self.client, filter) = (client, RecordFilter(key: key, decoder: decoder))
+    }
+
+    /// - Parameters:
+    ///   - ranges: of one topic.
+    ///   - completion: gets the copy of the record, which may be a tombstone, or nil if there is none.
+    package func find<Copy>(
+        in ranges: OffsetRanges, copy: @escaping (ConsumedRecord, TopicPartition) -> Copy,
+        completion: @escaping AdminCompletion<Copy?>
+    ) {
+        typealias Match = (time: Int64, copy: Copy)
+        func newest(in ranges: OffsetRanges, then: @escaping (Match?) -> Void) {
+            let read = orFail(completion) { (page: (records: [Match], rest: OffsetRanges)) in
+                guard let failure = filter.decoder?.failure else { return then(page.records.first) }
+                completion(.failure(ClientError(.disconnected, "\(failure)")))
+            }
+            PageReader(client: client, isolationLevel: .readCommitted, filter: filter)
+                .read(RecordMerge(ranges, .newest, limit: 1), copy: { ($0.timestamp, copy($0, $1)) }, completion: read)
+        }
+        let expected = ranges.keys.first.flatMap { filter.keyPartition(of: $0.topic, client) }
+        let others = ranges.filter { $0.key != expected }
+        newest(in: ranges.filter { $0.key == expected }) { match in
+            guard let match else { return newest(in: others) { completion(.success($0?.copy)) } }
+            guard !others.isEmpty else { return completion(.success(match.copy)) }
+            let found = orFail(completion) { (starts: [TopicPartition: Int64]) in
+                let later = others.merging(starts.mapValues { $0..<Int64.max }) { $1.clamped(to: $0) }
+                newest(in: later) { other in
+                    guard let other, other.time > match.time else { return completion(.success(match.copy)) }
+                    completion(.success(other.copy))
+                }
+            }
+            client.admin.topics.offsets(
+                of: others.keys, at: .timestamp(max(match.time, 0)), isolationLevel: .readCommitted, completion: found)
+        }
+    }
+}
