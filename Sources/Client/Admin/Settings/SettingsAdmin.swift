@@ -210,6 +210,18 @@ extension DescribedSetting {
     }
 }
 
+extension SettingsOwner: JSONRepresentable {
+    package var json: JSON {
+        switch self {
+        case .topic(let name): JSON(members: ["topic": .string(name)])
+        case .group(let name): JSON(members: ["group": .string(name)])
+        case .broker(let id): JSON(members: ["broker": .integer(id)])
+        case .brokerDefaults: JSON(members: ["broker": .null])
+        case .brokerLoggers(let id): JSON(members: ["logger": .integer(id)])
+        }
+    }
+}
+
 extension DescribedSetting: JSONRepresentable {
     package var json: JSON {
         JSON(members: [

@@ -16,10 +16,18 @@ extension [UInt8] {
         let numbers =
             ",\"partition\":\(partition.partition),\"offset\":\(record.offset),\"timestamp\":\(record.timestamp)"
         append(contentsOf: numbers.utf8)
-        appendJSON(member: "key", record.key, decoded[.key], asBase64)
-        appendJSON(member: "value", record.value, decoded[.value], asBase64)
+        finishJSON(key: record.key, value: record.value, headers: record.headers, decoded, asBase64: asBase64)
+    }
+
+    /// Appends the last members of a record's object, and closes it.
+    package mutating func finishJSON(
+        key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?, headers: RecordHeaders,
+        _ decoded: DecodedParts = [:], asBase64: Bool = false
+    ) {
+        appendJSON(member: "key", key, decoded[.key], asBase64)
+        appendJSON(member: "value", value, decoded[.value], asBase64)
         append(contentsOf: ",\"headers\":[".utf8)
-        for (index, header) in record.headers.enumerated() {
+        for (index, header) in headers.enumerated() {
             append(contentsOf: (index > 0 ? ",{\"key\":" : "{\"key\":").utf8)
             appendJSON(String(decoding: header.key, as: UTF8.self).utf8)
             appendJSON(member: "value", header.value, nil, asBase64)
