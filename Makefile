@@ -5,7 +5,7 @@ SHELL := /bin/bash
 .PHONY: help run cluster cluster-stop build install uninstall deb test test-gate nightly test-swift test-fuzz test-sanitized \
 	test-acceptance test-examples bench fuzz soak damage simulate campaign planted wire reference generate compatibility format lint clean \
 	build-tests build-address build-thread build-simulators build-fuzzers \
-	kafka-home wire-home toolchain build-packages test-packages java-packages test-tools all-examples commit
+	kafka-home wire-home toolchain build-packages test-packages java-packages test-tools console-tools all-examples commit
 
 LISTEN ?= localhost:9092
 DATA ?= data
@@ -57,9 +57,10 @@ SOURCES := Package.swift Sources Tests Tools Fuzz/Sources Fuzz/Tests
 EXAMPLES := $(patsubst Examples/%/run.py,%,$(wildcard Examples/*/run.py))
 COMMIT_SOURCE := Sources/System/CProgram/commit.c
 
-# The first line is needed by the Swift toolchain, the second by Martlet.
+# The first line is needed by the Swift toolchain, the others by Martlet.
 BUILD_PACKAGES := git binutils libc6-dev libstdc++-12-dev libncurses6 libsqlite3-0 libcurl4 libxml2 tzdata \
-	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libssl-dev
+	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libssl-dev \
+	libjs-chart.js
 TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl zsh fish groff-base systemd etcd-server etcd-client iproute2 nftables protobuf-compiler
 
 # Installs the named Debian packages that are missing. Prints nothing if none is.
@@ -150,7 +151,7 @@ test: test-tools ## Install what is missing, then lint and run the quick tests, 
 test-gate: test-tools java-packages .build/examples/messaging/installed ## Run what CI adds to "test": the wire comparison, Java's client, Kafka's tools, an example
 	$(RUN_TIER) gate $(PARTS)
 
-nightly: test-tools java-packages all-examples ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (an hour)
+nightly: test-tools java-packages console-tools all-examples ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (an hour)
 	$(RUN_TIER) nightly $(PARTS)
 
 test-swift: test-tools java-packages ## Run all tests of the Swift packages, of every tier
@@ -163,7 +164,7 @@ test-sanitized: test-tools java-packages build-address build-thread ## Run all t
 	$(TEST_ENVIRONMENT) ASAN_OPTIONS=detect_leaks=0 .build/address/release/martletPackageTests.xctest --testing-library swift-testing
 	$(TEST_ENVIRONMENT) .build/thread/release/martletPackageTests.xctest --testing-library swift-testing
 
-test-acceptance: build test-tools java-packages ## Run real clients and tools against the release: the tests of every tier
+test-acceptance: build test-tools console-tools java-packages ## Run real clients and tools against the release: the tests of every tier
 	$(PYTEST) Tests/Acceptance -n 3 $(PYTEST_FLAGS)
 
 test-examples: build test-tools java-packages all-examples ## Run the applications in Examples, and kill their parts
@@ -268,6 +269,13 @@ $(SCHEMA_SUITE): | $(VENV)
 
 $(VENV): Tests/Acceptance/requirements.txt | test-packages
 	python3 -m venv .venv
+	.venv/bin/pip install -q -r $<
+	@touch $@
+
+console-tools: .venv/console-installed
+	$(call install,chromium)
+
+.venv/console-installed: Tests/Acceptance/requirements-console.txt $(VENV)
 	.venv/bin/pip install -q -r $<
 	@touch $@
 

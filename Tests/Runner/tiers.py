@@ -33,6 +33,7 @@ ACCEPTANCE_FILES = {
     "migration": ["test_migration.py", "test_import.py", "test_mirrors_export.py", "test_mirrors_sources.py"],
     "bounds": ["test_*bounds.py", "test_fuzz.py"],
     "packaging": ["test_installed.py"],
+    "console": ["test_console.py", "test_http_api_schemathesis.py"],
     "mixed": ["test_mixed.py"],
 }
 

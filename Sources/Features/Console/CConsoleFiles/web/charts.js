@@ -1,0 +1,74 @@
+import { h, fill, patch, svg } from "./dom.js";
+import * as format from "./format.js";
+import { muted } from "./widgets.js";
+
+const TIME_STEPS = [5, 15, 30, 60, 120, 300, 600, 900, 1800, 3600].map(seconds => seconds * 1000);
+
+/** A chart over time. `samples(data)` have a `time`, and the fields that `series` names by their labels. */
+export function chart(signal, poll, { title, series, samples, unit, placeholder }) {
+  const canvas = h("canvas", { role: "img", "aria-label": `${title} over time` });
+  const legend = Object.keys(series).map(label => h("span.legend", label));
+  const message = h("p");
+  const plot = h("div.plot", canvas, message);
+  let drawn;
+
+  async function draw() {
+    const points = poll.data ? samples(poll.data) : [];
+    canvas.hidden = points.length < 2;
+    patch(message, canvas.hidden && muted(placeholder));
+    if (canvas.hidden) return;
+    try {
+      await import("./chart.min.js");
+    } catch {
+      return fill(message, muted("The chart could not be loaded. Reload the page."));
+    }
+    if (signal.aborted) return;
+    drawn ??= new Chart(canvas, { type: "line", options: { animation: false, maintainAspectRatio: false } });
+    drawn.data.datasets = Object.entries(series).map(([label, field], index) => dataset(label, field, points, legend[index]));
+    drawn.options = options(points, unit, getComputedStyle(plot));
+    drawn.update();
+  }
+
+  poll.watch(draw, signal);
+  addEventListener("themechange", draw, { signal });
+  signal.addEventListener("abort", () => drawn?.destroy());
+  return h("figure.chart", h("figcaption", h("strong", title), legend), plot);
+}
+
+function dataset(label, field, points, legend) {
+  const color = getComputedStyle(legend, "::before").backgroundColor;
+  return {
+    label, data: points.map(point => ({ x: Number(point.time), y: point[field] == null ? null : Number(point[field]) })),
+    borderColor: color, backgroundColor: color.replace(")", ", 0.08)"), borderWidth: 1.5, pointRadius: 0, fill: true,
+  };
+}
+
+function options(points, unit, style) {
+  const [min, max] = [Number(points[0].time), Number(points.at(-1).time)];
+  const stepSize = TIME_STEPS.find(step => (max - min) / step <= 5);
+  const ticks = { color: style.color, font: { family: style.fontFamily, size: 11 }, maxRotation: 0, padding: 6 };
+  const grid = { color: style.borderTopColor, drawBorder: false, drawTicks: false };
+  const clock = time => format.clock(time).slice(0, stepSize < 60_000 ? 8 : 5);
+  const callbacks = {
+    title: ([item]) => format.clock(item.parsed.x),
+    label: item => `${item.dataset.label}: ${unit(item.parsed.y)}`,
+  };
+  return {
+    animation: false, maintainAspectRatio: false, interaction: { mode: "index", intersect: false },
+    plugins: { legend: { display: false }, tooltip: { displayColors: false, callbacks } },
+    scales: {
+      x: {
+        type: "linear", min, max, grid: { ...grid, display: false },
+        ticks: { ...ticks, stepSize, includeBounds: false, callback: clock },
+      },
+      y: { beginAtZero: true, grid, ticks: { ...ticks, maxTicksLimit: 5, precision: 0, callback: unit } },
+    },
+  };
+}
+
+export function sparkline(values) {
+  const [low, high] = [Math.min(...values), Math.max(...values)];
+  const height = value => high === low ? 8 : 14 - 12 * (value - low) / (high - low);
+  const points = values.map((value, index) => `${1 + 62 * index / (values.length - 1)},${height(value)}`).join(" ");
+  return svg("svg", { class: "sparkline", viewBox: "0 0 64 16", "aria-hidden": true }, svg("polyline", { points }));
+}

@@ -1,0 +1,29 @@
+import { session } from "../api.js";
+import { h } from "../dom.js";
+import * as format from "../format.js";
+import { column, numeric, prose, serverList, sortable } from "../table.js";
+import { empty, pageHeader, right, topicLinks } from "../widgets.js";
+
+const COLUMNS = [
+  sortable(column("Client", "clientId", (id, { software }) => [h("span.name", id || format.NONE), h("small", software)])),
+  sortable(column("User", "principal", principal => principal.replace(/^User:/, ""))),
+  sortable(column("Address", "host", (host, { port, listener }) => [`${host}:${port}`, h("small", listener)])),
+  sortable(column("Broker", "broker")),
+  prose("Writes", "writes", topics => topicLinks(topics)),
+  prose("Reads", "reads", topics => topicLinks(topics)),
+  sortable(numeric("In", "bytesInPerSecond", format.byteRate)),
+  sortable(numeric("Out", "bytesOutPerSecond", format.byteRate)),
+  sortable(numeric("Connected", "connected", time => `${format.duration(Math.max(0, Date.now() - time))} ago`)),
+];
+
+export const clientsPage = signal => [pageHeader("Clients"), clientList(signal)];
+
+export function clientList(signal, topic) {
+  const advice = topic
+    ? "Connected clients appear here if they have written or read this topic in the last five minutes."
+    : `Connect any Kafka client to ${session.bootstrap}, and it appears here.`;
+  return serverList(signal, {
+    route: "/clients", query: { topic }, label: "clients", columns: COLUMNS, needs: right("describe", "cluster"),
+    key: ({ broker, host, port }) => `${broker} ${host} ${port}`, whenEmpty: () => empty("No clients", advice),
+  });
+}

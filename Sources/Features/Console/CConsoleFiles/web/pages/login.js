@@ -1,0 +1,34 @@
+import * as api from "../api.js";
+import { h, fill } from "../dom.js";
+import { capitalized } from "../format.js";
+import { field, form, input, select, submitButton, textarea, when } from "../forms.js";
+import { button, muted, notice } from "../widgets.js";
+
+export function loginPage({ reason, cancel } = {}) {
+  const method = select(null, { password: "User and password", token: "OIDC token" });
+  const errors = h("div.stack", { role: "alert" });
+  const submit = submitButton("Log in");
+
+  async function logIn({ user, password, token }) {
+    submit.disabled = true;
+    try {
+      await api.post("/session", { user, password, token: token?.trim() });
+      // Nothing that the previous user has seen stays in memory.
+      location.reload();
+    } catch (error) {
+      fill(errors, notice("bad", capitalized(error.message)));
+      submit.disabled = false;
+    }
+  }
+
+  return h("main.login",
+    h("img", { src: "/console/logo.svg", alt: "" }), h("h1", "Log in to Martlet"), muted(reason ?? location.host),
+    !isSecureContext && notice("warn", "This connection is not encrypted. Open the console over HTTPS to log in."),
+    form(logIn,
+      field("Method", method),
+      when(method, ["password"],
+        field("User", input("user", { required: true, autocomplete: "username" })),
+        field("Password", input("password", { required: true, type: "password", autocomplete: "current-password" }))),
+      when(method, ["token"], field("Token", textarea("token", { required: true, rows: 5 }), "From your identity provider.")),
+      errors, submit, cancel && button("Continue without a login", cancel, "quiet")));
+}

@@ -1,0 +1,90 @@
+import * as api from "../api.js";
+import { martlet } from "../commands.js";
+import { changeDialog } from "../dialogs.js";
+import { h, patch } from "../dom.js";
+import * as format from "../format.js";
+import { Poll } from "../poll.js";
+import { actions, column, localList, numeric, prose, serverList, sortable } from "../table.js";
+import { button, detailHeader, empty, link, notice, pageHeader, part, right, stateBadge, stats, tabs } from "../widgets.js";
+
+const NEEDS = right("describe", "cluster");
+const STATE = sortable(prose("State", "state", (state, { problem }) => [stateBadge(state), h("small", problem)]));
+
+const MIRRORS = [
+  sortable(column("Mirror", "name", name => link("mirrors", name))),
+  STATE,
+  column("Source", "source"),
+  numeric("Partitions", "partitions", partitions => format.number(partitions.length)),
+  sortable(numeric("Lag", "lag")),
+  actions(mirror => switchButton(mirror, "small")),
+];
+
+const PARTITIONS = [
+  column("Topic", "topic", topic => link("topics", topic)),
+  column("Source topic", "sourceTopic"),
+  numeric("Partition", "partition"),
+  STATE,
+  numeric("Copied to", "committedOffset"),
+  numeric("Source end", "sourceEndOffset"),
+  numeric("Lag", "lag"),
+  numeric("Behind", "behindMs", format.duration),
+].map(sortable);
+
+const SETTINGS = [column("Setting", "name", name => h("code", name)), prose("Value", "value", value => h("code", value))];
+
+export function mirrorsPage(signal) {
+  return [
+    pageHeader("Mirrors"),
+    serverList(signal, {
+      route: "/mirrors", label: "mirrors", columns: MIRRORS, needs: NEEDS,
+      whenEmpty: () => empty("No mirrors", "A mirror copies topics of another cluster with their offsets. Create one in a terminal.",
+        martlet("mirror create", ["orders*"], { from: "kafka.example:9092" })),
+    }),
+  ];
+}
+
+export function mirrorPage(signal, name) {
+  const poll = new Poll(signal, async request => {
+    const { items } = await api.get("/mirrors", { filter: name, limit: 1000 }, request);
+    const mirror = items.find(item => item.name === name);
+    if (!mirror) throw new Error(`There is no mirror ${name}.`);
+    return mirror;
+  });
+  const action = h("div");
+  poll.watch(({ data }) => patch(action, data && switchButton(data)), signal);
+  return [
+    detailHeader("mirrors", name, action),
+    part(signal, poll, summary, NEEDS),
+    tabs(signal, {
+      Partitions: tab => localList(tab, poll, {
+        label: "partitions", columns: PARTITIONS, items: data => data.partitions, key: item => `${item.topic} ${item.partition}`,
+        text: item => `${item.topic}-${item.partition} ${item.state}`,
+      }),
+      Settings: tab => localList(tab, poll, {
+        label: "settings", columns: SETTINGS, text: item => item.name,
+        items: data => Object.entries(data.settings).map(([name, value]) => ({ name, value })),
+      }),
+    }),
+  ];
+}
+
+function summary({ state, source, lag, groups, schemas, problem, remarks }) {
+  return [
+    stats({ State: stateBadge(state), Source: source, Lag: format.number(lag), Groups: groups, Schemas: schemas }),
+    problem && notice("bad", problem), remarks.map(remark => notice("info", remark)),
+  ];
+}
+
+function switchButton({ name, state }, kind) {
+  if (state === "promoted") return null;
+  const [action, text] = state === "paused"
+    ? ["resume", "The mirror continues where it has stopped."]
+    : ["pause", "Nothing is copied until you resume. Records that the source deletes meanwhile will be missing."];
+  const verb = format.capitalized(action);
+  return button(verb, () => changeDialog({
+    title: `${verb} ${name}`, verb, text,
+    command: () => martlet(`mirror ${action}`, [name]),
+    needs: () => right("alter", "cluster"),
+    run: () => api.post(api.path`/mirrors/${name}/${action}`).then(() => `${verb}d ${name}.`),
+  }), kind);
+}

@@ -1,0 +1,100 @@
+import * as api from "../api.js";
+import { chart } from "../charts.js";
+import { h } from "../dom.js";
+import * as format from "../format.js";
+import { Poll } from "../poll.js";
+import { address } from "../router.js";
+import { column, numeric, table } from "../table.js";
+import { badge, facts, muted, notice, pageHeader, part, right, section, stateBadge, stats } from "../widgets.js";
+import { health } from "./topics.js";
+
+const FINDINGS_INTERVAL = 60_000;
+const NEEDS = right("describe", "cluster");
+let lastFindings;
+
+const BROKERS = [
+  column("Broker", "id", id => h("a.name", { href: address("brokers", id) }, `Broker ${id}`)),
+  column("State", "state", stateBadge),
+  column("Address", "host", (host, { port, rack }) => [`${host}:${port}`, rack && muted(` · ${rack}`)]),
+  numeric("Leaders", "leads"),
+  numeric("Replicas", "replicas"),
+  numeric("Size", "size", format.bytes),
+  numeric("In", "bytesInPerSecond", format.byteRate),
+  numeric("Out", "bytesOutPerSecond", format.byteRate),
+];
+
+const DISKS = [
+  column("Broker", "broker"),
+  column("Directory", "path", (path, { failed }) => [h("code", path), failed && [" ", badge("Failed", "bad")]]),
+  column("Used", "totalBytes", diskUsage),
+  numeric("Logs", "size", format.bytes),
+  numeric("Free", "usableBytes", format.bytes),
+  numeric("Capacity", "totalBytes", format.bytes),
+];
+
+export function overviewPage(signal) {
+  const cluster = new Poll(signal, request => api.get("/cluster", {}, request));
+  const findings = new Poll(signal, loadFindings, FINDINGS_INTERVAL);
+  const history = { samples: data => data.history, placeholder: "The last hour appears here, if you may describe the cluster." };
+  const bytes = { In: "bytesInPerSecond", Out: "bytesOutPerSecond" };
+  return [
+    pageHeader("Overview", muted("Cluster ", h("code", api.session.clusterId))),
+    part(signal, cluster, summary, NEEDS),
+    h("div.charts",
+      chart(signal, cluster, { title: "Throughput", series: bytes, unit: format.byteRate, ...history }),
+      chart(signal, cluster, { title: "Records", series: { In: "recordsInPerSecond" }, unit: format.rate, ...history })),
+    section("Findings", part(signal, findings, findingList, NEEDS)),
+    part(signal, cluster, machines, NEEDS),
+  ];
+}
+
+/** The checks are expensive, so coming back to the page does not repeat them. */
+function loadFindings() {
+  if (!lastFindings || Date.now() - lastFindings.time >= FINDINGS_INTERVAL) {
+    lastFindings = { time: Date.now(), response: api.get("/findings", { sort: "severity" }) };
+    lastFindings.response.catch(() => lastFindings = null);
+  }
+  return lastFindings.response;
+}
+
+function summary(cluster) {
+  const running = cluster.brokers.filter(broker => broker.state === "running").length;
+  return [
+    cluster.problems.map(problem => notice("warn", problem)),
+    stats({
+      Brokers: [running, muted(` of ${cluster.brokers.length} running`)],
+      Topics: h("a.name", { href: address("topics") }, format.number(cluster.topics)),
+      Partitions: [format.number(cluster.partitions), " ", health(cluster)],
+      Size: format.bytes(cluster.size),
+      "Records in": format.rate(cluster.recordsInPerSecond),
+      In: format.byteRate(cluster.bytesInPerSecond),
+      Out: format.byteRate(cluster.bytesOutPerSecond),
+    }),
+    cluster.topics === 0 && notice("info",
+      "Connect any Kafka client to ", h("code", api.session.bootstrap), ", or ",
+      h("a", { href: address("topics") }, "create your first topic"), "."),
+  ];
+}
+
+function machines({ brokers }) {
+  const disks = brokers.flatMap(broker => broker.disks.map(disk => ({ broker: broker.id, ...disk })));
+  return [section("Brokers", table("brokers", BROKERS, brokers)), disks.length > 0 && section("Disks", table("disks", DISKS, disks))];
+}
+
+function diskUsage(total, { usableBytes }) {
+  if (!total || usableBytes == null) return format.NONE;
+  const used = 1 - usableBytes / total;
+  return [h("progress.usage", { value: used, class: used > 0.9 && "bad", "aria-label": "Used" }), `${Math.round(used * 100)}%`];
+}
+
+function findingList({ items, total, problems = [] }) {
+  const finding = ({ code, severity, what, why, fix }) => h("details", { key: code },
+    h("summary", stateBadge(severity), " ", format.capitalized(what)),
+    facts([["Why it matters", why], ["What to do", fix], ["Check", h("code", code)]]));
+  return [
+    problems.map(problem => notice("warn", problem)),
+    total === 0 && problems.length === 0 && notice("good", h("code", "martlet doctor"), " finds nothing wrong."),
+    total > 0 && h("div.findings", { key: "findings" }, items.map(finding)),
+    total > items.length && muted(h("code", "martlet doctor"), ` shows all ${format.number(total)}.`),
+  ];
+}

@@ -1,0 +1,70 @@
+import * as api from "../api.js";
+import * as format from "../format.js";
+import { Poll } from "../poll.js";
+import { recordsPanel } from "../records/panel.js";
+import { writeRecord } from "../records/write.js";
+import { h } from "../dom.js";
+import { address } from "../router.js";
+import { column, localList, numeric, sortable } from "../table.js";
+import { badge, button, detailHeader, part, right, stats, tabs } from "../widgets.js";
+import { clientList } from "./clients.js";
+import { groupList } from "./groups.js";
+import { topicSettings } from "./settings.js";
+import { addPartitions, deleteTopic, trimTopic } from "./topic-changes.js";
+import { health } from "./topics.js";
+
+const isOffline = partition => partition.leader == null;
+const isUnderReplicated = partition => partition.inSync.length < partition.replicas.length;
+const stateOf = partition => isOffline(partition) ? "Offline" : isUnderReplicated(partition) ? "Under-replicated" : "In sync";
+const TONES = { Offline: "bad", "Under-replicated": "warn", "In sync": "good" };
+
+export function topicPage(signal, topic) {
+  const poll = new Poll(signal, request => api.get(api.path`/topics/${topic}`, {}, request));
+  return [
+    detailHeader("topics", topic,
+      button("Trim", () => trimTopic(topic)), button("Delete", () => deleteTopic(topic)),
+      button("Write record", () => writeRecord(signal, topic), "primary")),
+    part(signal, poll, summary, right("describe", "topic", topic)),
+    tabs(signal, {
+      Records: tab => recordsPanel(tab, topic),
+      Partitions: tab => partitionList(tab, poll, topic),
+      Groups: tab => groupList(tab, topic),
+      Clients: tab => clientList(tab, topic),
+      Settings: tab => topicSettings(tab, topic),
+    }),
+  ];
+}
+
+function summary({ partitions, ...topic }) {
+  const faults = { offline: partitions.filter(isOffline).length, underReplicated: partitions.filter(isUnderReplicated).length };
+  return stats({
+    Records: format.number(topic.records),
+    Size: format.bytes(topic.size),
+    Partitions: [format.number(partitions.length), " ", health(faults)],
+    Replicas: partitions[0]?.replicas.length,
+    "Records in": format.rate(topic.recordsInPerSecond),
+    In: format.byteRate(topic.bytesInPerSecond),
+    Out: format.byteRate(topic.bytesOutPerSecond),
+  });
+}
+
+function partitionList(signal, poll, topic) {
+  const recordsLink = partition => h("a.name", { href: address("topics", topic, { partition }) }, partition);
+  return localList(signal, poll, {
+    label: "partitions",
+    items: data => data.partitions.map(partition => ({ ...partition, state: stateOf(partition) })),
+    text: ({ partition, state }) => `${partition} ${state}`,
+    tools: button("Add partitions", () => addPartitions(topic, poll.data?.partitions.length ?? 0)),
+    columns: [
+      sortable(column("Partition", "partition", recordsLink)),
+      sortable(column("State", "state", state => badge(state, TONES[state]))),
+      sortable(column("Leader", "leader")),
+      column("Replicas", "replicas", brokers => format.some(brokers, 9)),
+      column("In sync", "inSync", brokers => format.some(brokers, 9)),
+      sortable(numeric("Start offset", "startOffset")),
+      sortable(numeric("End offset", "endOffset")),
+      sortable(numeric("Records", "records")),
+      sortable(numeric("Size", "size", format.bytes)),
+    ],
+  });
+}

@@ -1,0 +1,48 @@
+const AGE_UNITS = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+export const TIME_HINT = "An age such as 15m, 2h or 7d, or a local time such as 2026-11-25 20:45.";
+
+/** A JSON number that JavaScript would round, or write differently. */
+export class ExactNumber {
+  constructor(text) { this.text = text; }
+  toString() { return this.text; }
+  toJSON() { return JSON.rawJSON(this.text); }
+  valueOf() { return Number(this.text); }
+}
+
+export function json(text) {
+  const exact = (_, value, { source }) => typeof value === "number" && String(value) !== source ? new ExactNumber(source) : value;
+  return JSON.parse(text, exact);
+}
+
+// The functions below read what a user has typed. They return undefined for an empty field.
+
+export function integer(text) {
+  if (!text?.trim()) return undefined;
+  if (!/^-?\d+$/.test(text.trim())) throw new Error(`“${text}” is not a whole number.`);
+  return json(BigInt(text).toString());
+}
+
+export function partitions(text) {
+  const numbers = text?.match(/[^\s,]+/g);
+  return numbers ? [...new Set(numbers.map(integer))] : undefined;
+}
+
+/** An age becomes a fixed time, so that a preview and the change after it mean the same records. */
+export function time(typed) {
+  const text = typed?.trim();
+  if (!text) return undefined;
+  const [, amount, unit] = text.match(/^(\d+)([smhd])$/) ?? [];
+  const [, day, clock = "00:00"] = text.match(/^(\d{4}-\d\d-\d\d)(?:[ T](.+))?$/) ?? [];
+  const date = new Date(unit ? Math.max(0, Date.now() - amount * AGE_UNITS[unit]) : day ? `${day}T${clock}` : NaN);
+  if (isNaN(date)) throw new Error(`“${text}” is not a time. ${TIME_HINT}`);
+  return date.toISOString();
+}
+
+/** Lines of NAME=VALUE, as a list of pairs. */
+export function pairs(text) {
+  return text.split("\n").filter(line => line.trim()).map(line => {
+    const equals = line.indexOf("=");
+    if (equals < 1) throw new Error(`“${line}” is not NAME=VALUE.`);
+    return [line.slice(0, equals).trim(), line.slice(equals + 1)];
+  });
+}

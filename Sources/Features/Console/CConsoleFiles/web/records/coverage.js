@@ -1,0 +1,56 @@
+import { h } from "../dom.js";
+import * as format from "../format.js";
+import { column, numeric, shortTable } from "../table.js";
+import { notice } from "../widgets.js";
+
+const RANGES = [column("Partition", "partition"), numeric("From offset", "from"), numeric("Before offset", "to")];
+
+export function leaderless(partitions) {
+  return partitions.length > 0 && notice("warn", `Partitions without a leader are left out: ${format.some(partitions, 20)}.`);
+}
+
+/** What the responses of a search or a replay have covered together. */
+export class Coverage {
+  #sums = { records: 0, bytes: 0, deleted: 0, undecoded: 0 };
+  #ranges = new Map();
+  #unavailable = new Set();
+  #offsets = 0;
+  #remaining;
+
+  add(coverage) {
+    for (const name in this.#sums) this.#sums[name] += coverage[name];
+    for (const partition of coverage.unavailable) this.#unavailable.add(partition);
+    for (const { partition, from, to } of coverage.scanned) {
+      this.#ranges.set(partition, { partition, from: this.#ranges.get(partition)?.from ?? from, to });
+      this.#offsets += to - from;
+    }
+    this.#remaining = coverage.remaining;
+  }
+
+  progress() {
+    return h("progress", { "aria-label": "Progress", value: this.#offsets / (this.#offsets + this.#remaining) || 0 });
+  }
+
+  statement() {
+    if (this.#remaining == null) return null;
+    const { records, bytes } = this.#sums;
+    const ranges = [...this.#ranges.values()].sort((a, b) => a.partition - b.partition);
+    return [
+      h("details.coverage",
+        h("summary",
+          `Searched ${format.count(records, "record")} (${format.bytes(bytes)}) in ${format.count(ranges.length, "partition")}`,
+          this.#remaining > 0 ? `; up to ${format.number(this.#remaining)} are left.` : "."),
+        shortTable("searched ranges", RANGES, ranges)),
+      this.gaps(),
+    ];
+  }
+
+  gaps() {
+    const { deleted, undecoded } = this.#sums;
+    return [
+      leaderless([...this.#unavailable]),
+      deleted > 0 && notice("warn", `Deleted before the search reached them: ${format.count(deleted, "record")}.`),
+      undecoded > 0 && notice("warn", `Not decoded, and compared as bytes only: ${format.count(undecoded, "record")}.`),
+    ];
+  }
+}

@@ -1,0 +1,80 @@
+import * as api from "../api.js";
+import { martlet } from "../commands.js";
+import { patch } from "../dom.js";
+import { button, empty, failure, loading, muted } from "../widgets.js";
+import { Coverage, leaderless } from "./coverage.js";
+
+const PAGE_SIZE = 50;
+const MATCHES_BEFORE_PAUSE = 100;
+
+/** Reads a page of records at a time. */
+export function browse(list, order) {
+  const { signal, topic, query, needs } = list;
+  let cursor;
+  let isLoading = false;
+  const read = () => api.get(api.path`/topics/${topic}/records`, { ...query, order, cursor, limit: PAGE_SIZE }, signal);
+
+  async function more() {
+    if (isLoading) return;
+    isLoading = true;
+    try {
+      let page;
+      do {
+        page = await api.retrying(read, signal);
+        cursor = page.cursor;
+      } while (cursor && page.records.length === 0);
+      list.append(page.records);
+      patch(list.status, list.total > 0 && muted(`${list.tally}, ${order} first`));
+      patch(list.notes, leaderless(page.unavailable));
+      patch(list.footer, cursor ? button("Load more", more) : list.total === 0 && noRecords(topic, query));
+    } catch (error) {
+      patch(list.footer, failure(error, { needs, retry: more }));
+    }
+    isLoading = false;
+  }
+
+  patch(list.footer, loading());
+  more();
+}
+
+function noRecords(topic, { offset, time, until, partition }) {
+  if ((offset ?? time ?? until ?? partition) != null) return empty("No records in this range", "Widen it, or follow the live tail.");
+  return empty("No records", "Write one with the button above, or in a terminal.", `echo hello | ${martlet("produce", [topic])}`);
+}
+
+/** Searches until the end, a page of matches, or the user's stop. It can be continued from each. */
+export function search(list) {
+  const { topic, query, needs } = list;
+  const coverage = new Coverage();
+  let cursor;
+
+  function report(state, action, error) {
+    patch(list.status, `${state}: ${list.tally} found`, cursor !== null && coverage.progress(), action);
+    patch(list.notes, error && failure(error, { needs }), coverage.statement());
+  }
+
+  async function proceed() {
+    const stop = new AbortController();
+    const signal = AbortSignal.any([list.signal, stop.signal]);
+    const enough = list.total + MATCHES_BEFORE_PAUSE;
+    const step = () => api.post(api.path`/topics/${topic}/search`, { ...query, cursor, limit: enough - list.total }, signal);
+    const continueButton = button("Continue", proceed, "small");
+    patch(list.footer);
+    try {
+      while (cursor !== null && list.total < enough) {
+        report("Searching", button("Stop", () => stop.abort(), "small"));
+        const page = await api.retrying(step, signal);
+        cursor = page.cursor;
+        coverage.add(page.coverage);
+        list.append(page.records);
+      }
+    } catch (error) {
+      return report("Stopped", continueButton, !signal.aborted && error);
+    }
+    report(cursor ? "Paused" : "Finished", cursor && continueButton);
+    if (cursor) patch(list.footer, button("Find more", proceed));
+    if (list.total === 0) patch(list.footer, empty("No record matches", "A record has to meet all conditions, and case matters."));
+  }
+
+  proceed();
+}

@@ -1,0 +1,81 @@
+import * as api from "../api.js";
+import { patch } from "../dom.js";
+import { count } from "../format.js";
+import { sleep } from "../poll.js";
+import { badge, button, empty, failure, muted, notice } from "../widgets.js";
+import { MAXIMUM_ROWS } from "./list.js";
+
+const DRAW_INTERVAL = 250;
+const RECONNECT_DELAY = 2000;
+const TONES = { Live: "good", Reconnecting: "warn" };
+
+/** Follows a topic. A browser has six connections for all its tabs, so a hidden tab gives up its own, and resumes later. */
+export function tail(list) {
+  const { topic, needs, query: { until, ...query } } = list;
+  let connection, lastId, timer, state;
+  let isPaused = false;
+  let deleted = 0;
+  let pending = [];
+
+  function draw() {
+    clearTimeout(timer);
+    timer = null;
+    if (list.signal.aborted) return;
+    list.prepend(pending.reverse());
+    pending = [];
+    patch(list.status, badge(state, TONES[state]), button(isPaused ? "Resume" : "Pause", toggle, "small"), muted(list.tally));
+    patch(list.footer, list.total === 0 && !isPaused && empty("Waiting for records", "They appear here as they are written."));
+  }
+
+  function enter(next, error) {
+    state = next;
+    patch(list.notes, error && failure(error, { needs }),
+      deleted > 0 && notice("warn", `Deleted before they could be shown: ${count(deleted, "record")}.`));
+    draw();
+  }
+
+  function receive({ type, id, data }) {
+    lastId = id ?? lastId;
+    if (type === "gap") deleted += data.deleted;
+    if (type === "records") {
+      list.total += data.length;
+      pending = pending.concat(data).slice(-MAXIMUM_ROWS);
+    }
+    if (state !== "Live" || type === "gap") enter("Live");
+    timer ??= setTimeout(draw, DRAW_INTERVAL);
+  }
+
+  async function follow(signal) {
+    enter("Connecting");
+    while (!signal.aborted) {
+      try {
+        for await (const event of api.events(api.path`/topics/${topic}/stream`, query, lastId, signal)) {
+          signal.throwIfAborted();
+          receive(event);
+        }
+        enter("Reconnecting");
+      } catch (error) {
+        if (signal.aborted) return;
+        isPaused = !error.isTemporary;
+        enter(isPaused ? "Stopped" : "Reconnecting", error);
+        if (isPaused) return connection.abort();
+      }
+      await sleep(RECONNECT_DELAY, signal);
+    }
+  }
+
+  function connect() {
+    connection?.abort();
+    connection = new AbortController();
+    if (isPaused || document.hidden) enter("Paused");
+    else follow(AbortSignal.any([list.signal, connection.signal]));
+  }
+
+  function toggle() {
+    isPaused = !isPaused;
+    connect();
+  }
+
+  document.addEventListener("visibilitychange", () => !isPaused && connect(), { signal: list.signal });
+  connect();
+}
