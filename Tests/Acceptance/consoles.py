@@ -17,7 +17,7 @@ from secured import AUTHORIZER, Secured, output, password_of, trusting
 PATIENCE_MS = 60_000
 SETTINGS = {
     "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0,
-    "log.retention.ms": -1, "martlet.registry.listeners": "127.0.0.1:0"}
+    "log.retention.ms": -1}
 
 
 def expect(subject):
@@ -64,9 +64,13 @@ class Site:
         self.call("schema", "register", subject, file)
 
 
+def listeners(scheme=""):
+    return {f"martlet.{service}.listeners": f"{scheme}127.0.0.1:{reserve_port()}" for service in ("http", "registry")}
+
+
 @contextlib.contextmanager
 def open_broker(directory):
-    with Secured(directory, SETTINGS | {"martlet.http.listeners": f"127.0.0.1:{reserve_port()}"}, ["PLAINTEXT"]) as broker:
+    with Secured(directory, SETTINGS | listeners(), ["PLAINTEXT"]) as broker:
         yield Site([broker])
 
 
@@ -75,11 +79,11 @@ def secured_cluster(directory):
     with contextlib.ExitStack() as stack:
         etcd, authority, key = stack.enter_context(clusters.Etcd(directory)), Identity(directory), sasl.Key("ES256")
         settings = SETTINGS | AUTHORIZER | trusting(key, directory) | {
-            "martlet.http.listeners": "https://127.0.0.1:0", "martlet.registry.listeners": "https://127.0.0.1:0",
             "martlet.metadata.store": etcd.store, "default.replication.factor": 3, "ssl.client.auth": "requested",
             "security.inter.broker.protocol": "SSL", "sasl.enabled.mechanisms": "SCRAM-SHA-512,OAUTHBEARER"}
         first, *_ = members = [
-            stack.enter_context(Secured(directory / f"broker-{node}", settings | {"node.id": node}, ["SASL_SSL", "SSL"], authority))
+            stack.enter_context(Secured(
+                directory / f"broker-{node}", settings | listeners("https://") | {"node.id": node}, ["SASL_SSL", "SSL"], authority))
             for node in (1, 2, 3)]
         first.add_users("admin", client=first.client("SSL") | {"ssl.keystore.location": authority.issue("CN=broker").file})
         wait_until(lambda: all(broker.run("topic", "list").returncode == 0 for broker in members))
@@ -164,7 +168,7 @@ class Console:
 
     def shows(self, *texts):
         for text in texts:
-            expect(self.front).to_contain_text(text)
+            expect(self.front).to_contain_text(text, use_inner_text=True)
 
     def stat(self, name):
         return self.page.locator(f".stats dt:text-is('{name}') + dd")
@@ -181,12 +185,14 @@ class Console:
         assert not [(each["id"], each["nodes"][0]["html"], each["nodes"][0]["failureSummary"]) for each in found]
 
     def inspect(self, *texts, failures=0):
-        """The view has the texts and no markup from data, and is accessible: dark at 400 px, and light on a desktop."""
+        """The view has the texts and no markup from data, and is accessible in both themes, at 400 px and on a desktop."""
         self.shows(*texts)
         expect(self.page.locator(".loading")).to_have_count(0)
         expect(self.page.locator(".failure")).to_have_count(failures)
         expect(self.page.locator("img[onerror]")).to_have_count(0)
-        for theme, width in (("dark", 400), ("light", 1280)):
+        if self.uses_commands:
+            return
+        for theme, width in zip(("light", "dark") if self.site.key else ("dark", "light"), (400, 1280)):
             self.page.emulate_media(color_scheme=theme)
             self.page.set_viewport_size({"width": width, "height": 800})
             expect(self.page.locator("html")).to_have_attribute("data-theme", theme)

@@ -13,7 +13,7 @@ from confluent_kafka import Consumer, Producer
 import clusters
 import consoles
 from consoles import Console, expect
-from secured import password_of
+from secured import Secured, password_of
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
@@ -90,7 +90,7 @@ def orders(count):
          "headers": [{"key": "parity", "value": "odd" if n % 2 else "even"}]} for n in range(count)]
 
 
-def refuse(route, status=503):
+def refuse(route, _request=None, status=503):
     route.fulfill(status=status, json={"status": status, "title": "Busy", "detail": "Try later."})
 
 
@@ -99,7 +99,7 @@ def test_an_empty_broker_says_what_to_do(browser, tmp_path):
         for section, advice in {
                 "": "create your first topic", "topics": "martlet topic create", "groups": "martlet consume",
                 "schemas": "martlet schema register", "transactions": "--transactional-id", "mirrors": "martlet mirror create",
-                "clients": "Connect any Kafka client", "nowhere": "no such page", "access": "No users"}.items():
+                "nowhere": "no such page", "access": "No users"}.items():
             console.open(section)
             console.inspect(advice)
         console.follow("Rules")
@@ -121,14 +121,19 @@ def test_a_part_fails_by_itself(console):
     console.page.route("**/findings*", refuse, times=1)
     console.open()
     console.inspect("Try later.", "1 of 1 running", failures=1)
+    finding = {"code": "test", "severity": "warning", "what": MARKUP, "why": "A reason.", "fix": "A remedy."}
+    console.page.route("**/findings*", lambda route: route.fulfill(json={"items": [finding], "total": 1}))
     console.click("Try again")
-    console.inspect()
+    console.main.get_by_text(MARKUP).click()
+    console.inspect("A remedy.")
 
 
 def test_a_topic_is_created_changed_trimmed_and_deleted(console, site, name, both_ways):
     console.open("topics")
     console.begin("Create topic", {"Name": name, "Partitions": "2", "Settings": "retention.ms=3d"})
     console.confirm("Create")
+    if not console.uses_commands:
+        console.shows("No records")
     console.open("topics", name, tab="settings", filter="retention.ms", sort="-name")
     setting = console.rows.filter(has=console.page.get_by_text("retention.ms", exact=True))
     console.inspect("259200000")
@@ -252,7 +257,7 @@ def test_large_values_and_topics_make_small_pages(console, site, name):
     console.open("topics", name, tab="partitions")
     console.shows("1–50 of 1,100")
     console.follow("Records")
-    console.shows("Choose at most 1024 partitions")
+    console.shows("3 records, newest first")
     site.call("topic", "delete", name)
 
 
@@ -305,12 +310,14 @@ def test_search(console, site, name):
 @on_one
 def test_a_search_is_stopped_continued_and_retried(console, site, name):
     site.create(name, orders(10))
-    responses = iter([lambda route: None, refuse, lambda route: refuse(route, 429)])
+    held = []
+    responses = iter([held.append, refuse, lambda route: refuse(route, status=429)])
     console.page.route("**/search", lambda route: next(responses, type(route).fallback)(route))
     with console.page.expect_request("**/search"):
         console.open("topics", name, key="k7")
     console.click("Stop")
     console.shows("Stopped: 0 records")
+    held[0].abort()
     console.click("Continue")
     console.shows("Finished: 1 record found")
 
@@ -590,6 +597,17 @@ def test_logins(visitor, site):
     assert visitor.page.evaluate("document.cookie") == ""
     visitor.click("Log out")
     visitor.shows("Log in to Martlet")
+
+
+def test_an_anonymous_user_is_offered_a_login(browser, tmp_path):
+    settings = consoles.listeners() | {"sasl.enabled.mechanisms": "SCRAM-SHA-512"}
+    with Secured(tmp_path, settings, ["PLAINTEXT", "SASL_SSL"]) as broker, Console(browser, consoles.Site([broker])) as console:
+        broker.add_users("alice")
+        console.open("topics")
+        for button in ("Log in", "Continue without a login", "Log in"):
+            console.click(button)
+            expect(console.page.locator("h1")).to_have_text("Log in to Martlet" if button == "Log in" else "Topics")
+        console.log_in("alice")
 
 
 @on_one

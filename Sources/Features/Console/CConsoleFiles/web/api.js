@@ -9,9 +9,9 @@ const UNREACHABLE = 0;
 export const session = {};
 
 export class Problem extends Error {
-  constructor({ status, title, detail, code, records }) {
+  constructor({ status, detail }) {
     super(detail);
-    Object.assign(this, { status, title, code, records });
+    this.status = status;
   }
 
   get isTemporary() { return [UNREACHABLE, 429, 503].includes(this.status); }
@@ -101,5 +101,5 @@ function refusal(route, problem) {
 
 function unreachable(error) {
   if (error.name === "AbortError") throw error;
-  throw new Problem({ status: UNREACHABLE, title: "No connection", detail: "The broker does not respond." });
+  throw new Problem({ status: UNREACHABLE, detail: "The broker does not respond." });
 }

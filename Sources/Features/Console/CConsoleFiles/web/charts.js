@@ -25,7 +25,7 @@ export function chart(signal, poll, { title, series, samples, unit, placeholder 
     if (signal.aborted) return;
     drawn ??= new Chart(canvas, { type: "line", options: { animation: false, maintainAspectRatio: false } });
     drawn.data.datasets = Object.entries(series).map(([label, field], index) => dataset(label, field, points, legend[index]));
-    drawn.options = options(points, unit, getComputedStyle(plot));
+    drawn.options = options(points, Object.values(series), unit, getComputedStyle(plot));
     drawn.update();
   }
 
@@ -43,10 +43,17 @@ function dataset(label, field, points, legend) {
   };
 }
 
-function options(points, unit, style) {
+/** A power of two, so that the ticks are whole KiB or MiB. */
+function byteStep(points, fields) {
+  const highest = Math.max(4, ...points.flatMap(point => fields.map(field => point[field] ?? 0)));
+  return 2 ** Math.ceil(Math.log2(highest / 4));
+}
+
+function options(points, fields, unit, style) {
+  const valueSteps = unit === format.byteRate ? { stepSize: byteStep(points, fields) } : { precision: 0 };
   const [min, max] = [Number(points[0].time), Number(points.at(-1).time)];
   const stepSize = TIME_STEPS.find(step => (max - min) / step <= 5);
-  const ticks = { color: style.color, font: { family: style.fontFamily, size: 11 }, maxRotation: 0, padding: 6 };
+  const ticks = { color: style.color, font: { family: style.fontFamily, size: 11 }, maxRotation: 0, padding: 6, autoSkipPadding: 16 };
   const grid = { color: style.borderTopColor, drawBorder: false, drawTicks: false };
   const clock = time => format.clock(time).slice(0, stepSize < 60_000 ? 8 : 5);
   const callbacks = {
@@ -61,7 +68,7 @@ function options(points, unit, style) {
         type: "linear", min, max, grid: { ...grid, display: false },
         ticks: { ...ticks, stepSize, includeBounds: false, callback: clock },
       },
-      y: { beginAtZero: true, grid, ticks: { ...ticks, maxTicksLimit: 5, precision: 0, callback: unit } },
+      y: { beginAtZero: true, grid, ticks: { ...ticks, ...valueSteps, maxTicksLimit: 5, callback: unit } },
     },
   };
 }

@@ -24,7 +24,8 @@ export function table(label, columns, items, { key = item => item[columns[0].fie
     return h("th", { scope: "col", class: kind, "aria-sort": direction },
       isSortable && onsort ? h("button", { type: "button", onclick }, title) : h("span", title));
   }
-  const cells = item => columns.map(({ field, kind, show }) => h("td", { class: kind }, show(item[field], item)));
+  const cells = item => columns.map(({ field, kind, show }) =>
+    h(item[field] === 0 && field !== "partition" ? "td.muted" : "td", { class: kind }, show(item[field], item)));
   return tableFrame(label, columns.map(heading), h("tbody", items.map(item => h("tr", { key: key(item) }, cells(item)))));
 }
 
@@ -52,12 +53,13 @@ export function serverList(signal, { route, query, toggle, tools, needs, interva
       throw error;
     }
   }, interval);
-  poll.watch(({ data, error }) => data && !error && onload?.(data.items), signal);
   const onchange = ({ target }) => list.change({ [toggle.name]: target.checked || null });
-  return [
-    list.toolbar(toggle && checkbox(toggle.label, { checked: param(toggle.name) === "true", onchange }), tools),
-    part(signal, poll, page => page.items ? list.render(page) : unavailable(page.reason), needs),
-  ];
+  const toolbar = list.toolbar(toggle && checkbox(toggle.label, { checked: param(toggle.name) === "true", onchange }), tools);
+  poll.watch(({ data, error }) => {
+    toolbar.hidden = data?.reason != null;
+    if (data?.items && !error) onload?.(data.items);
+  }, signal);
+  return [toolbar, part(signal, poll, page => page.items ? list.render(page) : unavailable(page.reason), needs)];
 }
 
 /** The same for items that arrive all at once in a poll, whose failure is shown elsewhere. `text` is what the filter sees. */

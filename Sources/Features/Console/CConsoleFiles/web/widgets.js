@@ -54,7 +54,9 @@ export function empty(title, advice, command) {
 }
 
 export function commandLine(command) {
-  return h("div.command", h("code", { tabindex: 0 }, format.shorten(command, 20_000)), copyButton("Copy command", () => command));
+  const pieces = format.shorten(command, 20_000).split(/(--[a-z-]{1,20})/);
+  const text = pieces.map((piece, index) => index % 2 ? h("span.option", piece) : piece);
+  return h("div.command", h("code", { tabindex: 0 }, text), copyButton("Copy command", () => command));
 }
 
 /** Browsers have a clipboard only over HTTPS and on loopback. */

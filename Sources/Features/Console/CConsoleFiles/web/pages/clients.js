@@ -2,15 +2,16 @@ import { session } from "../api.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
 import { column, numeric, prose, serverList, sortable } from "../table.js";
-import { empty, pageHeader, right, topicLinks } from "../widgets.js";
+import { empty, muted, pageHeader, right, topicLinks } from "../widgets.js";
+
+const activity = (verb, topics) => topics.length > 0 && h("p", muted(`${verb} `), topicLinks(topics));
 
 const COLUMNS = [
-  sortable(column("Client", "clientId", (id, { software }) => [h("span.name", id || format.NONE), h("small", software)])),
+  sortable(prose("Client", "clientId", (id, { software }) => [h("span.name", id || format.NONE), h("small", software)])),
   sortable(column("User", "principal", principal => principal.replace(/^User:/, ""))),
   sortable(column("Address", "host", (host, { port, listener }) => [`${host}:${port}`, h("small", listener)])),
   sortable(column("Broker", "broker")),
-  prose("Writes", "writes", topics => topicLinks(topics)),
-  prose("Reads", "reads", topics => topicLinks(topics)),
+  prose("Topics", null, (_, { writes, reads }) => [activity("writes", writes), activity("reads", reads)]),
   sortable(numeric("In", "bytesInPerSecond", format.byteRate)),
   sortable(numeric("Out", "bytesOutPerSecond", format.byteRate)),
   sortable(numeric("Connected", "connected", time => `${format.duration(Math.max(0, Date.now() - time))} ago`)),

@@ -1,5 +1,5 @@
 import { martlet } from "../commands.js";
-import { column, numeric, serverList, sortable } from "../table.js";
+import { column, numeric, prose, serverList, sortable } from "../table.js";
 import { lagTrend, recordLag } from "../trend.js";
 import { empty, link, pageHeader, stateBadge, topicLinks } from "../widgets.js";
 
@@ -10,12 +10,12 @@ export function groupList(signal, topic) {
     route: "/groups", query: { topic }, label: "groups",
     onload: groups => groups.forEach(group => recordLag(group, topic)),
     columns: [
-      sortable(column("Group", "group", group => link("groups", group))),
+      sortable(prose("Group", "group", group => link("groups", group))),
       sortable(column("State", "state", stateBadge)),
-      sortable(column("Type", "type")),
-      column("Topics", "topics", topics => topicLinks(topics)),
       sortable(numeric("Lag", "lag")),
       column("Trend", null, (_, { group }) => lagTrend(group, topic)),
+      prose("Topics", "topics", topics => topicLinks(topics)),
+      sortable(column("Type", "type")),
     ],
     whenEmpty: () => empty("No groups", "Read with a group id, and the group appears here with its lag.",
       martlet("consume", [topic ?? "orders"], { group: "billing", from: "beginning" })),

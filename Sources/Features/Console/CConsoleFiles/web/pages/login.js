@@ -12,6 +12,7 @@ export function loginPage({ reason, cancel } = {}) {
   async function logIn({ user, password, token }) {
     submit.disabled = true;
     try {
+      if (password && !isSecureContext) throw new Error("The password was not sent.");
       await api.post("/session", { user, password, token: token?.trim() });
       // Nothing that the previous user has seen stays in memory.
       location.reload();

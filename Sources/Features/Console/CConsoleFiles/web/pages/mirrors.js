@@ -5,7 +5,7 @@ import { h, patch } from "../dom.js";
 import * as format from "../format.js";
 import { Poll } from "../poll.js";
 import { actions, column, localList, numeric, prose, serverList, sortable } from "../table.js";
-import { button, detailHeader, empty, link, notice, pageHeader, part, right, stateBadge, stats, tabs } from "../widgets.js";
+import { badge, button, detailHeader, empty, link, notice, pageHeader, part, right, stateBadge, stats, tabs } from "../widgets.js";
 
 const NEEDS = right("describe", "cluster");
 const STATE = sortable(prose("State", "state", (state, { problem }) => [stateBadge(state), h("small", problem)]));
@@ -14,7 +14,10 @@ const MIRRORS = [
   sortable(column("Mirror", "name", name => link("mirrors", name))),
   STATE,
   column("Source", "source"),
-  numeric("Partitions", "partitions", partitions => format.number(partitions.length)),
+  numeric("Partitions", "partitions", partitions => {
+    const stuck = partitions.filter(partition => partition.problem).length;
+    return [stuck > 0 && badge(`${format.number(stuck)} with a problem`, "bad"), " ", format.number(partitions.length)];
+  }),
   sortable(numeric("Lag", "lag")),
   actions(mirror => switchButton(mirror, "small")),
 ];

@@ -35,7 +35,8 @@ const DISKS = [
 export function overviewPage(signal) {
   const cluster = new Poll(signal, request => api.get("/cluster", {}, request));
   const findings = new Poll(signal, loadFindings, FINDINGS_INTERVAL);
-  const history = { samples: data => data.history, placeholder: "The last hour appears here, if you may describe the cluster." };
+  const placeholder = `The last hour appears here${api.session.secured ? ", if you may describe the cluster" : ""}.`;
+  const history = { samples: data => data.history, placeholder };
   const bytes = { In: "bytesInPerSecond", Out: "bytesOutPerSecond" };
   return [
     pageHeader("Overview", muted("Cluster ", h("code", api.session.clusterId))),
@@ -89,7 +90,7 @@ function diskUsage(total, { usableBytes }) {
 
 function findingList({ items, total, problems = [] }) {
   const finding = ({ code, severity, what, why, fix }) => h("details", { key: code },
-    h("summary", stateBadge(severity), " ", format.capitalized(what)),
+    h("summary", stateBadge(severity), " ", what),
     facts([["Why it matters", why], ["What to do", fix], ["Check", h("code", code)]]));
   return [
     problems.map(problem => notice("warn", problem)),

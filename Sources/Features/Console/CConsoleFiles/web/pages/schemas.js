@@ -6,11 +6,11 @@ import { field, select } from "../forms.js";
 import * as parse from "../parse.js";
 import { ONCE, Poll } from "../poll.js";
 import { param, remember } from "../router.js";
-import { column, numeric, serverList, sortable } from "../table.js";
+import { column, numeric, prose, serverList, sortable } from "../table.js";
 import { badge, copyButton, detailHeader, empty, link, notice, pageHeader, part, right, stats } from "../widgets.js";
 
 const COLUMNS = [
-  column("Subject", "subject", subject => link("schemas", subject)), column("Type", "type", type => badge(type)),
+  prose("Subject", "subject", subject => link("schemas", subject)), column("Type", "type", type => badge(type)),
   numeric("Latest version", "version"), numeric("Schema id", "id", String),
 ].map(sortable);
 

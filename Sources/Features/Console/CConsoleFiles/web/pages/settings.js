@@ -11,7 +11,7 @@ const SOURCES = {
 };
 
 const COLUMNS = [
-  sortable(column("Setting", "name", name => h("code", name))),
+  sortable(prose("Setting", "name", name => h("code", name))),
   prose("Value", "value", settingValue),
   sortable(column("Source", "source", source =>
     source === "DEFAULT_CONFIG" ? muted("Default") : badge(SOURCES[source] ?? format.words(source), "info"))),

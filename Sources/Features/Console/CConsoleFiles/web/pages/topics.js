@@ -1,11 +1,11 @@
 import * as format from "../format.js";
 import { martlet } from "../commands.js";
-import { column, numeric, serverList, sortable } from "../table.js";
+import { numeric, prose, serverList, sortable } from "../table.js";
 import { badge, button, empty, link, pageHeader } from "../widgets.js";
 import { createTopic } from "./topic-changes.js";
 
 const COLUMNS = [
-  sortable(column("Topic", "topic", (name, topic) =>
+  sortable(prose("Topic", "topic", (name, topic) =>
     [link("topics", name), " ", topic.internal && badge("Internal"), health(topic)])),
   sortable(numeric("Partitions", "partitions")),
   numeric("Replicas", "replicationFactor"),

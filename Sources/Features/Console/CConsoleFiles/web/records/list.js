@@ -25,8 +25,8 @@ export class RecordList {
   #selectAll = h("input", { type: "checkbox", "aria-label": "Select all shown" });
   #table;
 
-  constructor(signal, topic, query) {
-    Object.assign(this, { signal, topic, query, needs: right("read", "topic", topic) });
+  constructor(signal, topic, query, isLive) {
+    Object.assign(this, { signal, topic, query, isLive, needs: right("read", "topic", topic) });
     const headings = [this.#selectAll, "Partition", "Offset", "Time", "Key", "Value"].map(title => h("th", { scope: "col" }, title));
     this.#table = tableFrame("records", headings, this.#rows);
     this.#selectAll.onchange = () => this.#select(this.#rows.children, this.#selectAll.checked);
@@ -61,7 +61,9 @@ export class RecordList {
   #row(position, contents) {
     const id = `${position.partition}:${position.offset}`;
     const open = () => showRecord(this.topic, id, [...this.#rows.children].map(each => each.dataset.id));
-    const onclick = ({ target }) => !target.closest("a, td:first-child") && getSelection().isCollapsed && open();
+    const onclick = ({ target }) => {
+      if (!target.closest("a, td:first-child") && getSelection().isCollapsed) open();
+    };
     const onchange = ({ target }) => this.#select([row], target.checked);
     const row = h("tr", { "data-id": id, onclick },
       h("td", h("input", { type: "checkbox", "aria-label": `Select ${id}`, onchange })),
@@ -92,7 +94,8 @@ export class RecordList {
     this.#table.hidden = this.#actions.hidden = !this.#rows.firstChild;
     this.#selectAll.checked = !this.#rows.querySelector("input:not(:checked)");
     this.#selectAll.indeterminate = positions.length > 0 && !this.#selectAll.checked;
-    patch(this.#actions, positions.length === 0 ? button("Replay all", () => replay(topic, query), "small") : [
+    const replayAll = !this.isLive && button("Replay all", () => replay(topic, query), "small");
+    patch(this.#actions, positions.length === 0 ? replayAll : [
       muted(`${format.number(positions.length)} selected${positions.length === MAXIMUM_SELECTED ? ", the limit" : ""}`),
       button("Clear", () => this.#clearSelection(), "small quiet"),
       button("Download", () => download(signal, topic, positions), "small"),

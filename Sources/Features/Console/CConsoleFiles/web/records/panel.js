@@ -30,7 +30,7 @@ export function recordsPanel(signal, topic) {
     filters.elements.until.disabled = isLive();
     show(shown => {
       try {
-        return start(new RecordList(shown, topic, queryOfAddress()));
+        return start(new RecordList(shown, topic, queryOfAddress(), isLive()));
       } catch (error) {
         return failure(error);
       }
@@ -60,7 +60,7 @@ function filterFields() {
     repeatable("JSON field", "where", "user.id=7"),
     repeatable("Header", "header", "name=value"),
     text("Partitions", "partition", "All"),
-    text("From", "from", "Offset, time, 15m", `An offset, or a time. ${parse.TIME_HINT}`),
+    text("From", "from", "Offset or time", `An offset, or a time. ${parse.TIME_HINT}`),
     text("Until", "until", "Now", parse.TIME_HINT),
     field("Order", select("order", { "": "Automatic", newest: "Newest first", oldest: "Oldest first" }, param("order"))),
     checkbox("Uncommitted", { name: "isolation", value: "uncommitted", checked: param("isolation") === "uncommitted" }));

@@ -45,6 +45,10 @@ function noRecords(topic, { offset, time, until, partition }) {
 /** Searches until the end, a page of matches, or the user's stop. It can be continued from each. */
 export function search(list) {
   const { topic, query, needs } = list;
+  const advice = [
+    "A record has to meet all conditions, and case matters.",
+    !query.isolation && " Tick “Uncommitted” to search in and beyond open transactions too.",
+  ];
   const coverage = new Coverage();
   let cursor;
 
@@ -73,7 +77,7 @@ export function search(list) {
     }
     report(cursor ? "Paused" : "Finished", cursor && continueButton);
     if (cursor) patch(list.footer, button("Find more", proceed));
-    if (list.total === 0) patch(list.footer, empty("No record matches", "A record has to meet all conditions, and case matters."));
+    if (list.total === 0) patch(list.footer, empty("No record matches", advice));
   }
 
   proceed();
