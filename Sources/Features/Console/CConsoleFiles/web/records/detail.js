@@ -1,9 +1,10 @@
 import * as api from "../api.js";
+import { martlet } from "../commands.js";
 import { openDialog } from "../dialogs.js";
 import { h, patch, slot } from "../dom.js";
 import * as format from "../format.js";
 import { param, remember } from "../router.js";
-import { badge, copyButton, facts, failure, iconButton, loading, muted, right, section, stats } from "../widgets.js";
+import { badge, copyButton, empty, facts, failure, iconButton, loading, muted, right, section, stats } from "../widgets.js";
 import { excerpt, fromBase64, headerValue, hexView, inSteps, isNull, structureOf, textOf, textView, treeView } from "./values.js";
 
 /** Shows the record PARTITION:OFFSET. `neighbors` are the records of the list, to step through. */
@@ -53,7 +54,11 @@ function whenLoaded(content, topic) {
 }
 
 function recordView(record, readBytes) {
-  const { partition, offset, timestamp, headers } = record;
+  const { topic, partition, offset, timestamp, headers, omitted } = record;
+  if (omitted) {
+    return empty(`Too large to show: ${format.bytes(omitted)}`, "Read this record in a terminal.",
+      martlet("consume", [topic], { partition, from: offset, count: 1, json: true }));
+  }
   const headerList = some => facts(some.map(header => [format.shorten(header.key, 1000), headerValue(header)]));
   return [
     stats({ Partition: partition, Offset: offset, Time: format.time(timestamp), Timestamp: timestamp }),

@@ -28,7 +28,8 @@ export async function download(signal, topic, positions) {
 }
 
 function line(record) {
-  const { topic, partition, offset } = record;
+  const { topic, partition, offset, omitted } = record;
+  if (omitted) throw new Error(`record ${partition}:${offset} is too large. Leave it out, or use martlet consume --json.`);
   const timestamp = record.timestamp < 0 ? null : record.timestamp;
   const content = { ...readable(record, "key"), ...readable(record, "value") };
   const headers = record.headers.map(header => ({ key: header.key, ...readable(header, "value") }));

@@ -1,7 +1,8 @@
 import * as api from "../api.js";
 import { patch } from "../dom.js";
+import { count } from "../format.js";
 import { sleep } from "../poll.js";
-import { badge, button, empty, failure, muted } from "../widgets.js";
+import { badge, button, empty, failure, muted, notice } from "../widgets.js";
 import { MAXIMUM_ROWS } from "./list.js";
 
 const DRAW_INTERVAL = 250;
@@ -13,6 +14,7 @@ export function tail(list) {
   const { topic, needs, query: { until, ...query } } = list;
   let connection, lastId, timer, state;
   let isPaused = false;
+  let deleted = 0;
   let pending = [];
 
   function draw() {
@@ -27,15 +29,19 @@ export function tail(list) {
 
   function enter(next, error) {
     state = next;
-    patch(list.notes, error && failure(error, { needs }));
+    patch(list.notes, error && failure(error, { needs }),
+      deleted > 0 && notice("warn", `Deleted before they could be shown: ${count(deleted, "record")}.`));
     draw();
   }
 
-  function receive({ id, data }) {
+  function receive({ type, id, data }) {
     lastId = id ?? lastId;
-    list.total += data.length;
-    pending = pending.concat(data).slice(-MAXIMUM_ROWS);
-    if (state !== "Live") enter("Live");
+    if (type === "gap") deleted += data.deleted;
+    if (type === "records") {
+      list.total += data.length;
+      pending = pending.concat(data).slice(-MAXIMUM_ROWS);
+    }
+    if (state !== "Live" || type === "gap") enter("Live");
     timer ??= setTimeout(draw, DRAW_INTERVAL);
   }
 

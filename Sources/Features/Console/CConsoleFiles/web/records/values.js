@@ -31,6 +31,7 @@ export function structureOf(record, part) {
 
 /** One line for a table, around the text that was searched for. */
 export function excerpt(record, part, sought) {
+  if (record.omitted) return part === "value" && badge(`Too large to show: ${format.bytes(record.omitted)}`, "warn");
   if (isNull(record, part)) return part === "value" ? badge("Tombstone") : muted("null");
   const base64 = record[`${part}Base64`];
   if (base64 != null) return [badge("Bytes"), " ", h("code", hex(fromBase64(base64.slice(0, 64))), base64.length > 64 && "…")];
