@@ -1,0 +1,199 @@
+"""The HTTP API while brokers, disks and etcd fail, beside mirrors, and with records that are made to use up its memory."""
+import contextlib
+import json
+import os
+import struct
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+import mirrors
+from clients import Background, wait_until
+from clusters import Cluster
+from hostile import MIB, Memory
+from http_api import SETTINGS, Api, column, consume, places, problem, producer, records_of, refusal, send, values
+from registries import Registry, avro
+from test_cluster_etcd import stopped_etcd
+from test_durability import fill
+
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
+LISTS = ["/cluster", "/topics", "/groups", "/clients", "/findings", "/schemas", "/transactions", "/mirrors", "/users"]
+
+
+@pytest.fixture
+def cluster(tmp_path, request):
+    with Cluster(tmp_path, SETTINGS | {"offsets.topic.replication.factor": 3}) as cluster:
+        request.node.brokers = cluster.brokers
+        wait_until(lambda: not refusal(Api(cluster.brokers[0]).create, "t", 3))
+        cluster.heal()
+        yield cluster
+
+
+@pytest.fixture
+def api(make_broker):
+    return Api(make_broker(settings=SETTINGS).start())
+
+
+def to_each(value):
+    return [{"value": value, "partition": partition} for partition in range(3)]
+
+
+@pytest.mark.parametrize("fault", ["kill", "pause", "move"])
+def test_writers_streams_and_searches_go_on_when_leaders_change(cluster, fault):
+    api, written, ending = Api(cluster.brokers[0]), [], threading.Event()
+
+    def write():
+        while not ending.wait(0.02):
+            written.extend(api.produce("t", *to_each("x")))
+
+    def search():
+        while not ending.wait(0.1):
+            before, steps = set(places(written[:])), []
+            if status := refusal(steps.extend, api.steps("POST", "/topics/t/search", limit=200)):
+                assert status == 503
+                continue
+            found = places(records_of(steps))
+            assert found == sorted(set(found)) and {each for each, _ in before - set(found)} <= set(steps[0]["coverage"]["unavailable"])
+
+    def goes_on():
+        stream.take(len(written) + 30)
+
+    with api.follow("t") as stream:
+        workers = [Background(write), Background(search)]
+        try:
+            for victim, replicas in zip(cluster.brokers[1:], ("2,3", "1,2")):
+                goes_on()
+                if fault == "kill":
+                    cluster.kill([victim], goes_on)
+                elif fault == "pause":
+                    cluster.pause(victim)
+                else:
+                    cluster.call("cluster", "move", "t", "--to", replicas)
+                cluster.heal()
+            goes_on()
+        finally:
+            ending.set()
+            for worker in workers:
+                worker.finish()
+        assert places(stream.take(len(written))) == places(written) == places(consume(cluster, "t", 3))
+
+
+def test_readers_move_to_another_broker_which_says_what_is_unavailable(cluster):
+    lost, other = map(Api, cluster.brokers[:2])
+    lost.post("/topics", topic="single", partitions=3, replicationFactor=1, config={"min.insync.replicas": "1"})
+    offline = column(lost.get("/topics/single")["partitions"], "leader").index(1)
+    with lost.follow("t") as earlier:
+        for topic in ("t", "single"):
+            lost.produce(topic, *to_each("x"))
+    first = lost.post("/topics/t/search", limit=1)
+    assert not any(refusal(other.get, path) for path in LISTS)
+    lost.broker.kill()
+    assert {path: refusal(other.get, path) for path in LISTS} == dict.fromkeys(LISTS)
+    cluster.await_fence(lost.broker)
+    with other.follow("t", earlier.id) as stream:
+        assert places(stream.take(3)) == places(first["records"] + other.search("t", cursor=first["cursor"])) == [(0, 0), (1, 0), (2, 0)]
+    assert column(other.get("/cluster")["brokers"], "state") == ["fenced", "running", "running"]
+    assert other.get("/topics/single")["partitions"][offline]["leader"] is None
+    assert other.get("/topics/single/records")["unavailable"] == other.post("/topics/single/search")["coverage"]["unavailable"] == [offline]
+    failure = problem(other.produce, "single", *to_each("y"))
+    assert failure["status"] == refusal(other.follow, "single") == 503
+    assert ["error" in each for each in failure["records"]] == [each == offline for each in range(3)]
+
+
+def test_records_and_lists_are_served_while_etcd_is_away(cluster):
+    api = Api(cluster.brokers[1])
+    with stopped_etcd(cluster):
+        assert {path: refusal(api.get, path) for path in LISTS} == dict.fromkeys(LISTS)
+        assert refusal(api.create, "new") == 503
+        assert places(api.produce("t", *to_each("x"))) == places(api.search("t"))
+    wait_until(lambda: refusal(api.create, "new") != 503)
+
+
+def test_a_mirror_is_paused_and_resumed_and_its_topic_is_read_only(api, make_broker):
+    source = Api(make_broker("source", settings=SETTINGS).start())
+    source.produce(source.create("t"), "first")
+    mirrors.create(source.broker, api.broker, "--topics", "t")
+    mirrors.wait_for_end([source.broker], api.broker)
+    with api.follow("t", offset=0) as stream:
+        api.post("/mirrors/m/pause")
+        assert column(api.items("/mirrors"), "name", "state") == [("m", "paused")]
+        source.produce("t", "second")
+        api.post("/mirrors/m/resume")
+        assert stream.take(2) == source.read("t")
+        assert "mirror" in problem(api.produce, "t", "refused")["detail"]
+        mirrors.promote(api.broker)
+        api.produce("t", "third")
+        assert values(stream.take(3)) == ["first", "second", "third"]
+
+
+def test_a_full_disk_refuses_records_and_can_be_freed_by_the_api(make_broker, small_disk):
+    disk, broker, written = small_disk(48), make_broker(settings=SETTINGS), []
+    broker.data = disk / "data"
+    api = Api(broker.start())
+    api.produce(api.create("old"), *["x" * 900_000] * 4)
+    api.create("t")
+    fill(disk / "ballast")
+    assert refusal(lambda: [written.extend(api.produce("t", "x" * 900_000)) for _ in range(60)]) == 503
+    assert places(api.read("t")) == places(written) and any("disk" in code for code in column(api.items("/findings"), "code"))
+    api.delete("/topics/old")
+    (disk / "ballast").unlink()
+    written += api.produce("t", "again")
+    assert places(consume(broker.restart_after_kill(), "t")) == places(written)
+
+
+def test_many_requests_leave_no_memory_and_no_descriptors(api):
+    def work(rounds):
+        for _ in range(rounds):
+            for path in LISTS:
+                api.get(path)
+            assert api.read("t", limit=2) and api.search("t", limit=2) and api.replay("t", target="copy")
+            assert [refusal(api.produce, "copy", each) for each in ("x", {"value": "x", "timestamp": 2**62})] == [None, 400]
+            assert refusal(api.get, "/groups/absent") == refusal(api.read, "absent") == 404
+            assert refusal(lambda: api.follow("t", offset=0).take(3)) in (None, 429)
+
+    def descriptors():
+        return len(os.listdir(f"/proc/{api.broker.pid}/fd"))
+
+    api.produce(api.create("t", 3), *to_each("x" * 5_000))
+    api.create("copy")
+    work(1)
+    before = descriptors()
+    work(100)
+    with Memory(api.broker, "8,000 requests") as memory:
+        work(400)
+    wait_until(lambda: descriptors() <= before + 8)
+    memory.settles(8 * MIB)
+
+
+def test_streams_that_nobody_reads_hold_little_memory(api):
+    send(producer(api.broker, **{"compression.type": "zstd"}), api.create("t", 8), [{"value": "x" * 10_000}] * 20_000)
+    with Memory(api.broker, "ten streams") as memory, contextlib.ExitStack() as stack:
+        for _ in range(10):
+            stack.enter_context(api.follow("t", offset=0)).take(1)
+        memory.stays_the_same()
+    assert memory.growth < 50 * MIB
+
+
+@pytest.mark.parametrize("kind", ["zeros", "schema"])
+def test_records_that_grow_when_they_are_shown_take_bounded_memory(api, kind):
+    if kind == "zeros":
+        records = [{"value": bytes(30 * MIB)}] * 2
+    else:
+        schema = avro(states={"type": "array", "items": {"type": "enum", "name": "State", "symbols": ["S" * 1_000]}})
+        records = [{"value": struct.pack(">bi", 0, Registry(api.broker).register("t-value", schema)) + b"\x7e" + bytes(64)}] * 1_000
+    send(producer(api.broker, **{"compression.type": "gzip", "message.max.bytes": 64 * MIB}), api.create("t"), records)
+    readers = [
+        lambda: api.get("/topics/t/records", limit=1_000)["records"], lambda: api.post("/topics/t/search", limit=1_000)["records"],
+        lambda: api.follow("t", offset=0).take(1)]
+    with Memory(api.broker, kind) as memory:
+        assert [read()[0]["offset"] for read in readers] == [0, 0, 0]
+    assert memory.growth < 128 * MIB
+
+
+def test_bodies_of_many_small_parts_take_bounded_memory(api):
+    api.create("t")
+    bodies = [json.dumps({"records": each}, separators=(",", ":")) for each in ([0] * 2_000_000, [{"value": "x" * 380}] * 10_000)]
+    with Memory(api.broker, "large bodies") as memory, ThreadPoolExecutor(8) as pool:
+        assert list(pool.map(lambda body: refusal(api.call, "POST", "/topics/t/records", body), bodies * 4)) == [400, None] * 4
+    assert memory.growth < 200 * MIB
