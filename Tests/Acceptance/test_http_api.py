@@ -3,7 +3,9 @@ import contextlib
 import itertools
 import json
 import random
+import re
 import struct
+import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote
@@ -68,6 +70,14 @@ def numbers(records):
 def filled(api, topic, count, partitions=1, size=0):
     send(producer(api.broker), api.create(topic, partitions), numbered(count, partitions, size))
     return f"/topics/{topic}"
+
+
+@nightly
+def test_the_examples_of_the_guide_work(alone):
+    script = "".join(re.findall(r"```sh\n(.*?)```", (brokers.ROOT / "docs/HTTP-API.md").read_text(), re.S))
+    output = subprocess.check_output(["bash", "-ec", "export no_proxy='*'\n" + script.replace("http://localhost:9644", alone.url)], text=True)
+    assert re.findall(r'"status":(\d+)', output) == ["404"] and re.search("^data: .*sent.*lost", output, re.M)
+    assert column(consume(alone.broker, "claims"), "key", "value") == [(b"p1", b'{"state": "lost"}')]
 
 
 # Administration

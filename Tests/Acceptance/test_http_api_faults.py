@@ -113,7 +113,7 @@ def test_records_and_lists_are_served_while_etcd_is_away(cluster):
 def test_a_mirror_is_paused_and_resumed_and_its_topic_is_read_only(api, make_broker):
     source = Api(make_broker("source", settings=SETTINGS).start())
     source.produce(source.create("t"), "first")
-    mirrors.create(source.broker, api.broker, "--topics", "t")
+    mirrors.create(source.broker, api.broker, "t")
     mirrors.wait_for_end([source.broker], api.broker)
     with api.follow("t", offset=0) as stream:
         api.post("/mirrors/m/pause")

@@ -73,7 +73,7 @@ def shared(tmp_path_factory):
         mirrors.commit(broker, "hidden", "hidden", 1)
         Registry(broker).register("hidden", avro("hidden"))
         clusters.call(source, "topic", "create", "hidden-copy")
-        mirrors.create(source, broker, "--topics", "hidden-copy", name="hidden")
+        mirrors.create(source, broker, "hidden-copy", name="hidden")
         mirrors.wait_for_end([source], broker, "hidden")
         for user in ("admin", "nobody", "hidden"):
             api.call("PUT", f"/users/{user}", password=PASSWORD)
@@ -367,6 +367,13 @@ def test_an_open_broker_serves_other_machines_only_if_a_setting_says_so(make_bro
 def test_a_listener_without_logins_admits_anonymous_only_on_loopback_and_with_its_acls(make_broker, outside):
     broker = make_broker(settings=SETTINGS | AUTHORIZER).start()
     assert [refusal(Api(broker, source=source).create, "t") for source in ("127.0.0.1", outside)] == [403, 401]
+
+
+def test_an_open_listener_that_is_only_for_brokers_admits_no_anonymous(tmp_path):
+    settings = security(tmp_path) | {"inter.broker.listener.name": "PLAINTEXT", "super.users": "User:ANONYMOUS"}
+    with Secured(tmp_path, settings, ["SASL_SSL", "PLAINTEXT"]) as broker:
+        assert refusal(Api(broker).get, "/topics") == 401
+        assert refusal(Api(broker).bearer(KEY.token()).create, "t") == 403
 
 
 def test_other_sites_and_unknown_host_names_are_refused(admin):

@@ -1,0 +1,107 @@
+"""Requests that schemathesis makes from openapi.json, valid and invalid: none gets a 5xx, and each response is as described."""
+import copy
+
+import pytest
+
+import brokers
+import clusters
+import mirrors
+from conftest import SEED
+from http_api import DESCRIPTION, OPERATIONS, SETTINGS, Api, open_transaction
+from registries import Registry, avro
+from secured import AUTHORIZER
+
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
+EXAMPLES = 50
+# Random strings would hardly ever get past the first check.
+MEANINGFUL = {
+    **dict.fromkeys(["group", "id", "mirror", "user", "name", "pattern", "password", "filter"], ["real"]),
+    **dict.fromkeys(["topic", "target"], ["real", "typed"]), **dict.fromkeys(["time", "until"], ["0", "15m", str(2**63 - 1)]),
+    "subject": ["typed-value"], "broker": [1], "partition": [0, 1], "where": ["page=home"], "principal": ["User:real"], "host": ["::1"],
+    "from": [1, 2], "version": [1, 2], "keyBase64": ["/w=="], "valueBase64": ["AAAAAAE="]}
+
+
+@pytest.fixture(scope="module")
+def schemathesis():
+    return pytest.importorskip("schemathesis")
+
+
+@pytest.fixture(scope="module")
+def source(schemathesis, tmp_path_factory):
+    with brokers.Martlet(tmp_path_factory.mktemp("source")) as source:
+        clusters.call(source, "topic", "create", "mirrored")
+        yield source
+
+
+@pytest.fixture
+def api(source, make_broker):
+    """Of a broker that has something of every kind."""
+    broker = make_broker(settings=SETTINGS | AUTHORIZER | {
+        "super.users": "User:ANONYMOUS", "connection.failed.authentication.delay.ms": 0}).start()
+    api = Api(broker)
+    for schema in (avro(page="string"), avro(page="string", age=("int", 0))):
+        Registry(broker).register("typed-value", schema)
+    for topic in ("real", "typed"):
+        api.produce(api.create(topic, 2), {"value": {"page": "home"}, "headers": {"a": None}}, {"keyBase64": "/w==", "value": None})
+    open_transaction(broker, "real", "real", [{"value": "open"}])
+    mirrors.commit(broker, "real", "real", 0)
+    mirrors.create(source, broker, "mirrored", name="real")
+    api.call("PUT", "/users/real", password="real")
+    api.post("/acls", permission="allow", principal="User:real", operation="read", type="topic", pattern="real")
+    yield api
+    assert broker.stop() == 0
+
+
+def narrow(schema, name=None):
+    """Leaves only meaningful values, and no unknown members or made-up cursors."""
+    if "properties" in schema:
+        schema["additionalProperties"] = False
+        schema["properties"].pop("cursor", None)
+        for each, member in schema["properties"].items():
+            narrow(member, each)
+    elif "items" in schema:
+        narrow(schema["items"], name)
+    elif name in MEANINGFUL:
+        schema["enum"] = MEANINGFUL[name]
+
+
+def narrowed(method, path):
+    description = copy.deepcopy(DESCRIPTION)
+    operation = description["paths"][path][method.lower()]
+    operation["parameters"] = [each for each in operation.get("parameters", []) if each.get("name") not in ("cursor", "Last-Event-ID")]
+    for parameter in operation["parameters"]:
+        narrow(parameter.get("schema", {}), parameter.get("name"))
+    if "requestBody" in operation:
+        components = description["components"]["schemas"]
+        for schema in (operation["requestBody"]["content"]["application/json"]["schema"], *map(components.get, ("NewRecord", "Position", "Acl"))):
+            narrow(schema)
+    return description
+
+
+@pytest.mark.parametrize("operation", OPERATIONS)
+def test_generated_requests(schemathesis, api, operation):
+    import hypothesis
+    import requests
+    from schemathesis.specs.openapi import checks
+
+    method, path = OPERATIONS[operation]
+    statuses, session = [], requests.Session()
+    session.trust_env = False
+
+    def check(case):
+        # Thousands of partitions would only take time.
+        if isinstance(case.body, dict) and case.body.get("partitions") in range(9, 10_001):
+            case.body["partitions"] = 8
+        with session.request(**case.as_transport_kwargs(f"{api.url}/api/v1"), stream=True, timeout=120) as response:
+            statuses.append(response.status_code)
+            if response.headers.get("Content-Type") != "text/event-stream":
+                case.validate_response(response, checks=[
+                    schemathesis.checks.not_a_server_error, checks.content_type_conformance, checks.response_schema_conformance])
+
+    settings = hypothesis.settings(max_examples=EXAMPLES, deadline=None, database=None, suppress_health_check=list(hypothesis.HealthCheck))
+    for description in (narrowed(method, path), DESCRIPTION):
+        described = schemathesis.openapi.from_dict(description | {"security": []})[path][method]
+        has_input = described.body or list(described.iter_parameters())
+        for mode in schemathesis.GenerationMode if has_input else [schemathesis.GenerationMode.POSITIVE]:
+            hypothesis.seed(SEED)(settings(hypothesis.given(described.as_strategy(generation_mode=mode))(check)))()
+    print(operation, {status: statuses.count(status) for status in sorted(set(statuses))})
