@@ -212,7 +212,7 @@ def test_mistakes_are_problems_and_create_nothing(api, name):
         if (found := refusal(api.call, method, target, **parameters)) != status] == []
     for body, target in itertools.product((b"{", b"[]", b"[" * 100_000, b'{"text": "\xff"}'), ("records", "search")):
         assert refusal(api.call, "POST", f"{path}/{target}", body) == 400
-    assert refusal(api.sending({"Content-Length": 5 << 20}).produce, name) == 413
+    assert refusal(api.produce, name, *["x" * 500_000] * 9) == 413
     assert api.items("/topics", filter="absent") == [] and len(api.read(name)) == 1
 
 
@@ -470,7 +470,7 @@ def test_positions_in_a_deleted_topic_do_not_fit_its_successor(api, name):
 
 def test_a_replay_copies_the_bytes_that_its_dry_run_has_counted(api, name):
     letters = [
-        {"key": b"\xff%d" % n, "value": bytes([n]) * 100_000 if n else None, "headers": [("error", b"%d" % (n % 2)), ("none", None)],
+        {"key": b"\xff%d" % n, "value": b"%02d" % n * 20_000 if n else None, "headers": [("error", b"%d" % (n % 2)), ("none", None)],
          "timestamp": FIRST_TIMESTAMP} for n in range(60)]
     send(writer := producer(api.broker), api.create(name), letters)
     selection, began = {"target": api.create(name + "again"), "header": ["error=0"]}, int(time.time() * 1000)

@@ -2,9 +2,12 @@
 import contextlib
 import json
 import os
+import select
+import signal
 import struct
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 
@@ -13,7 +16,7 @@ from clients import Background, wait_until
 from clusters import Cluster
 from hostile import MIB, Memory
 from http_api import SETTINGS, Api, column, consume, places, problem, producer, records_of, refusal, send, values
-from registries import Registry, avro
+from registries import Registry, avro, protobuf
 from test_cluster_etcd import stopped_etcd
 from test_durability import fill
 
@@ -121,7 +124,7 @@ def test_a_mirror_is_paused_and_resumed_and_its_topic_is_read_only(api, make_bro
         source.produce("t", "second")
         api.post("/mirrors/m/resume")
         assert stream.take(2) == source.read("t")
-        assert "mirror" in problem(api.produce, "t", "refused")["detail"]
+        assert refusal(api.produce, "t", "refused") == refusal(api.replay, "t", target="t") == 409
         mirrors.promote(api.broker)
         api.produce("t", "third")
         assert values(stream.take(3)) == ["first", "second", "third"]
@@ -135,11 +138,32 @@ def test_a_full_disk_refuses_records_and_can_be_freed_by_the_api(make_broker, sm
     api.create("t")
     fill(disk / "ballast")
     assert refusal(lambda: [written.extend(api.produce("t", "x" * 900_000)) for _ in range(60)]) == 503
-    assert places(api.read("t")) == places(written) and any("disk" in code for code in column(api.items("/findings"), "code"))
+    assert places(api.read("t")) == places(written) and "broker.directory.space" in column(api.items("/findings"), "code")
     api.delete("/topics/old")
     (disk / "ballast").unlink()
     written += api.produce("t", "again")
     assert places(consume(broker.restart_after_kill(), "t")) == places(written)
+
+
+def test_the_processes_that_convert_protobuf_are_replaced_and_end_with_the_broker(api):
+    def children():
+        return [int(pid) for file in Path(f"/proc/{api.broker.pid}/task").glob("*/children") for pid in file.read_text().split()]
+
+    def await_end(pids, cause):
+        descriptors = list(map(os.pidfd_open, pids))
+        cause()
+        for descriptor in descriptors:
+            assert select.select([descriptor], [], [], 60)[0]
+            os.close(descriptor)
+
+    Registry(api.broker).register("t-value", protobuf("message View { string page = 1; }"))
+    with api.follow(api.create("t"), where="page=home") as stream:
+        for count in (1, 2, 3):
+            await_end(pids := children(), lambda: [os.kill(pid, signal.SIGKILL) for pid in pids])
+            api.produce("t", {"value": {"page": "home"}})
+            assert values(stream.take(count)) == values(api.search("t", where=["page=home"])) == [{"page": "home"}] * count
+    assert children()
+    await_end(children(), api.broker.kill)
 
 
 def test_many_requests_leave_no_memory_and_no_descriptors(api):

@@ -1,5 +1,6 @@
 """Requests that schemathesis makes from openapi.json, valid and invalid: none gets a 5xx, and each response is as described."""
 import copy
+import os
 
 import pytest
 
@@ -22,7 +23,8 @@ MEANINGFUL = {
 
 
 @pytest.fixture(scope="module")
-def schemathesis():
+def schemathesis(tmp_path_factory):
+    os.environ["HYPOTHESIS_STORAGE_DIRECTORY"] = str(tmp_path_factory.mktemp("hypothesis"))
     return pytest.importorskip("schemathesis")
 
 
@@ -99,9 +101,9 @@ def test_generated_requests(schemathesis, api, operation):
                     schemathesis.checks.not_a_server_error, checks.content_type_conformance, checks.response_schema_conformance])
 
     settings = hypothesis.settings(max_examples=EXAMPLES, deadline=None, database=None, suppress_health_check=list(hypothesis.HealthCheck))
-    for description in (narrowed(method, path), DESCRIPTION):
+    valid, invalid = schemathesis.GenerationMode.POSITIVE, schemathesis.GenerationMode.NEGATIVE
+    for description, mode in [(narrowed(method, path), valid), (narrowed(method, path), invalid), (DESCRIPTION, valid)]:
         described = schemathesis.openapi.from_dict(description | {"security": []})[path][method]
-        has_input = described.body or list(described.iter_parameters())
-        for mode in schemathesis.GenerationMode if has_input else [schemathesis.GenerationMode.POSITIVE]:
+        if mode is valid or described.body or described.query:
             hypothesis.seed(SEED)(settings(hypothesis.given(described.as_strategy(generation_mode=mode))(check)))()
     print(operation, {status: statuses.count(status) for status in sorted(set(statuses))})

@@ -17,7 +17,7 @@ import mirrors
 import sasl
 from certificates import Identity
 from clients import wait_until
-from http_api import OPERATIONS, SETTINGS, Api, Problem, column, open_transaction, places, refusal, values
+from http_api import OPERATIONS, SETTINGS, Api, Problem, column, open_transaction, places, problem, refusal, values
 from registries import Registry, avro
 from sasl import PASSWORD
 from secured import AUTHORIZER, Secured, trusting
@@ -266,7 +266,6 @@ def test_nobody_impersonates_without_the_clusters_key(api, admin, name):
 @pytest.mark.parametrize("quota", ["producer_byte_rate", "consumer_byte_rate"])
 def test_requests_count_for_the_users_quota(api, admin, name, quota):
     grant(admin, name, "all", name)
-    admin.produce(name, "x" * 100_000)
     entry = {"entity": [{"entityType": "user", "entityName": name}], "ops": [{"key": quota, "value": 5_000.0}]}
     assert column(sasl.Peer(api.broker).scram("admin").call("AlterClientQuotas", 0, entries=[entry])["entries"], "errorCode") == [0]
     user, peer = api.basic(name), sasl.Peer(api.broker).scram(name)
@@ -274,8 +273,11 @@ def test_requests_count_for_the_users_quota(api, admin, name, quota):
         user.produce(name, "x" * 100_000)
         wait_until(lambda: peer.call("Produce", 8, transactionalId=None, acks=1)["throttleTimeMs"], 10)
     else:
-        user.search(name, text="nowhere")
-        wait_until(lambda: peer.call("Fetch", 4, replicaId=-1)["throttleTimeMs"], 10)
+        written = [admin.produce(name, "x" * 5_000) for _ in range(14)]
+        assert len(user.search(name, text="x")) == len(written)
+        # As in Kafka, a batch that exceeds the quota of a whole window is never served.
+        offset = admin.produce(name, "x" * 100_000)[0]["offset"]
+        assert "quota" in problem(user.search, name, offset=offset)["detail"] and admin.search(name, offset=offset)
 
 
 # Logins
