@@ -419,6 +419,13 @@ def test_a_search_looks_into_records_with_schemas_and_counts_those_it_cannot_dec
     assert api.post(f"/topics/{name}/search", where=["attempts=3"])["coverage"]["undecoded"] == 1
 
 
+def test_a_value_that_is_almost_json_is_found_or_counted_as_undecoded(api, name):
+    flawed = [b'{"state": "lost", "other": %s}' % each for each in (b"NaN", rb'"\ud83d"', b'"\xe9"', b'"\t"', b"[" * 600 + b"]" * 600)]
+    send(producer(api.broker), api.create(name), [{"value": each} for each in (*flawed, '\ufeff{"state": "lost"}')])
+    step = api.post(f"/topics/{name}/search", where=["state=lost"])
+    assert len(step["records"]) + step["coverage"]["undecoded"] == step["coverage"]["records"] > 0
+
+
 def test_a_key_is_found_in_its_own_partition_first_and_then_where_other_partitioners_put_it(api, name):
     send(producer(api.broker), api.create(name, 5), [record | {"key": "alice"} for record in numbered(5, 5)])
     found = column(api.search(name, key="alice"), "partition")
@@ -482,6 +489,13 @@ def test_a_replay_copies_the_bytes_that_its_dry_run_has_counted(api, name):
     assert all(copy["timestamp"][1] >= began for copy in copies)
     assert api.replay(name, target=name, text="nowhere") == 0
     assert api.replay(name, target=name) == 61 and transactions.ends([api.broker], name) == [122]
+
+
+def test_a_record_that_fits_only_compressed_is_found_and_replayed_but_not_shown(api, name):
+    value = b"x" * 5_000_000 + b"needle"
+    send(producer(api.broker, **{"compression.type": "gzip", "message.max.bytes": 10_000_000}), api.create(name), [{"value": value}])
+    assert api.search(name, text="needle")[0]["omitted"] >= len(value)
+    assert api.replay(name, target=name) == 1 and values(consume(api.broker, name)).count(value) == 2
 
 
 # Streams

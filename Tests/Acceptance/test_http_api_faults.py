@@ -6,7 +6,6 @@ import select
 import signal
 import struct
 import threading
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -215,9 +214,9 @@ def test_records_that_grow_when_they_are_shown_take_bounded_memory(api, kind):
     assert memory.growth < 128 * MIB
 
 
-def test_bodies_of_many_small_parts_take_bounded_memory(api):
+def test_a_body_of_many_small_parts_takes_bounded_memory(api):
     api.create("t")
-    bodies = [json.dumps({"records": each}, separators=(",", ":")) for each in ([0] * 2_000_000, [{"value": "x" * 380}] * 10_000)]
-    with Memory(api.broker, "large bodies") as memory, ThreadPoolExecutor(8) as pool:
-        assert list(pool.map(lambda body: refusal(api.call, "POST", "/topics/t/records", body), bodies * 4)) == [400, None] * 4
-    assert memory.growth < 200 * MIB
+    for records, status in [([{"value": "x" * 380}] * 10_000, None), ([[0]] * 1_000_000, 400), ([{"value": [0] * 2_000_000}], 413)]:
+        with Memory(api.broker, f"status {status}") as memory:
+            assert refusal(api.call, "POST", "/topics/t/records", json.dumps({"records": records}, separators=(",", ":"))) == status
+        assert memory.growth < 128 * MIB
