@@ -143,9 +143,7 @@ package final class ClusterSession {
 
     /// Prints why the output may be incomplete.
     package func warn(_ problems: [some CustomStringConvertible]) {
-        for problem in problems {
-            terminal.writeError("\(terminal.errorStyle.yellow("warning")): \(problem.description.printable)\n")
-        }
+        for problem in problems { terminal.warn(problem.description) }
     }
 
     /// Returns a command line that uses the same cluster, to suggest it to the user.
@@ -227,4 +225,8 @@ package final class ClusterSession {
         default: return nil
         }
     }
+}
+
+extension Terminal {
+    package func warn(_ text: String) { writeError("\(errorStyle.yellow("warning")): \(text.printable)\n") }
 }

@@ -1,6 +1,5 @@
 import ArgumentParsing
 import CommandSession
-import PlainText
 import SchemaClient
 import TopicRecords
 
@@ -12,10 +11,9 @@ extension SchemaDecoder {
         self.init(client)
         onMismatch = { [unowned self] in
             guard mismatchCount <= Self.maximumWarnings else { return }
-            let terminal = Terminal.current()
             let text = "the \($0.part) at offset \($0.offset) of \($0.partition) is printed as it is: \($0.error)"
             let end = mismatchCount == Self.maximumWarnings ? "; this is the last warning" : ""
-            terminal.writeError("\(terminal.errorStyle.yellow("warning")): \(text.printable)\(end)\n")
+            Terminal.current().warn(text + end)
         }
     }
 }

@@ -40,6 +40,7 @@ package final class ReplayRun {
         search = RecordSearch(selection, filter, isolationLevel: isolationLevel, client: session.client)
         var configuration = ProducerConfiguration()
         (configuration.maximumRequestSize, configuration.stopsAtFirstLoss) = (64 << 20, true)
+        configuration.compression = RecordSearch.replayCompression
         target = topic.map { ($0, Producer(client: session.client, configuration: configuration)) }
         progress = ProgressLine(session: session, verb: "read")
         outcome = Outcome(rest: selection.ranges.filter { !$0.value.isEmpty })

@@ -1,6 +1,7 @@
 import Bytes
 import KafkaClientCore
 import KafkaConnections
+import KafkaProtocol
 import Metadata
 
 /// The facts about a running cluster, as seen by a client.
@@ -21,6 +22,8 @@ package struct ClusterFacts: Sendable {
         var etcdProblems: [EtcdProblem] = []
         /// The number of partitions with a replica on this broker.
         var replicaCount = 0
+
+        var hidesDirectories: Bool { directoryFailure?.code == .broker(.clusterAuthorizationFailed) }
 
         /// The number of replicas whose logs are not open: the broker did not list them. 0 if the list is unknown.
         var closedLogs: Int {

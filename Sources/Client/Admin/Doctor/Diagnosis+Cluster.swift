@@ -28,6 +28,11 @@ extension Diagnosis {
             \(counted(cluster.partitions.count, "partition"))
             """)
         examineEtcd(cluster.nodes)
+        if cluster.nodes.contains(where: \.hidesDirectories) {
+            find(
+                .warning, "broker.directories", "the brokers' disks were not checked",
+                why: "This user is not allowed to describe the cluster.", fix: "ask as a user with that right")
+        }
         // A broker that was fenced a moment ago is still listed for clients.
         for node in cluster.nodes where !cluster.fenced.contains(where: { $0.id == node.id }) {
             examineAddress(of: node, in: cluster)
@@ -80,7 +85,7 @@ extension Diagnosis {
     }
 
     private mutating func examineDirectories(of node: ClusterFacts.Node) {
-        if let failure = node.directoryFailure {
+        if let failure = node.directoryFailure, !node.hidesDirectories {
             find(
                 .warning, "broker.directories", "\(failure)", why: "The broker's disks could not be checked.",
                 fix: "martlet cluster --bootstrap \(node.endpoint)")

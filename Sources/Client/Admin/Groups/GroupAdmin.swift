@@ -2,39 +2,54 @@ import Bytes
 import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
+import Runtime
 
 /// Lists, describes and deletes groups, and changes their offsets.
 public struct GroupAdmin {
     package let client: Client
 
-    /// Lists the groups of all brokers, sorted by name.
+    /// Lists the groups of all brokers, sorted by name. It fails if a broker does.
     public func list(completion: @escaping (Result<[ListedGroup], ClientError>) -> Void) {
-        client.describeCluster(topics: []) { [weak client] result in
-            guard let client else { return }
-            switch result {
-            case .failure(let error): completion(.failure(error))
-            case .success(let cluster):
-                client.admin.groups.list(at: cluster.brokers.keys.sorted()[...], [], completion: completion)
-            }
+        list(waitsForBrokers: true) {
+            completion($0.flatMap { $0.problems.first.map(Result.failure) ?? .success($0.items) })
         }
     }
 
-    private func list(
-        at nodes: ArraySlice<Int32>, _ known: [ListedGroup],
-        completion: @escaping (Result<[ListedGroup], ClientError>) -> Void
-    ) {
-        guard let node = nodes.first else { return completion(.success(known.sorted { $0.name < $1.name })) }
-        client.send(ListGroupsRequest(), to: .node(node), refusal: { ErrorCode(rawValue: $0.errorCode) }) {
-            [weak client] in
-            switch $0 {
-            case .failure(let error): completion(.failure(error))
-            case .success(let response) where response.errorCode != 0:
-                completion(.failure(ClientError(response.errorCode, doing: "listing the groups of broker \(node)")))
-            case .success(let response):
-                client?.admin.groups.list(
-                    at: nodes.dropFirst(), known + response.groups.map { ListedGroup($0, coordinator: node) },
-                    completion: completion)
+    /// Lists the groups of the brokers that respond to the first attempt.
+    package func listAvailable(completion: @escaping AdminCompletion<PartialList<ListedGroup>>) {
+        list(waitsForBrokers: false, completion: completion)
+    }
+
+    private func list(waitsForBrokers: Bool, completion: @escaping AdminCompletion<PartialList<ListedGroup>>) {
+        let found = orFail(completion) { [weak client] (cluster: ClusterMetadata) in
+            let results = ResultCollector<Result<[ListedGroup], ClientError>>(count: cluster.brokers.count) {
+                let parts = PartialList($0)
+                completion(
+                    .success(
+                        PartialList(items: parts.items.joined().sorted { $0.name < $1.name }, problems: parts.problems))
+                )
             }
+            for (place, node) in cluster.brokers.keys.sorted().enumerated() {
+                client?.admin.groups.list(at: node, waits: waitsForBrokers) { results.put($0, at: place) }
+            }
+        }
+        client.describeCluster(topics: [], completion: found)
+    }
+
+    private func list(at node: Int32, waits: Bool, completion: @escaping AdminCompletion<[ListedGroup]>) {
+        let received = orFail(completion) { (response: ListGroupsResponse) in
+            guard response.errorCode == 0 else {
+                return completion(
+                    .failure(ClientError(response.errorCode, doing: "listing the groups of broker \(node)")))
+            }
+            completion(.success(response.groups.map { ListedGroup($0, coordinator: node) }))
+        }
+        if waits {
+            client.send(ListGroupsRequest(), to: .node(node), refusal: { ErrorCode(rawValue: $0.errorCode) }) {
+                received($0)
+            }
+        } else {
+            client.attempt(ListGroupsRequest(), to: .node(node), timeout: .seconds(5)) { received($0) }
         }
     }
 

@@ -3,8 +3,21 @@ import TextFormats
 
 /// An open connection of a client.
 package struct ClientSummary {
+    /// The client id of the HTTP API.
+    package static let consoleID = "martlet-console"
+
     package let broker: Int32
     package let connection: DescribeUsageResponse.ConnectedClient
+
+    /// Whether it says that it is another broker, or the HTTP API without records.
+    var isInternal: Bool {
+        guard connection.software?.hasPrefix("martlet ") != false else { return false }
+        if connection.clientId == Self.consoleID { return connection.writes.isEmpty && connection.reads.isEmpty }
+        let words = connection.clientId.split(separator: "-")
+        return words.count > 1 && words[0] == "broker" && Int32(words[1]) != nil
+    }
+
+    func uses(_ topic: String) -> Bool { connection.writes.contains(topic) || connection.reads.contains(topic) }
 }
 
 extension ClientSummary: JSONRepresentable {

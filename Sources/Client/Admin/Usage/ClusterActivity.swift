@@ -65,7 +65,7 @@ extension AdminClient {
                     completion(.success(activity))
                 }
             }
-            groups.list(completion: orFail(summarized) { groups.summarize($0, completion: summarized) })
+            groups.listAvailable { groups.summarize(activity.items(of: $0) ?? [], completion: summarized) }
         }
         topics.list(completion: listed)
     }

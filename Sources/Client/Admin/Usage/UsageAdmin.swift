@@ -7,13 +7,18 @@ package struct UsageAdmin {
     package let client: Client
 
     /// The open connections of all brokers; without the right to describe the cluster, the user's own.
-    package func clients(completion: @escaping AdminCompletion<PartialList<ClientSummary>>) {
+    ///
+    /// - Parameter topic: only those that write or read it.
+    package func clients(
+        of topic: String? = nil, withInternal: Bool = false,
+        completion: @escaping AdminCompletion<PartialList<ClientSummary>>
+    ) {
         var request = DescribeUsageRequest()
         (request.topics, request.includeClients) = ([], true)
         let described = orFail(completion) { (usages: PartialList<BrokerUsage>) in
             let clients = usages.items.flatMap { broker, usage in
                 usage.clients.map { ClientSummary(broker: broker, connection: $0) }
-            }
+            }.filter { (withInternal || !$0.isInternal) && topic.map($0.uses) != false }
             completion(.success(PartialList(items: clients, problems: usages.problems)))
         }
         describe(request, completion: described)

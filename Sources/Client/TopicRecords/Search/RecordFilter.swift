@@ -6,7 +6,12 @@ import TextFormats
 
 /// Conditions that a record has to meet, all of them. Keys and values are compared as bytes and, if they name a schema, decoded.
 package final class RecordFilter {
+    /// .NET's writers put it before JSON.
+    private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
+
     package let decoder: SchemaDecoder?
+    /// Values that might have the fields, but only begin like JSON.
+    package private(set) var malformedCount = 0
     private let key: Needle?
     private let text: Needle?
     private let headers: [(name: Needle, value: Needle?)]
@@ -29,6 +34,8 @@ package final class RecordFilter {
             return (parts[0], parts.dropFirst().first)
         }
     }
+
+    var undecodedCount: Int { malformedCount + (decoder?.mismatchCount ?? 0) }
 
     /// The part of the ranges that can have a match.
     package func narrow(_ ranges: OffsetRanges) -> OffsetRanges {
@@ -85,7 +92,16 @@ package final class RecordFilter {
     }
 
     private func hasFields(_ value: UnsafeRawBufferPointer) -> Bool {
-        fields.allSatisfy { $0.mayBeMet(by: value) }
-            && TokenizedJSON.test(value) { json in fields.allSatisfy { $0.isMet(by: json) } }
+        guard fields.allSatisfy({ $0.mayBeMet(by: value) }) else { return false }
+        let text = UnsafeRawBufferPointer(rebasing: value.dropFirst(value.starts(with: Self.byteOrderMark) ? 3 : 0))
+        var isWellFormed = false
+        let isMatch = TokenizedJSON.test(text) { json in
+            isWellFormed = true
+            return fields.allSatisfy { $0.isMet(by: json) }
+        }
+        if !isWellFormed, let first = text.first(where: { $0 > UInt8(ascii: " ") }), "{[".utf8.contains(first) {
+            malformedCount += 1
+        }
+        return isMatch
     }
 }

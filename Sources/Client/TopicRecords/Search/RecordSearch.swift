@@ -16,7 +16,7 @@ package final class RecordSearch {
         package fileprivate(set) var bytes = 0
         /// Offsets that were deleted before the search reached them.
         package fileprivate(set) var deleted: Int64 = 0
-        /// Records that name a schema, but could be compared only as bytes.
+        /// Records that do not fit their schema or are malformed JSON, so that their fields could not be compared.
         package fileprivate(set) var undecoded = 0
         /// What is left for the next steps.
         package fileprivate(set) var rest: RecordSelection
@@ -63,9 +63,9 @@ package final class RecordSearch {
     ) -> Bool {
         // One response of compressed batches may take seconds.
         if coverage.records % 32 == 31, MonotonicTime.current() > deadline { return false }
-        let mismatches = filter.decoder?.mismatchCount
+        let undecoded = filter.undecodedCount
         let isMatch = filter.matches(record, in: partition)
-        let isUndecoded = filter.decoder?.mismatchCount != mismatches
+        let isUndecoded = filter.undecodedCount != undecoded
         guard !isMatch || accept(record, partition) else { return false }
         coverage.records += 1
         coverage.bytes += record.size

@@ -22,12 +22,14 @@ struct ClusterClientsCommand: ParsableCommand {
     @Option(
         name: .long(short: "t"), valueName: "TOPIC", kind: .topic, help: "Only those that write or read this topic.")
     var topic: String?
+    @Flag(help: "Also the connections of the brokers and of their consoles.")
+    var `internal` = false
     @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.admin.usage.clients { result in
+            session.admin.usage.clients(of: topic, withInternal: self.internal) { result in
                 switch result {
                 case .failure(let error) where error.code == .unsupportedVersion:
                     session.refuse(
@@ -35,7 +37,7 @@ struct ClusterClientsCommand: ParsableCommand {
                         "'\(session.hint("martlet group describe"))' shows the members of groups.")
                 case .failure(let error): session.fail(error)
                 case .success(let all):
-                    let clients = all.items.filter(isWanted).busiestFirst
+                    let clients = all.items.busiestFirst
                     session.write(output.json ? clients.jsonLines : TextTable(clients: clients).fitted)
                     session.warn(all.problems)
                     session.finish()
@@ -44,10 +46,6 @@ struct ClusterClientsCommand: ParsableCommand {
         }
     }
 
-    private func isWanted(_ client: ClientSummary) -> Bool {
-        guard let topic else { return true }
-        return client.connection.writes.contains(topic) || client.connection.reads.contains(topic)
-    }
 }
 
 extension TextTable {

@@ -2,6 +2,7 @@ import ArgumentParsing
 import Bytes
 import CommandSession
 import KafkaClientCore
+import PlainText
 import RecordStreams
 import Runtime
 import TopicRecords
@@ -122,6 +123,10 @@ struct ConsumeCommand: ParsableCommand {
                     session: session, configuration: membership, untilEnd: untilEnd, limit: count, output: output
                 ).start()
             }
+        }
+        if let count = filter?.malformedCount, count > 0 {
+            Terminal.current().warn(
+                "--where skipped \(counted(count, "value")) of malformed JSON; --grep looks into those")
         }
         if let failure = decoder?.failure ?? filter?.decoder?.failure { throw failure }
     }

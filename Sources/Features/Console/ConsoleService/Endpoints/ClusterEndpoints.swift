@@ -12,7 +12,7 @@ enum ClusterEndpoints {
             Endpoint(.get, "/cluster") { call, _ in call.admin.usage.overview(completion: call.responding(\.json)) },
             Endpoint(.get, "/findings", takes: listParameters, findings),
             Endpoint(.get, "/brokers/{broker}/settings", takes: listParameters, brokerSettings),
-            Endpoint(.get, "/clients", takes: listParameters + ["topic"], clients),
+            Endpoint(.get, "/clients", takes: listParameters + ["topic", "internal"], clients),
             Endpoint(.get, "/transactions", takes: listParameters + ["open"], transactions),
             Endpoint(.post, "/transactions/{id}/abort", .administration, abortTransaction),
             Endpoint(.get, "/mirrors", takes: listParameters, mirrors),
@@ -63,7 +63,6 @@ enum ClusterEndpoints {
     }
 
     private static func clients(_ call: APICall, _ parameters: Parameters) throws {
-        let topic = try parameters.text("topic")
         let listing = try Listing<ClientSummary>(
             parameters,
             names: {
@@ -78,11 +77,9 @@ enum ClusterEndpoints {
                 "bytesInPerSecond": { .real($0.connection.rates.bytesIn) },
                 "bytesOutPerSecond": { .real($0.connection.rates.bytesOut) },
             ])
-        let respond = call.responding { (list: PartialList<ClientSummary>) in
-            let users = list.items.filter { topic.map(($0.connection.writes + $0.connection.reads).contains) ?? true }
-            return listing.json(users, problems: list.problems)
-        }
-        call.admin.usage.clients(completion: respond)
+        try call.admin.usage.clients(
+            of: parameters.text("topic"), withInternal: parameters.flag("internal"),
+            completion: call.responding { listing.json($0.items, problems: $0.problems) })
     }
 
     private static func transactions(_ call: APICall, _ parameters: Parameters) throws {

@@ -31,18 +31,18 @@ enum GroupEndpoints {
             ])
         // Otherwise only the offsets of one page are read.
         let needsAllOffsets = topic != nil || listing.sortName == "lag"
-        let listed = call.then { (all: [ListedGroup]) in
+        let listed = call.then { (all: PartialList<ListedGroup>) in
             let groups = listing.matching(
-                all.filter { state == nil || $0.state?.lowercased() == state }.map { GroupSummary(group: $0) })
+                all.items.filter { state == nil || $0.state?.lowercased() == state }.map { GroupSummary(group: $0) })
             let respond = call.responding { (list: PartialList<GroupSummary>) in
                 needsAllOffsets
-                    ? listing.json(list.items, problems: list.problems)
-                    : .list(list.items.map(\.json), total: groups.count, problems: list.problems)
+                    ? listing.json(list.items, problems: all.problems + list.problems)
+                    : .list(list.items.map(\.json), total: groups.count, problems: all.problems + list.problems)
             }
             call.admin.groups.summarize(
                 (needsAllOffsets ? groups : listing.page(of: groups)).map(\.group), in: topic, completion: respond)
         }
-        call.admin.groups.list(completion: listed)
+        call.admin.groups.listAvailable(completion: listed)
     }
 
     private static func history(_ call: APICall, _: Parameters) {

@@ -5,6 +5,7 @@ import Bytes
 import HTTPServer
 import KafkaClientCore
 import Metadata
+import Records
 import RegistryService
 import SchemaRegistry
 import TextFormats
@@ -47,14 +48,30 @@ enum RecordEndpoints {
     }
 
     /// Requests the topic's metadata first, unless the client has what this broker has.
-    private static func withProducer(for topic: String, _ call: APICall, _ body: @escaping (Producer) throws -> Void) {
-        let found = call.then { (_: [TopicPartition]) in try body(call.user.producer(for: topic)) }
+    private static func withProducer(
+        for topic: String, compression: Compression = .none, _ call: APICall,
+        _ body: @escaping (Producer) throws -> Void
+    ) {
+        let found = call.then { (_: [TopicPartition]) in
+            // Kafka clients are made to retry until the topic is promoted, which no HTTP request can wait for.
+            if let id = call.client.metadata.topics[topic]?.id,
+                call.caller.image.mirrors.topics[id]?.isPromoted == false
+            {
+                try call.caller.require(.write, .topic(topic), audit: audit(for: call))
+                throw Problem(.conflict, "topic \(topic) is mirrored, and takes no records until it is promoted")
+            }
+            try body(call.user.producer(for: topic, compression: compression))
+        }
         if let known = call.client.metadata.topics[topic],
             call.caller.image.topics[known.id]?.partitions.count == known.partitions.count
         {
             return found(.success([]))
         }
         call.admin.topics.find(PartitionSelection(topic: topic, partitions: nil), completion: found)
+    }
+
+    private static func audit(for call: APICall) -> (Refusal) -> Void {
+        { refusal in call.worker.manager { [caller = call.caller] in $0.audit(refusal, of: caller) } }
     }
 
     private static func records(for topic: String, _ call: APICall) throws -> [ProducerRecord] {
@@ -137,11 +154,8 @@ enum RecordEndpoints {
         let (query, target, isDryRun) = try (
             RecordQuery(call, parameters), parameters.requiredText("target"), parameters.flag("dryRun")
         )
-        let audit = { (refusal: Refusal) in
-            call.worker.manager { [caller = call.caller] in $0.audit(refusal, of: caller) }
-        }
-        try call.caller.require(.write, .topic(target), audit: audit)
-        withProducer(for: target, call) { producer in
+        try call.caller.require(.write, .topic(target), audit: audit(for: call))
+        withProducer(for: target, compression: RecordSearch.replayCompression, call) { producer in
             try query.resolve { selection in
                 var (sample, count) = (RecordPage(limit: 10, bytes: pageBytes), 0)
                 let respond = call.then { (step: (count: Int, coverage: RecordSearch.Coverage)) in

@@ -1,7 +1,9 @@
+import Admin
 import Authorization
 import Bytes
 import KafkaClientCore
 import KafkaConnections
+import Records
 import Runtime
 import SchemaClient
 import SchemaRegistry
@@ -10,7 +12,6 @@ import TopicRecords
 
 /// A Kafka client that all brokers take for one user at one address.
 final class UserClient {
-    static let clientID = "martlet-console"
 
     let requester: Requester
     let signer: TokenSigner
@@ -22,7 +23,7 @@ final class UserClient {
 
     init(for caller: Caller, _ worker: ConsoleWorker) {
         let loop = UserClientLoop(for: caller, worker)
-        var configuration = ClientConfiguration(bootstrapServers: [loop.ownAddress], clientId: Self.clientID)
+        var configuration = ClientConfiguration(bootstrapServers: [loop.ownAddress], clientId: ClientSummary.consoleID)
         (configuration.requestTimeout, configuration.callTimeout) = (.seconds(15), .seconds(15))
         (configuration.retryBackoff, configuration.allowAutoTopicCreation) = (.milliseconds(10), false)
         var random = ProcessRandomNumberGenerator()
@@ -31,11 +32,13 @@ final class UserClient {
     }
 
     /// The client has to know the topic.
-    func producer(for topic: String) -> Producer {
+    func producer(for topic: String, compression: Compression) -> Producer {
         let id = client.metadata.topics[topic]?.id ?? .zero
         if let earlier = writtenTopics.updateValue(id, forKey: topic), earlier != id { producer.take()?.close() }
-        if let producer { return producer }
+        if let producer, producer.configuration.compression == compression { return producer }
+        producer?.close()
         var configuration = ProducerConfiguration()
+        configuration.compression = compression
         (configuration.batchSize, configuration.maximumRequestSize) = (128 << 10, 64 << 20)
         (configuration.deliveryTimeout, configuration.metadataTimeout) = (.seconds(30), .seconds(15))
         let made = Producer(client: client, configuration: configuration)

@@ -1,3 +1,4 @@
+import Admin
 import BrokerCore
 import Bytes
 import KafkaConnections
@@ -89,7 +90,7 @@ private final class UserLink: ClientLink, ClientLinkHandler {
         var request = ImpersonateRequest()
         request.token = token
         do {
-            base?.send(try request.frame(version: 0, correlationId: 0, clientId: UserClient.clientID))
+            base?.send(try request.frame(version: 0, correlationId: 0, clientId: ClientSummary.consoleID))
         } catch {
             linkRefused("the user has too many groups")
         }
