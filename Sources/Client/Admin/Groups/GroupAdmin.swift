@@ -37,7 +37,10 @@ public struct GroupAdmin {
     }
 
     private func list(at node: Int32, waits: Bool, completion: @escaping AdminCompletion<[ListedGroup]>) {
-        let received = orFail(completion) { (response: ListGroupsResponse) in
+        let received = orFail(completion) { [weak client] (response: ListGroupsResponse) in
+            if !waits, let client, response.errorCode == ErrorCode.coordinatorLoadInProgress.rawValue {
+                return client.admin.groups.list(at: node, waits: true, completion: completion)
+            }
             guard response.errorCode == 0 else {
                 return completion(
                     .failure(ClientError(response.errorCode, doing: "listing the groups of broker \(node)")))
