@@ -346,7 +346,7 @@ let clientTargets: [Target] = [
     library(
         "Client/TopicRecords",
         [
-            "Admin", "Bytes", "CMartletSystem", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
+            "Admin", "AvroSchemas", "Bytes", "CMartletSystem", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
             "ProtobufSchemas", "Records", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TextFormats",
         ]),
     tests("Client/TopicRecords", ["Bytes", "KafkaClientCore"]),

@@ -10,6 +10,7 @@
 #include <google/protobuf/wrappers.pb.h>
 
 #include <atomic>
+#include <chrono>
 #include <mutex>
 
 #include "internal.h"
@@ -201,8 +202,10 @@ struct martlet_protobuf_converter {
 
     string convert_isolated(const martlet::Conversion &wanted) {
         string output;
+        auto began = std::chrono::steady_clock::now();
         if (!has_failed_to_decode && martlet::convert_in_child(wanted, output)) return output;
-        if (wanted.direction != MARTLET_PROTOBUF_FROM_JSON) has_failed_to_decode = true;
+        bool was_slow = std::chrono::steady_clock::now() - began > std::chrono::seconds(1);
+        if (was_slow && wanted.direction != MARTLET_PROTOBUF_FROM_JSON) has_failed_to_decode = true;
         throw Refusal{"the process that converts messages has failed, or exceeded its limits"};
     }
 };

@@ -1,3 +1,4 @@
+import AvroSchemas
 import Bytes
 import KafkaClientCore
 import ProtobufSchemas
@@ -28,16 +29,23 @@ package final class SchemaDecoder {
 
     private static let maximumCachedBytes = 16 << 20
 
-    /// Setting it makes the decoder ask again for the schemas that were unknown.
-    package var client: RegistryClient { didSet { schemas = schemas.filter { (try? $0.value.get()) != nil } } }
+    let maximumBytes: Int
+    /// Setting it makes the decoder load the schemas again that were unknown, or have failed.
+    package var client: RegistryClient {
+        didSet { for identifier in exchange(&mismatched, with: []) { schemas[identifier] = nil } }
+    }
     package var onMismatch: (Mismatch) -> Void = { _ in }
     package private(set) var mismatchCount = 0
     /// Why the registry cannot be asked. Nothing is decoded after that.
     package private(set) var failure: (any Error)?
     private var schemas: [SchemaIdentifier: Result<(SchemaType, any ParsedSchema), PayloadError>] = [:]
+    private var mismatched: Set<SchemaIdentifier> = []
     private var cachedBytes = 0
 
-    package init(_ client: RegistryClient) { self.client = client }
+    /// - Parameter maximumBytes: larger parts are mismatches, and so are those whose JSON would be many times as large.
+    package init(_ client: RegistryClient, maximumBytes: Int = .max) {
+        (self.client, self.maximumBytes) = (client, maximumBytes)
+    }
 
     /// A part that names no schema, or does not fit it, is left out. Returns nil after a `failure`.
     package func decode(_ record: ConsumedRecord, of partition: TopicPartition) -> DecodedParts? {
@@ -65,12 +73,18 @@ package final class SchemaDecoder {
         do {
             let (type, schema) = try find(framed.identifier, part.subject(ofTopic: partition.topic))
             let (payload, indexes) = try framed.contents(as: type)
+            guard payload.count <= maximumBytes else { throw PayloadError("it is too large to decode") }
             let json =
-                try (schema as? ProtobufSchema)?.decode(payload, messageIndexes: indexes, withDefaults: withDefaults)
-                ?? schema.decode(payload, messageIndexes: indexes)
+                switch schema {
+                case let avro as AvroSchema: try avro.decode(payload, within: maximumBytes / 8)
+                case let protobuf as ProtobufSchema:
+                    try protobuf.decode(payload, messageIndexes: indexes, withDefaults: withDefaults)
+                default: try schema.decode(payload, messageIndexes: indexes)
+                }
             return DecodedPart(schema: framed.identifier, json: json)
         } catch let error as PayloadError {
             mismatchCount += 1
+            mismatched.insert(framed.identifier)
             onMismatch(
                 Mismatch(part: part, partition: partition, offset: offset, schema: framed.identifier, error: error))
         } catch {
@@ -83,7 +97,7 @@ package final class SchemaDecoder {
         SchemaType, any ParsedSchema
     ) {
         if let known = schemas[identifier] { return try known.get() }
-        if cachedBytes > Self.maximumCachedBytes { (schemas, cachedBytes) = ([:], 0) }
+        if cachedBytes > Self.maximumCachedBytes { (schemas, mismatched, cachedBytes) = ([:], [], 0) }
         do {
             let response = try client.content(identifier, subject: subject())
             let content = try SchemaContent(response)

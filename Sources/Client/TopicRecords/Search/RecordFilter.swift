@@ -10,7 +10,7 @@ package final class RecordFilter {
     private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
     package let decoder: SchemaDecoder?
-    /// Values that might have the fields, but only begin like JSON.
+    /// Values that might have the fields, but only begin like JSON, or are too large for the decoder.
     package private(set) var malformedCount = 0
     private let key: Needle?
     private let text: Needle?
@@ -95,10 +95,12 @@ package final class RecordFilter {
         guard fields.allSatisfy({ $0.mayBeMet(by: value) }) else { return false }
         let text = UnsafeRawBufferPointer(rebasing: value.dropFirst(value.starts(with: Self.byteOrderMark) ? 3 : 0))
         var isWellFormed = false
-        let isMatch = TokenizedJSON.test(text) { json in
-            isWellFormed = true
-            return fields.allSatisfy { $0.isMet(by: json) }
-        }
+        let isMatch =
+            text.count <= decoder?.maximumBytes ?? .max
+            && TokenizedJSON.test(text) { json in
+                isWellFormed = true
+                return fields.allSatisfy { $0.isMet(by: json) }
+            }
         if !isWellFormed, let first = text.first(where: { $0 > UInt8(ascii: " ") }), "{[".utf8.contains(first) {
             malformedCount += 1
         }

@@ -62,7 +62,8 @@ package final class RecordSearch {
         _ record: ConsumedRecord, _ partition: TopicPartition, _ accept: (ConsumedRecord, TopicPartition) -> Bool
     ) -> Bool {
         // One response of compressed batches may take seconds.
-        if coverage.records % 32 == 31, MonotonicTime.current() > deadline { return false }
+        let readsClock = coverage.records % 32 == 31 || record.size > 4_096 && coverage.records > 0
+        if readsClock, MonotonicTime.current() > deadline { return false }
         let undecoded = filter.undecodedCount
         let isMatch = filter.matches(record, in: partition)
         let isUndecoded = filter.undecodedCount != undecoded

@@ -62,7 +62,12 @@ public struct AvroSchema: ParsedSchema {
 
     /// - Throws: if the payload is not a value of this schema.
     public func decode(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) -> JSON {
-        var decoder = PayloadDecoder(graph, payload: payload)
+        try decode(payload, within: .max)
+    }
+
+    /// - Parameter steps: each makes at most one value, or 32 bytes of a name.
+    package func decode(_ payload: UnsafeRawBufferPointer, within steps: Int) throws(PayloadError) -> JSON {
+        var decoder = PayloadDecoder(graph, payload: payload, steps: steps)
         do { return try decoder.decode() } catch { throw error.located(in: graph) }
     }
 

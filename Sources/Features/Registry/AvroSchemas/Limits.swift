@@ -20,7 +20,7 @@ enum Limits {
 struct Budget {
     private var remaining: Int
 
-    init(extra: Int = 0) { remaining = Limits.steps + extra }
+    init(extra: Int = 0, atMost maximum: Int = .max) { remaining = min(Limits.steps + extra, maximum) }
 
     /// Returns false once more has been spent than there was.
     mutating func spend(_ steps: Int = 1) -> Bool {

@@ -6,10 +6,10 @@ struct PayloadDecoder {
     private var reader: BinaryReader
     private var budget: Budget
 
-    init(_ graph: TypeGraph, payload: UnsafeRawBufferPointer) {
+    init(_ graph: TypeGraph, payload: UnsafeRawBufferPointer, steps: Int) {
         self.graph = graph
         reader = BinaryReader(payload)
-        budget = Budget(extra: 8 * payload.count)
+        budget = Budget(extra: 8 * payload.count, atMost: steps)
     }
 
     mutating func decode() throws(ValueError) -> JSON {
@@ -35,6 +35,7 @@ struct PayloadDecoder {
         case .fixed(let size): return try type.readable(reader.readBytes(size))
         case .enumeration(let enumeration):
             let index = try reader.index(below: enumeration.symbols.count, of: "symbols")
+            guard budget.spend(on: enumeration.symbols[index]) else { throw .tooLarge }
             return .string(enumeration.symbols[index].description)
         case .array(let item): return try array(of: item, depth: depth + 1)
         case .map(let item): return try map(of: item, depth: depth + 1)
@@ -92,6 +93,8 @@ struct PayloadDecoder {
         let value = try value(union.branches[index], depth: depth)
         let choice = try BranchChooser(graph: graph, union: union, notation: .readable).choose(for: value, &budget)
         if let choice, choice.index == index, choice.unwrapped == nil { return value }
-        return .object([JSON.Member(graph[union.branches[index]].name.description, value)])
+        let name = graph[union.branches[index]].name.description
+        guard budget.spend(name.utf8.count / 32) else { throw .tooLarge }
+        return .object([JSON.Member(name, value)])
     }
 }

@@ -40,7 +40,7 @@ struct RecordQuery {
         end = try parameters.time("until", nowMs: call.nowMs).map(StartPosition.timestamp) ?? .latest
         cursor = try parameters.text("cursor")
         asBase64 = try parameters.choice("encoding", [("auto", false), ("base64", true)]) ?? false
-        decoder = SchemaDecoder(call.caller.schemas)
+        decoder = SchemaDecoder(call.caller.schemas, maximumBytes: Self.maximumRecordBytes)
         let key = try parameters.value("keyBase64", "base64") { $0.stringValue.flatMap(Base64.decode) }
         let positions = try parameters.positions(atMost: 1_000)
         filter = try RecordFilter(

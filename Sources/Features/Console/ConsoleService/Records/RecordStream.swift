@@ -15,6 +15,8 @@ import TopicRecords
 final class RecordStream {
     /// Binary data may look like a new schema id in each record.
     private static let maximumAwaitedSchemas = 256
+    /// After so many the thread serves others. One response of compressed batches may have a gigabyte.
+    private static let bytesBetweenEvents = 16 << 20
     private static var emptyPage: RecordPage { RecordPage(limit: 5_000, bytes: 512 << 10) }
 
     private let call: APICall
@@ -27,6 +29,7 @@ final class RecordStream {
     private var page = RecordStream.emptyPage
     /// Offsets that the earlier readers found deleted, less those that the client was told of.
     private var deletedCount: Int64 = 0
+    private var comparedBytes = 0
     private var awaitedSchemas: Set<SchemaIdentifier> = []
     private var awaitsSchema = false
     private var awaitsClient = false
@@ -99,6 +102,11 @@ final class RecordStream {
     private var topicDeleted: Problem { Problem(.gone, "topic \(position.topic) was deleted") }
 
     private func visit(_ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {
+        guard comparedBytes < Self.bytesBetweenEvents else {
+            loop.perform(send)
+            return false
+        }
+        comparedBytes += record.size
         guard query.filter.matches(record, in: partition) else { return !awaitsSchema }
         let text = query.json(record, partition)
         if page.records.isEmpty { loop.perform(send) }
@@ -136,7 +144,7 @@ final class RecordStream {
             }
             body.whenDrained { drained(()) }
         case .accepted:
-            (page, deletedCount) = (Self.emptyPage, deletedCount - deleted)
+            (page, deletedCount, comparedBytes) = (Self.emptyPage, deletedCount - deleted, 0)
             guard reader == nil, !awaitsSchema else { return }
             reader = RangeReader(
                 position.ranges, client: call.client, isolationLevel: query.isolationLevel, fetchBytes: 128 << 10,
