@@ -149,6 +149,7 @@ def test_get_and_replay_leave_out_aborted_records(own):
     producer.abort_transaction(30)
     assert own.words(f"get {topic} ann") == ["committed"]
     assert own.objects(f"replay {topic} {topic}")[0]["records"] == 1
+    assert own.objects(f"replay {topic} {topic} --isolation read_uncommitted")[0]["records"] == 2
 
 
 def test_trim(cli):

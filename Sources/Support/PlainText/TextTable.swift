@@ -6,6 +6,8 @@ package struct TextTable {
         case shorten
         /// Long cells continue on further lines.
         case wrap
+        /// The last column, which has sentences, goes below its row. The others are shortened.
+        case lastColumnBelow
     }
 
     private static let gap = "  "
@@ -35,9 +37,24 @@ package struct TextTable {
 
     /// - Returns: the lines, and the headings of the columns that are left out.
     package func layout(width: Int) -> (lines: [String], hidden: [String]) {
+        if overflow == .lastColumnBelow, width < .max, layout(width: .max).lines.contains(where: { $0.count > width }) {
+            return layoutWithLastColumnBelow(width: width)
+        }
         let columns = columns(within: width - indentation.count)
         let hidden = rows[0].indices.filter { index in !columns.contains { $0.index == index } }
         return (rows.flatMap { lines(of: $0, columns) }, hidden.map { rows[0][$0] })
+    }
+
+    private func layoutWithLastColumnBelow(width: Int) -> (lines: [String], hidden: [String]) {
+        var others = TextTable([], indentation: indentation.count)
+        others.rows = rows.map { $0.dropLast() }
+        let (lines, hidden) = others.layout(width: width)
+        let margin = indentation + Self.gap
+        let body = zip(lines, rows).dropFirst().flatMap { line, row in
+            [line]
+                + (row.last ?? "").wrapped(to: max(width - margin.count, 1)).filter { !$0.isEmpty }.map { margin + $0 }
+        }
+        return ([lines[0]] + body, hidden)
     }
 
     private struct Column {

@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import Broker
+import Bytes
 import CommandSession
 import EtcdStore
 import Files

@@ -81,7 +81,7 @@ struct GroupTimeline {
     private func table(_ history: GroupHistory) -> String {
         let hasInstances = history.events.contains { $0.member?.instanceId != nil }
         let headings = ["time", "generation", "event", "member", "client", "host"]
-        var table = TextTable(headings + (hasInstances ? ["instance"] : []) + ["why"], overflow: .wrap)
+        var table = TextTable(headings + (hasInstances ? ["instance"] : []) + ["why"], overflow: .lastColumnBelow)
         for event in history.events {
             let member = event.member.map { [$0.id, $0.clientId, $0.host] } ?? ["", "", ""]
             let instance = hasInstances ? [event.member?.instanceId ?? ""] : []

@@ -13,12 +13,18 @@ struct MirrorListCommand: ParsableCommand {
             examples: [Example("a line for each mirror", "martlet mirror list")], seeAlso: ["martlet mirror status"])
     }
 
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.runOnMirrors(connection) { session in
             session.mirrorSession().send(MirrorCommand(.describe, "")) { mirrors in
-                var table = TextTable(["mirror", "source", "selects", "state", "topics", "lag", "behind"])
+                if output.json {
+                    session.write(mirrors.jsonLines)
+                    return session.finish()
+                }
+                var table = TextTable(
+                    ["mirror", "source", "selects", "state", "topics", "lag", "behind"], overflow: .wrap)
                 for each in mirrors {
                     table.append([
                         each.name, each[.source] ?? "", each[.topics] ?? "", each.stateText, "\(each.topics.count)",

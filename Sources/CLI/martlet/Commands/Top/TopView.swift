@@ -50,17 +50,20 @@ struct TopView {
         return lines.prefix(height - 1) + [style.dim(clipped("q quit  t topics  g groups  c clients  a all"))]
     }
 
-    private var title: String { "\(cluster)  \(Instant.text(timeMs).prefix { $0 != "." })Z" }
+    private var title: String {
+        var counts = [counted(activity.topics.count, "topic"), counted(activity.groups.count, "group")]
+        if let clients = activity.clients { counts.append(counted(clients.count, "connection")) }
+        return "\(cluster)  \(counts.joined(separator: ", "))"
+    }
 
     private var totals: String {
-        var parts = [counted(activity.topics.count, "topic"), counted(activity.groups.count, "group")]
-        if let clients = activity.clients { parts.append(counted(clients.count, "client")) }
+        var parts = ["\(Instant.text(timeMs).prefix { $0 != "." })Z"]
         let (records, rates) = (activity.topics.compactMap(\.recordsIn), activity.topics.compactMap(\.summary.rates))
         if !records.isEmpty { parts.append("\(Cell.rate(records.reduce(0, +))) records/s") }
         if !rates.isEmpty {
             parts += ["\(Cell.byteRate(rates.sum.bytesIn))/s in", "\(Cell.byteRate(rates.sum.bytesOut))/s out"]
         }
-        return parts.joined(separator: ", ")
+        return parts.joined(separator: "  ")
     }
 
     /// Divides rows evenly among the sections. What one does not need goes to the others.
