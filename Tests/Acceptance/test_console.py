@@ -104,6 +104,9 @@ def test_an_empty_broker_says_what_to_do(browser, tmp_path):
             console.inspect(advice)
         console.follow("Rules")
         console.inspect("martlet secure")
+        console.open("clients")
+        console.main.get_by_label("Show internal connections").check()
+        console.inspect("martlet-console")
 
 
 def test_overview(console, site):

@@ -25,6 +25,7 @@ export function clientList(signal, topic) {
     : `Connect any Kafka client to ${session.bootstrap}, and it appears here.`;
   return serverList(signal, {
     route: "/clients", query: { topic }, label: "clients", columns: COLUMNS, needs: right("describe", "cluster"),
+    toggle: !topic && { name: "internal", label: "Show internal connections" },
     key: ({ broker, host, port }) => `${broker} ${host} ${port}`, whenEmpty: () => empty("No clients", advice),
   });
 }
