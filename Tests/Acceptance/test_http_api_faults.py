@@ -15,6 +15,7 @@ from clients import Background, wait_until
 from clusters import Cluster
 from hostile import MIB, Memory
 from http_api import SETTINGS, Api, column, consume, places, problem, producer, records_of, refusal, send, values
+from notation import unsigned_varint
 from registries import Registry, avro, protobuf
 from test_cluster_etcd import stopped_etcd
 from test_durability import fill
@@ -165,6 +166,14 @@ def test_the_processes_that_convert_protobuf_are_replaced_and_end_with_the_broke
     await_end(children(), api.broker.kill)
 
 
+def test_a_stream_decodes_again_after_a_message_that_was_too_large_to_convert(api):
+    fields = " ".join(f"int32 field_number_{n} = {n};" for n in range(1, 101))
+    Registry(api.broker).register("t-value", protobuf(f"message Job {{ repeated Part parts = 1; int32 id = 2; }} message Part {{ {fields} }}"))
+    with api.follow(api.create("t"), where="id=7") as stream:
+        api.produce("t", {"value": {"parts": [{}] * 10_000}})
+        wait_until(lambda: api.produce("t", {"value": {"id": 7}}) and stream.read_event())
+
+
 def test_many_requests_leave_no_memory_and_no_descriptors(api):
     def work(rounds):
         for _ in range(rounds):
@@ -198,13 +207,14 @@ def test_streams_that_nobody_reads_hold_little_memory(api):
     assert memory.growth < 50 * MIB
 
 
-@pytest.mark.parametrize("kind", ["zeros", "schema"])
+@pytest.mark.parametrize("kind", ["zeros", "page-of-symbols", "record-of-symbols"])
 def test_records_that_grow_when_they_are_shown_take_bounded_memory(api, kind):
     if kind == "zeros":
         records = [{"value": bytes(30 * MIB)}] * 2
     else:
         schema = avro(states={"type": "array", "items": {"type": "enum", "name": "State", "symbols": ["S" * 1_000]}})
-        records = [{"value": struct.pack(">bi", 0, Registry(api.broker).register("t-value", schema)) + b"\x7e" + bytes(64)}] * 1_000
+        number, items = Registry(api.broker).register("t-value", schema), 100 if kind == "page-of-symbols" else 100_000
+        records = [{"value": struct.pack(">bi", 0, number) + unsigned_varint(2 * items) + bytes(items + 1)}] * (100_000 // items)
     send(producer(api.broker, **{"compression.type": "gzip", "message.max.bytes": 64 * MIB}), api.create("t"), records)
     readers = [
         lambda: api.get("/topics/t/records", limit=1_000)["records"], lambda: api.post("/topics/t/search", limit=1_000)["records"],
