@@ -35,7 +35,7 @@ WITHOUT_RIGHTS = {
     "logOut": ({}, {}),
     "getCluster": ({}, {"topics": 0, "partitions": 0, "size": 0, "history": []}),
     "listFindings": ({}, {}),
-    "listClients": ({}, {}),
+    "listClients": ({"internal": "true"}, {}),
     "createTopic": ({"topic": "new"}, 403),
     "alterTopic": ({"partitions": 2, "config": {"retention.ms": "1d"}}, 403),
     "trimTopic": ({"all": True}, 403),
@@ -205,11 +205,11 @@ def test_lists_have_only_what_the_user_may_describe(api, admin, name):
     assert column(user.items("/topics", internal="true"), "topic", "size") == [(name, user.get("/cluster")["size"])]
     assert column(user.items("/groups"), "topics", "lag") == [([], None)] and user.get("/groups/hidden")["partitions"] == []
     assert column(user.items("/transactions"), "partitions") == [[]] and refusal(user.post, "/transactions/hidden/abort") == 403
-    assert set(column(user.items("/clients"), "principal")) == {f"User:{name}"}
+    assert set(column(user.items("/clients", internal="true"), "principal")) == {f"User:{name}"}
     grant(admin, name, "describe", "kafka-cluster", type="cluster")
     admin.read("hidden", isolation="uncommitted")
     assert admin.items("/clients", topic="hidden") and not user.items("/clients", topic="hidden")
-    assert {topic for each in user.items("/clients") for topic in each["reads"] + each["writes"]} == {name}
+    assert {topic for each in user.items("/clients", internal="true") for topic in each["reads"] + each["writes"]} == {name}
 
 
 def test_a_record_does_not_reveal_a_schema_that_the_user_may_not_read(api, admin, name):
@@ -457,7 +457,7 @@ def test_a_brokers_new_login_does_not_give_its_rights_to_the_user(cluster):
 
     def has_outlived_three_logins():
         assert "hidden" not in str(alice.get("/topics")) and {refusal(alice.get, f"/topics/renewed{each}") for each in ("", "/records")} == {None}
-        connections = alice.items("/clients")
+        connections = alice.items("/clients", internal="true")
         assert set(column(connections, "principal")) == {"User:alice"}
         return time.time() > began + 6 and any(each["broker"] != 1 and each["connected"] < 1000 * (time.time() - 6) for each in connections)
 
