@@ -132,7 +132,7 @@ def test_a_trim_deletes_what_its_dry_run_has_shown(api, name):
     path = filled(api, name, 20, 2) + "/trim"
     plan = api.post(path, time=str(FIRST_TIMESTAMP + 5), dryRun=True)["items"]
     assert column(plan, "from", "to") == [(0, 3), (0, 2)]
-    for mistake in ({}, {"offset": 11}, {"all": True, "dryrun": True}, {"all": True, "offset": 1}, {"all": True, "partition": []}):
+    for mistake in ({}, {"offset": 11}, *({"all": True} | more for more in ({"dryrun": True}, {"dryRun": None}, {"offset": 1}, {"partition": []}))):
         assert refusal(api.post, path, **mistake) == 400
     assert api.post(path, positions=[])["items"] == [] and len(api.read(name)) == 20
     assert api.post(path, positions=[{"partition": row["partition"], "offset": row["to"]} for row in plan])["items"] == plan

@@ -4,6 +4,7 @@ import BrokerCore
 import Bytes
 import HTTPServer
 import KafkaClientCore
+import MartletCollections
 import Metadata
 import Records
 import RegistryService

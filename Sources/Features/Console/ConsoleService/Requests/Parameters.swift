@@ -35,7 +35,8 @@ struct Parameters {
             throw Problem(
                 .badRequest, "there is no parameter '\(unknown.name.prefix(100))'; this request has \(others)")
         }
-        (self.members, self.isQuery) = (members.filter { $0.value != .null }, isQuery)
+        // null stands for the default, except where that would turn a preview into a change.
+        (self.members, self.isQuery) = (members.filter { $0.value != .null || $0.name == "dryRun" }, isQuery)
     }
 
     /// For use after `??`.
