@@ -407,7 +407,7 @@ let cliTargets: [Target] = [
         [
             "Admin", "ArgumentParsing", "Benchmarking", "Bytes", "CommandSession", "Diagnostics", "KafkaClientCore",
             "KafkaConnections", "KafkaProtocol", "MartletConfiguration", "MartletTesting", "PlainText", "RecordStreams",
-            "ReferenceKafka", "Runtime",
+            "ReferenceKafka", "Runtime", "TopicRecords",
         ]),
 ]
 

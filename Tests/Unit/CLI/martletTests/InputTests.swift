@@ -4,6 +4,7 @@ import Testing
 
 @testable import PlainText
 @testable import RecordStreams
+@testable import TopicRecords
 @testable import martlet
 
 private func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
