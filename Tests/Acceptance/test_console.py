@@ -13,7 +13,7 @@ from confluent_kafka import Consumer, Producer
 import clusters
 import consoles
 from consoles import Console, expect
-from secured import Secured, password_of
+from secured import AUTHORIZER, Secured, password_of
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
@@ -564,7 +564,7 @@ def test_a_refusal_is_explained_and_lifted(console, browser, site, name):
     site.call("user", "add", name, stdin=password_of(name))
     site.call("acl", "grant", name, "describe", name)
     with Console(browser, site) as guest:
-        guest.open()
+        guest.open("clients")
         guest.log_in(name)
         for section in ("", "topics", "groups", "schemas", "transactions", "mirrors", "clients", "access"):
             guest.open(section)
@@ -603,7 +603,7 @@ def test_logins(visitor, site):
 
 
 def test_an_anonymous_user_is_offered_a_login(browser, tmp_path):
-    settings = consoles.listeners() | {"sasl.enabled.mechanisms": "SCRAM-SHA-512"}
+    settings = consoles.listeners() | AUTHORIZER | {"sasl.enabled.mechanisms": "SCRAM-SHA-512", "super.users": "User:ANONYMOUS"}
     with Secured(tmp_path, settings, ["PLAINTEXT", "SASL_SSL"]) as broker, Console(browser, consoles.Site([broker])) as console:
         broker.add_users("alice")
         console.open("topics")
