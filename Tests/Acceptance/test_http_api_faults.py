@@ -1,5 +1,6 @@
 """The HTTP API while brokers, disks and etcd fail, beside mirrors, and with records that are made to use up its memory."""
 import contextlib
+import http.client
 import json
 import os
 import select
@@ -196,6 +197,22 @@ def test_many_requests_leave_no_memory_and_no_descriptors(api):
         work(400)
     wait_until(lambda: descriptors() <= before + 8)
     memory.settles(8 * MIB)
+
+
+@pytest.mark.parametrize("path", ["/metrics", "/api/v1/session", "/config"])
+def test_a_request_that_is_passed_to_a_shard_leaves_nothing_behind(api, path):
+    def repeat(count):
+        for _ in range(count):
+            connection.request(*request)
+            with connection.getresponse() as response:
+                assert response.read() and response.status < 500
+
+    url, request = (Registry(api.broker).url, ("DELETE", f"{path}/absent")) if path == "/config" else (api.url, ("GET", path))
+    connection = http.client.HTTPConnection(url.removeprefix("http://"), timeout=120)
+    repeat(2_000)
+    with Memory(api.broker, path) as memory:
+        repeat(15_000)
+    assert memory.after - memory.before < MIB
 
 
 def test_streams_that_nobody_reads_hold_little_memory(api):

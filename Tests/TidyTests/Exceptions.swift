@@ -28,8 +28,8 @@ enum Exceptions {
             "an id that the control plane finds out at the start"
         ),
         (
-            "Sources/Features/Registry/RegistryService/RegistryHTTP.swift",
-            "the HTTP thread takes the newest image that shard 0 has left"
+            "Sources/Server/BrokerCore/Context/PublishedValue.swift",
+            "an HTTP thread reads what shard 0 has set"
         ),
         (
             "Sources/Features/Registry/SchemaRegistry/Store/SchemaParser.swift",
@@ -39,10 +39,7 @@ enum Exceptions {
             "Sources/Server/BrokerCore/Context/Renewable.swift",
             "any thread takes the newest certificate, once for a connection"
         ),
-        (
-            "Sources/Features/Console/ConsoleService/ConsoleHTTP.swift",
-            "the HTTP thread runs before the shard that it posts to"
-        ),
+
         ("Sources/Support/MartletLogging/", "levels that can be changed while the program runs"),
         ("Sources/Support/BugInjection/", "which bug is on, only in a build with PLANTED_BUGS"),
         ("Sources/Support/Bytes/Buffer.swift", "one bit by which memory for another thread is handed over once"),

@@ -1,9 +1,9 @@
+import BrokerCore
 import CConsoleFiles
 import Cryptography
 import HTTPServer
 import MartletConfiguration
 import Runtime
-import Synchronization
 import TextFormats
 
 /// The routes of the console and the API. The HTTP thread serves files itself, and posts other requests to shard 0.
@@ -16,7 +16,7 @@ package final class ConsoleHTTP: Sendable {
     let policy: RequestPolicy
     /// How many connections the HTTP server has descriptors for.
     let connectionLimit: Int
-    private let manager = Mutex<Peers<ConsoleManager>.Sender?>(nil)
+    private let manager = PublishedValue<Peers<ConsoleManager>.Sender>()
 
     /// nil if the console is not served.
     package init?(_ configuration: BrokerConfiguration, _ limits: HTTPLimits) {
@@ -26,7 +26,7 @@ package final class ConsoleHTTP: Sendable {
         (policy, connectionLimit) = (RequestPolicy(configuration), limits.connections)
     }
 
-    func open(_ sender: @escaping Peers<ConsoleManager>.Sender) { manager.withLock { $0 = sender } }
+    func open(_ sender: @escaping Peers<ConsoleManager>.Sender) { manager.set(sender) }
 
     package func add(to routes: inout HTTPRoutes, _ limits: inout HTTPLimits) {
         // For a cursor of `RecordQuery.maximumPartitions`.
@@ -52,7 +52,7 @@ package final class ConsoleHTTP: Sendable {
         try policy.checkAddresses(http)
         try policy.checkOrigin(http)
         let request = try APIRequest(http, to: endpoint)
-        guard let send = manager.withLock({ $0 }) else { throw Problem(.serviceUnavailable, "the broker is starting") }
+        guard let send = manager.current else { throw Problem(.serviceUnavailable, "the broker is starting") }
         send { $0.receive(request, responder) }
     }
 

@@ -3,7 +3,6 @@ import HTTPServer
 import MartletConfiguration
 import Runtime
 import SchemaRegistry
-import Synchronization
 
 /// The interface between the HTTP server's threads and the registry. They serve lookups themselves, from the newest
 /// image, and send every other request to shard 0. If logins matter they get no image, and send all requests.
@@ -15,15 +14,15 @@ final class RegistryHTTP: Sendable {
     private static let maximumBodyBytes = 4 << 20
 
     private let parser: SchemaParser
-    private let image = Mutex<RegistryImage?>(nil)
-    private let serve = Mutex<Serve?>(nil)
+    private let image = PublishedValue<RegistryImage>()
+    private let serve = PublishedValue<Serve>()
 
     init(_ parser: SchemaParser) { self.parser = parser }
 
-    func publish(_ newest: RegistryImage?) { image.withLock { $0 = newest } }
+    func publish(_ newest: RegistryImage?) { image.set(newest) }
 
     /// The broker has started.
-    func open(_ serve: @escaping Serve) { self.serve.withLock { $0 = serve } }
+    func open(_ serve: @escaping Serve) { self.serve.set(serve) }
 
     func start(on listeners: [HTTPListener], _ security: HTTPSecurity, _ limits: HTTPLimits) throws(StartupError)
         -> HTTPServer
@@ -55,11 +54,11 @@ final class RegistryHTTP: Sendable {
     ) {
         do throws(RegistryError) {
             let operation = try RegistryOperation(request)
-            if operation.kind == .lookup, let image = image.withLock({ $0 }) {
+            if operation.kind == .lookup, let image = image.current {
                 let decision = operation.decide(over: image, parser)
                 if decision.isFinal { return then(decision.response) }
             }
-            guard let serve = serve.withLock({ $0 }) else {
+            guard let serve = serve.current else {
                 throw RegistryError(.storeFailed, "The broker is starting.")
             }
             serve(operation, caller, then)

@@ -61,7 +61,7 @@ package final class BrokerStatus: Sendable {
     private let beginning = MonotonicTime.current()
     private let failed: @Sendable (StartupError) -> Void
     private let firstFailure = Mutex<StartupError?>(nil)
-    private let metricsSource = Mutex<MetricsSource?>(nil)
+    private let metricsSource = PublishedValue<MetricsSource>()
 
     /// - Parameter failed: is called if the running broker cannot go on. It has to be stopped then.
     package init(failed: @escaping @Sendable (StartupError) -> Void = { _ in }) { self.failed = failed }
@@ -115,8 +115,8 @@ package final class BrokerStatus: Sendable {
 
     /// Set once the control plane runs; nil before.
     package var metrics: MetricsSource? {
-        get { metricsSource.withLock { $0 } }
-        set { metricsSource.withLock { $0 = newValue } }
+        get { metricsSource.current }
+        set { metricsSource.set(newValue) }
     }
 }
 
