@@ -59,7 +59,8 @@ package final class ClusterExamination {
     }
 
     private func queryMinimums(_ cluster: ClusterMetadata) {
-        client.admin.topics.minimumInSyncReplicas(of: cluster.topics.keys.sorted()) { minimums in
+        let replicated = cluster.topics.values.filter { $0.partitions.contains { $0.replicas.count > 1 } }
+        client.admin.topics.minimumInSyncReplicas(of: replicated.map(\.name).sorted()) { minimums in
             self.facts.partitions = ClusterFacts.Partitions(cluster, minimums: minimums)
             self.client.admin.topics.awaitedBrokers(of: cluster.offlineTopics) { awaited in
                 self.facts.partitions.awaited = awaited

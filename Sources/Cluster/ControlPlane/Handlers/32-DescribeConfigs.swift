@@ -25,7 +25,8 @@ enum DescribeConfigsHandler {
             do throws(ControllerError) {
                 guard rowsLeft > 0 else { throw tooMany }
                 let wanted = (resource.configurationKeys ?? []).isEmpty ? nil : resource.configurationKeys.map(Set.init)
-                let found = try settings(of: resource, context, live).filter { wanted?.contains($0.name) ?? true }
+                let isWanted = { (name: String) in wanted?.contains(name) ?? true }
+                let found = try settings(of: resource, context, live, isWanted).filter { isWanted($0.name) }
                 rowsLeft -= found.count
                 guard rowsLeft >= 0 else { throw tooMany }
                 result.configs = found.map {
@@ -51,8 +52,9 @@ enum DescribeConfigsHandler {
         )
     }
 
+    /// - Parameter isWanted: saves work for topics, of which a request may name thousands.
     private static func settings(
-        of resource: Resource, _ context: RequestContext, _ live: LiveSettings
+        of resource: Resource, _ context: RequestContext, _ live: LiveSettings, _ isWanted: (String) -> Bool
     ) throws(ControllerError) -> [SettingDescription] {
         let (image, name, node) = (context.image, resource.resourceName, context.view.nodeID)
         if let denial = context.denial(.describeConfigs, .init(configured: resource.resourceType, name)) {
@@ -71,7 +73,7 @@ enum DescribeConfigsHandler {
             if let problem = TopicName.problem(with: name) { throw ControllerError(.invalidTopicException, problem) }
             if image.topics.id(of: name) == nil { throw ControllerError(.unknownTopicOrPartition, nil) }
             let places = image.topicSettings(context.view.context.configuration.settings, brokerId: node)
-            return TopicKey.described(for: own).map { places.describe($0, topic: own) }
+            return TopicKey.described(for: own).filter { isWanted($0.name) }.map { places.describe($0, topic: own) }
         case .broker:
             if name.isEmpty { return live.describeClusterDefaults() }
             try checkNode(name, node, mayBeEmpty: true)
