@@ -21,7 +21,7 @@ package struct FieldCondition {
 
     /// False if the text cannot meet the condition. Much faster than `isMet`.
     func mayBeMet(by text: UnsafeRawBufferPointer) -> Bool {
-        number != nil || value.occurs(in: text) || text.hasBackslash
+        value.occurs(in: text) || text.hasBackslash || number != nil && (!isInteger || text.mayHaveExponent)
     }
 
     func isMet(by json: TokenizedJSON) -> Bool { path.withUnsafeBytes { isMet(at: 0, of: json, path: $0) } }

@@ -5,6 +5,7 @@ import Testing
 @Suite struct FieldConditionTests {
     @Test(arguments: [
         ("a=1", #"{"a": 1}"#, true), ("a=1", #"{"a": "1"}"#, true), ("a=1", #"{"a": 11, "b": 1}"#, false),
+        ("a=1200", #"{"a long name": 0, "a": 1.2E3}"#, true), ("a=12", #"{"a long name": 0, "a": 12.0}"#, true),
         ("a=12.5", #"{"a": 1.250e1}"#, true), ("a=2.0", #"{"a": 2}"#, true),
         ("a=9007199254740993", #"{"a": 9007199254740992}"#, false), ("a=null", #"{"a": null}"#, true),
         ("a=", #"{"a": ""}"#, true), ("a=x=y", #"{"a": "x=y"}"#, true), ("a=é", #"{"\u0061": "\u00e9"}"#, true),
