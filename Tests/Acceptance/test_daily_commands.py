@@ -109,16 +109,16 @@ def test_filters_over_several_topics(cli):
 
 def test_get_finds_the_latest_value_in_any_partition(cli):
     topic = cli.topic(*numbered(30))
-    assert "no record" in cli.run(f"get {topic} ann", status=1).stderr
+    assert "no record" in cli.run(f"get {topic} ann", status=3).stderr
     for n in range(4):
         cli.write(topic, {"key": "ann", "value": f"v{n}", "partition": n % 3, "timestamp": 1000 + n})
         assert cli.words(f"get {topic} ann") == [f"v{n}"]
     cli.run(f"topic alter {topic} --partitions 7")
     assert cli.words(f"get {topic} ann") == ["v3"]
     cli.write(topic, {"key": "ann", "value": None})
-    deleted = cli.run(f"get {topic} ann", status=1)
+    deleted = cli.run(f"get {topic} ann", status=3)
     assert deleted.stdout == "" and "was deleted" in deleted.stderr
-    assert cli.objects(f"get {topic} ann", status=1)[0]["value"] is None
+    assert cli.objects(f"get {topic} ann", status=3)[0]["value"] is None
 
 
 def test_replay(cli):

@@ -101,7 +101,7 @@ def test_readers_move_to_another_broker_which_says_what_is_unavailable(cluster):
     assert other.get("/topics/single")["partitions"][offline]["leader"] is None
     assert other.get("/topics/single/records")["unavailable"] == other.post("/topics/single/search")["coverage"]["unavailable"] == [offline]
     failure = problem(other.produce, "single", *to_each("y"))
-    assert failure["status"] == refusal(other.follow, "single") == 503
+    assert failure["status"] == refusal(other.follow, "single") == refusal(other.replay, "single", target="t") == 503
     assert ["error" in each for each in failure["records"]] == [each == offline for each in range(3)]
 
 

@@ -124,10 +124,10 @@ package final class ClusterSession {
     }
 
     /// Prints why the command does nothing, and ends it.
-    package func refuse(_ reason: String, _ advice: String?) {
+    package func refuse(_ reason: String, _ advice: String?, status: ExitCode = .failure) {
         terminal.writeError("\(terminal.errorStyle.red("error")): \(reason)\n")
         if let advice { terminal.writeError("\(advice)\n") }
-        finish(.failure)
+        finish(status)
     }
 
     /// Prints an error with advice.
@@ -143,7 +143,7 @@ package final class ClusterSession {
 
     /// Prints why the output may be incomplete.
     package func warn(_ problems: [some CustomStringConvertible]) {
-        for problem in problems { terminal.warn(problem.description) }
+        for text in Set(problems.map(\.description)).sorted() { terminal.warn(text) }
     }
 
     /// Returns a command line that uses the same cluster, to suggest it to the user.

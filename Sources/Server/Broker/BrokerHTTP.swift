@@ -18,7 +18,8 @@ enum BrokerHTTP {
         console?.add(to: &routes, &limits)
         do {
             return try security.serve(
-                routes, on: configuration.httpListeners, limits, saying: "metrics and health are served")
+                routes, on: configuration.httpListeners, limits,
+                saying: "\(console == nil ? "" : "the console, ")metrics and health are served")
         } catch {
             throw StartupError(.environment, "\(error)")
         }

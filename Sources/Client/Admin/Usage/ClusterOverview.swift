@@ -5,7 +5,7 @@ import TextFormats
 
 /// What a cluster stores and serves, as far as the user may describe it.
 package struct ClusterOverview {
-    package let brokers: [RegisteredBroker]
+    package var brokers: [RegisteredBroker]
     package let topics: [TopicSummary]
     /// Why brokers are missing from the figures.
     package let problems: [ClientError]

@@ -10,10 +10,12 @@ package struct FieldCondition {
     private let number: Double?
     private let isInteger: Bool
 
-    /// nil unless the text has a field and `=`.
+    /// nil unless the text has a field and `=`. The syntax of other languages, as in `a != 1`, `a==1` and `$.a=1`, would find nothing.
     package init?(_ text: String) {
         let parts = text.utf8.split(separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
-        guard parts.count == 2, !parts[0].isEmpty else { return nil }
+        guard parts.count == 2, let last = parts[0].last, !" !<>~".utf8.contains(last),
+            parts[1].first != UInt8(ascii: "="), !text.hasPrefix("."), !text.hasPrefix("$.")
+        else { return nil }
         (path, value) = (Array(parts[0]), Needle(bytes: Array(parts[1])))
         number = if case .number(let digits)? = try? JSON(value.bytes) { Double(digits) } else { nil }
         isInteger = !value.bytes.contains(where: ".eE".utf8.contains)

@@ -3,6 +3,9 @@ import Testing
 @testable import TopicRecords
 
 @Suite struct FieldConditionTests {
+    @Test(arguments: ["a", "=1", "a!=1", "a>=1", "a==1", "a = 1", ".a=1", "$.a=1"])
+    func refuses(condition: String) { #expect(FieldCondition(condition) == nil) }
+
     @Test(arguments: [
         ("a=1", #"{"a": 1}"#, true), ("a=1", #"{"a": "1"}"#, true), ("a=1", #"{"a": 11, "b": 1}"#, false),
         ("a=1200", #"{"a long name": 0, "a": 1.2E3}"#, true), ("a=12", #"{"a long name": 0, "a": 12.0}"#, true),

@@ -35,16 +35,18 @@ struct GroupListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call(session.admin.groups.list) { all in
-                let groups = all.filter(isWanted)
+            session.call(session.admin.groups.listAvailable) { all in
+                let groups = all.items.filter(isWanted)
+                let status: ExitCode = all.problems.isEmpty ? .success : .failure
+                for problem in all.problems { session.report(problem, "; its groups are missing") }
                 guard json || long || session.terminal.isOutputInteractive else {
                     session.write(groups.map { "\($0.name.printable)\n" }.joined())
-                    return session.finish()
+                    return session.finish(status)
                 }
                 session.call({ session.admin.groups.summarize(groups, completion: $0) }) {
                     session.write(json ? $0.items.jsonLines : groups.isEmpty ? "" : TextTable(groups: $0.items).fitted)
                     session.warn($0.problems)
-                    session.finish()
+                    session.finish(status)
                 }
             }
         }

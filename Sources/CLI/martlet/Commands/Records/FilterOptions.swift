@@ -38,7 +38,9 @@ struct FieldArgument: ExpressibleByArgument {
     let argumentText: String
 
     init(argument: String) throws(InvalidArgument) {
-        guard let condition = FieldCondition(argument) else { throw InvalidArgument("must be FIELD=VALUE") }
+        guard let condition = FieldCondition(argument) else {
+            throw InvalidArgument("must be FIELD=VALUE, as in user.id=7; there are no other operators")
+        }
         (self.condition, argumentText) = (condition, argument)
     }
 }

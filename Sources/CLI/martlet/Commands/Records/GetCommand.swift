@@ -14,7 +14,7 @@ struct GetCommand: ParsableCommand {
                 Searches the committed records of all partitions, since producers place keys differently and topics get \
                 more partitions. If several have the key, the latest timestamp decides. There is no index: for a key that \
                 is missing or not in its usual partition, most of the topic is read.
-                The status is 1 if there is no record with the key, or if the latest is a tombstone, which only --json prints.
+                The status is 3 if there is no record with the key, or if the latest is a tombstone, which only --json prints.
                 """,
             examples: [
                 Example("the value", "martlet get customers ann"),
@@ -33,6 +33,8 @@ struct GetCommand: ParsableCommand {
     @OptionGroup(title: "Output options") var format: RecordFormatOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    private static let notFound = ExitCode(3)
 
     /// `deletion` says where the record is, if it is a tombstone.
     private typealias Found = (text: [UInt8], deletion: String?)
@@ -61,9 +63,11 @@ struct GetCommand: ParsableCommand {
     }
 
     private func show(_ found: Found?, _ session: ClusterSession) {
-        guard let found else { return session.refuse("\(topic) has no record with the key \(key.printable)", nil) }
+        guard let found else {
+            return session.refuse("\(topic) has no record with the key \(key.printable)", nil, status: Self.notFound)
+        }
         if found.deletion == nil || format.json { session.write(found.text) }
         guard let deletion = found.deletion else { return session.finish() }
-        session.refuse("the key \(key.printable) was deleted at \(deletion)", nil)
+        session.refuse("the key \(key.printable) was deleted at \(deletion)", nil, status: Self.notFound)
     }
 }

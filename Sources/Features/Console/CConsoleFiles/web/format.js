@@ -50,3 +50,5 @@ export function topicPartitions(items) {
   const topics = [...Map.groupBy(items, item => item.topic)];
   return some(topics.map(([topic, own]) => `${topic} (${some(own.map(item => item.partition), 8)})`));
 }
+
+export const endpoint = (host, port) => (host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`);

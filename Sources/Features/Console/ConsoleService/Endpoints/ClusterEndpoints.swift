@@ -1,7 +1,11 @@
 import Admin
+import BrokerCore
 import HTTPServer
 import KafkaClientCore
+import KafkaConnections
 import KafkaMessages
+import MartletConfiguration
+import Metadata
 import Mirroring
 import Runtime
 import TextFormats
@@ -9,7 +13,7 @@ import TextFormats
 enum ClusterEndpoints {
     static var all: [Endpoint] {
         [
-            Endpoint(.get, "/cluster") { call, _ in call.admin.usage.overview(completion: call.responding(\.json)) },
+            Endpoint(.get, "/cluster", .administration, overview),
             Endpoint(.get, "/findings", takes: listParameters, findings),
             Endpoint(.get, "/brokers/{broker}/settings", takes: listParameters, brokerSettings),
             Endpoint(.get, "/clients", takes: listParameters + ["topic", "internal"], clients),
@@ -25,6 +29,19 @@ enum ClusterEndpoints {
                     MirrorCommand(resuming: call["mirror"]), doing: "resuming", completion: call.confirming())
             },
         ]
+    }
+
+    private static func overview(_ call: APICall, _: Parameters) {
+        let respond = call.responding { (found: ClusterOverview) in
+            var overview = found
+            overview.brokers = found.brokers.map {
+                RegisteredBroker(
+                    id: $0.id, endpoint: call.addressForClients(of: NodeID($0.id)) ?? $0.endpoint, rack: $0.rack,
+                    isFenced: $0.isFenced)
+            }
+            return overview.json
+        }
+        call.admin.usage.overview(completion: respond)
     }
 
     private static func findings(_ call: APICall, _ parameters: Parameters) throws {
@@ -108,5 +125,14 @@ enum ClusterEndpoints {
             keys: ["name": { .text($0.name) }, "state": { .text($0.mirrorState.rawValue) }, "lag": { .number($0.lag) }])
         call.admin.mirrors.send(
             MirrorCommand(.describe, ""), doing: "listing mirrors", completion: call.responding { listing.json($0) })
+    }
+}
+
+extension APICall {
+    /// nil if clients use the listener for other brokers, as the console itself does.
+    func addressForClients(of broker: NodeID) -> BrokerAddress? {
+        let forBrokers = worker.context.configuration.replication.listener
+        let endpoint = caller.image.brokers[broker]?.registration.endpoints.first { $0.listener != forBrokers }
+        return endpoint.map { BrokerAddress(host: $0.host, port: $0.port) }
     }
 }

@@ -158,6 +158,11 @@ enum RecordEndpoints {
         try call.caller.require(.write, .topic(target), audit: audit(for: call))
         withProducer(for: target, compression: RecordSearch.replayCompression, call) { producer in
             try query.resolve { selection in
+                if let partition = selection.unavailable.first {
+                    throw Problem(
+                        .serviceUnavailable,
+                        "partition \(partition) has no leader; wait, or choose the other partitions")
+                }
                 var (sample, count) = (RecordPage(limit: 10, bytes: pageBytes), 0)
                 let respond = call.then { (step: (count: Int, coverage: RecordSearch.Coverage)) in
                     let more = JSON(members: ["count": .integer(step.count), "start": query.cursor(selection)])

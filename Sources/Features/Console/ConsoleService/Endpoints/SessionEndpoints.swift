@@ -2,6 +2,7 @@ import Admin
 import BrokerCore
 import Bytes
 import HTTPServer
+import KafkaClientCore
 import KafkaConnections
 import MartletConfiguration
 import Metadata
@@ -43,9 +44,7 @@ enum SessionEndpoints {
 
     private static func describe(_ call: APICall, expiryMs: Int64?, token: String? = nil) -> JSON {
         let (caller, context) = (call.caller, call.worker.context)
-        let endpoints = caller.image.brokers[context.nodeID]?.registration.endpoints
-        let forClients =
-            endpoints?.first { $0.listener != context.configuration.replication.listener } ?? caller.endpoint
+        let bootstrap = call.addressForClients(of: context.nodeID) ?? call.client.configuration.bootstrapServers[0]
         return JSON(members: [
             "principal": .string("\(caller.login.principal)"),
             "groups": .strings(caller.login.groups.map(\.description)),
@@ -54,7 +53,7 @@ enum SessionEndpoints {
             "expires": .nullable(expiryMs), "clusterId": .string(context.identity.id),
             "version": .string(context.build.version),
             "broker": .integer(context.nodeID.rawValue),
-            "bootstrap": .string("\(BrokerAddress(host: forClients.host, port: forClients.port))"),
+            "bootstrap": .string("\(bootstrap)"),
             "token": token.map(JSON.string),
         ])
     }

@@ -13,7 +13,7 @@ struct Caller: Sendable {
     let identity: HTTPAuthenticator.Accepted
     let peer: SocketAddress
     let signer: TokenSigner
-    /// Not filtered by rights, so nothing of it goes into a response.
+    /// Not filtered by rights, so only the addresses of brokers go into a response.
     let image: ClusterImage
     /// This broker's listener for other brokers.
     let endpoint: BrokerEndpoint

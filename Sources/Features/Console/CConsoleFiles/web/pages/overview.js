@@ -15,7 +15,7 @@ let lastFindings;
 const BROKERS = [
   column("Broker", "id", id => h("a.name", { href: address("brokers", id) }, `Broker ${id}`)),
   column("State", "state", stateBadge),
-  column("Address", "host", (host, { port, rack }) => [`${host}:${port}`, rack && muted(` · ${rack}`)]),
+  column("Address", "host", (host, { port, rack }) => [format.endpoint(host, port), rack && muted(` · ${rack}`)]),
   numeric("Leaders", "leads"),
   numeric("Replicas", "replicas"),
   numeric("Size", "size", format.bytes),
