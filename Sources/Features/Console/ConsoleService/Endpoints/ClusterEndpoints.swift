@@ -1,5 +1,6 @@
 import Admin
 import BrokerCore
+import Bytes
 import HTTPServer
 import KafkaClientCore
 import KafkaConnections
