@@ -7,7 +7,7 @@ Each round runs every cell on Martlet in the page-cache class, on Martlet as it 
 and, where --kafka (or KAFKA_HOME) names one, on Apache Kafka with its defaults, which is the page-cache class; in turn, and
 then in reverse. Every connection commits for a group of its own: *simple* ones are nobody's, as those of tools; behind
 *group* stands a member of a classic group, and a generation. The number says how many partitions a request commits. There
-are 64 connections, each with one request under way; *few* are 4 with 16, of which a broker takes one after the other.
+are 64 connections, each with one request under way; *few* are 4 with 16, of which Kafka takes one after the other.
 """
 import argparse
 import os
