@@ -68,7 +68,7 @@ package final class ClientSession: ConnectionHandler {
     package var identity: SessionIdentity
     package private(set) var isClosed = false
     var order = RequestOrder()
-    private var produces = ProduceQueue()
+    private(set) var produces = ProduceQueue()
     var usage = ClientUsage()
     var recentTopics = RecentTopics()
     var busy = BusyRequest()
@@ -229,8 +229,6 @@ package final class ClientSession: ConnectionHandler {
     }
 
     // MARK: Produce
-
-    var pendingProduceCount: Int { produces.count }
 
     func beginProduce(_ request: Request, timeout: Interval) -> PendingProduce {
         produces.make(request, usage.times, timeout: timeout)

@@ -28,7 +28,7 @@ extension BrokerShard {
         for listener in view.context.configuration.listeners { report.connections[listener.name] = 0 }
         for session in connections.sessions.all {
             report.connections[session.identity.listener.name, default: 0] += 1
-            report.pendingProduces += session.pendingProduceCount
+            report.pendingProduces += session.produces.count
         }
         for entry in partitions.topics.entries { report.add(entry) }
         return report

@@ -6,8 +6,9 @@ import Testing
 
 /// A key is marked as having an effect exactly if the program reads it.
 struct KeyEffectTests {
-    /// Keys whose names are composed, or a constant, in the code that reads them.
+    /// Keys whose names are composed, or a constant, in the code that reads them, and those that are read beside their table.
     private let composed: Set<String> = [
+        "martlet.console.anonymous.remote", "martlet.console.enable", "martlet.console.hosts",
         "martlet.metrics.groups", "martlet.metrics.partitions", "martlet.metrics.topics",
         "sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.credentials.client.secret",
         "sasl.oauthbearer.scope", "sasl.oauthbearer.token.endpoint.url", BrokerKeys.authorizerMode,
