@@ -77,7 +77,7 @@ struct InputTests {
         fixed.partition = nil
         fixed.ignoresPartitions = true
         #expect(try fixed.record(line).partition == nil)
-        for bad in ["[]", "{}", #"{"value":1,"partition":-1}"#, #"{"value":1,"headers":{}}"#, #"{"valueBase64":"?"}"#] {
+        for bad in ["[]", "{}", #"{"value":1,"partition":-1}"#, #"{"value":1,"headers":7}"#, #"{"valueBase64":"?"}"#] {
             #expect(throws: LineError.self) { try parser.record(bytes(bad)) }
         }
     }
