@@ -560,9 +560,10 @@ def test_streams_are_limited_and_give_their_places_back(alone):
                     assert status == 429 and alone.read("t") == []
                     return count
 
-    alone.create("t")
+    alone.read(alone.create("t"))
+    idle = alone.get("/clients", internal="true")["total"]
     assert (limit := open_all())
-    wait_until(lambda: len(alone.items("/clients", topic="t")) <= 1)
+    wait_until(lambda: alone.get("/clients", internal="true")["total"] <= idle)
     assert open_all() == limit
 
 
