@@ -72,7 +72,7 @@ def test_the_hints_of_make_cluster_work_and_make_cluster_stop_ends_it(tmp_path, 
     endless, writer = produce.split(" | ")
     assert endless == "while sleep 0.1; do date +%N,%T; done"
     with Program("bash", "-c", f"for n in {{1..50}}; do sleep 0.1; echo $n,$n; done | {writer}", cwd=tmp_path) as producer:
-        assert len(re.findall(r" [123],[123],[123] ", run(describe, tmp_path))) == 3
+        assert len(re.findall(r" [123],[123],[123] +[123],[123],[123] ", run(describe, tmp_path))) == 3
         run(kill, tmp_path)
         cluster.wait_for("Broker 2 has ended")
         producer.wait_for("^50 records written")
