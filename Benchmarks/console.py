@@ -31,16 +31,14 @@ class Api:
     def __init__(self, broker):
         self.connection = http.client.HTTPConnection(broker.http.removeprefix("http://"), timeout=120)
 
-    def exchange(self, path, body=None):
+    def __call__(self, path, **members):
+        body = json.dumps(members) if members else None
         self.connection.request("POST" if body else "GET", "/api/v1" + path, body, {"Content-Type": "application/json"})
         response = self.connection.getresponse()
         text = response.read()
         if response.status >= 300:
             raise RuntimeError(f"{path}: {text}")
-        return text
-
-    def __call__(self, path, **body):
-        return json.loads(self.exchange(path, json.dumps(body).encode() if body else None))
+        return json.loads(text)
 
     def search(self, topic, **conditions):
         found, cursor = [], None
@@ -172,12 +170,18 @@ def produce(options, start, _):
     broker.create("t", 16)
     records = [(str(n), order(n)) for n in range(100)]
     body = ('{"records":[' + ",".join(f'{{"key":"{key}","value":{value}}}' for key, value in records) + "]}").encode()
+    request = (b"POST /api/v1/topics/t/records HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+               b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
     frame = wire.produce("t", {p: wire.batch([(k.encode(), v.encode()) for k, v in records[p::16]]) for p in range(16)}, acks=-1)
 
     def by_http(_):
-        api = Api(broker)
+        connection = wire.Connection(int(broker.http.rsplit(":", 1)[1]))
+        responses = connection.socket.makefile("rb")
         for _ in range(500):
-            api.exchange("/topics/t/records", body)
+            connection.send(request)
+            assert responses.readline().startswith(b"HTTP/1.1 200")
+            headers = dict(line.split(b": ", 1) for line in iter(responses.readline, b"\r\n"))
+            assert responses.read(int(headers[b"Content-Length"])).count(b'"offset"') == len(records)
 
     def by_kafka(_):
         connection = wire.Connection(broker.port)
