@@ -152,7 +152,8 @@ let storageTargets: [Target] = [
     tests(
         "Storage/Partitions",
         [
-            "Bytes", "DiskScheduler", "Files", "LogStorage", "MartletConfiguration", "Metadata", "Records",
+            "BrokerCore", "Bytes", "DiskScheduler", "Files", "LogStorage", "MartletConfiguration", "Metadata",
+            "Records",
             "Replication", "Runtime",
         ]),
 ]

@@ -99,7 +99,7 @@ final class PartitionRelay: PartitionSubscriber {
     var subscriberPlace = 0
     private unowned let replica: Partition
     private let key: RelayKey
-    private let number: UInt64
+    fileprivate var number: UInt64
     private let send: Peers<PartitionRelays>.Sender
     private unowned let relays: PartitionRelays
 
@@ -184,6 +184,8 @@ final class PartitionRelays {
             return peers.send(home) { $0.ended(key, number) }
         }
         let relay = relays[key]?.first { $0.home == home } ?? begin(hosted.replica, key, to: home, number)
+        // A message that has crossed the end of its stand-in leaves a relay with that one's number.
+        relay.number = number
         if relay.marks != seen { relay.partitionMoved(bytes: Int.max) }
     }
 

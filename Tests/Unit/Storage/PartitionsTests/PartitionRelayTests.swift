@@ -1,0 +1,55 @@
+import Bytes
+import Runtime
+import Synchronization
+import Testing
+
+@testable import BrokerCore
+@testable import Partitions
+@testable import Replication
+
+@Suite struct PartitionRelayTests {
+    /// A read of another shard ends while the partition gets a new leader epoch.
+    @Test func aSubscriptionThatCrossesTheEndOfItsRelayDoesNotSilenceTheNextOne() throws {
+        let (thread, notified) = (try HostThread(), try Rendezvous<Int>())
+        thread.run { host in
+            let (mesh, messages) = (ShardMesh<PartitionRelays>(index: 0, loop: host.resources.loop), Messages())
+            let (relays, fetch) = (PartitionRelays(host, mesh.peers { $0 }), Subscriber())
+            mesh.connect(relays, [{ message in messages.queue.withLock { $0.append(message) } }])
+            let feed = host.topics.hosted(HostThread.topicID, 0)?.replica.consumers
+            let key = RelayKey(
+                partition: PartitionKey(topicID: HostThread.topicID, partition: 0),
+                options: FetchOptions(version: 12, readsCommitted: false))
+            func publisher(seen end: Int64) -> any PartitionPublisher {
+                defer { messages.deliver(to: relays) }
+                return relays.publisher(of: key, on: 0, seen: PartitionMarks(end: end, logStartOffset: 0))
+            }
+
+            publisher(seen: 0).subscribe(fetch)
+            feed?.endAll()
+            feed?.moved(to: 1, bytes: 10)
+            _ = publisher(seen: 1)
+            publisher(seen: 1).subscribe(fetch)
+            feed?.moved(to: 2, bytes: 20)
+            messages.deliver(to: relays)
+            withExtendedLifetime((mesh, relays)) { feed?.endAll() }
+            notified.put(fetch.newestBytes)
+        }
+        #expect(notified.wait() == 20)
+    }
+}
+
+private final class Messages: Sendable {
+    let queue = Mutex<[@Sendable (PartitionRelays) -> Void]>([])
+
+    func deliver(to relays: PartitionRelays) {
+        while let message = queue.withLock({ $0.isEmpty ? nil : $0.removeFirst() }) { message(relays) }
+    }
+}
+
+private final class Subscriber: PartitionSubscriber {
+    var subscriberPlace = 0
+    var newestBytes = 0
+
+    func partitionMoved(bytes: Int) { newestBytes = bytes }
+    func partitionClosed() {}
+}
