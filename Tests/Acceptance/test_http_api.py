@@ -216,6 +216,12 @@ def test_mistakes_are_problems_and_create_nothing(api, name):
     assert api.items("/topics", filter="absent") == [] and len(api.read(name)) == 1
 
 
+def test_an_incomplete_login_is_a_problem(alone):
+    for body in ({}, {"user": "a"}, {"password": "a"}, {"user": 1}, {"user": "a", "password": 1}, {"token": 1}, {"colour": 1}):
+        assert refusal(alone.post, "/session", **body) == 400
+    assert refusal(alone.sending({"Authorization": "Digest"}).get, "/session") == 401
+
+
 def test_clients_are_listed_with_their_topics(api, name):
     send(writer := producer(api.broker, **{"client.id": "till"}), api.create(name), numbered(1, size=1_000))
     with transactions.Reader(api.broker, name) as reader:
