@@ -470,15 +470,16 @@ def test_readers_go_on_after_a_trim_and_say_what_they_have_missed(api, name, sta
         assert numbers(stream.take(102 - start)) == list(range(start, 102)) and stream.deleted == start - 10
 
 
-def test_positions_in_a_deleted_topic_do_not_fit_its_successor(api, name):
+@pytest.mark.parametrize("count", [5, 20], ids=["shorter", "longer"])
+def test_positions_in_a_deleted_topic_do_not_fit_its_successor(api, name, count):
     path = filled(api, name, 10)
     cursor = api.post(f"{path}/search", limit=1)["cursor"]
     with api.follow(name) as stream:
         api.delete(path)
-        filled(api, name, 20)
+        filled(api, name, count)
         assert stream.ending() == 410 and stream.records == []
     assert refusal(api.search, name, cursor=cursor) == refusal(api.read, name, cursor=cursor) == refusal(api.follow, name, stream.id) == 410
-    assert len(api.read(name)) == 20
+    assert len(api.read(name)) == count
 
 
 def test_a_replay_copies_the_bytes_that_its_dry_run_has_counted(api, name):

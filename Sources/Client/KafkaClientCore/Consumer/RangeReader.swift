@@ -7,6 +7,8 @@ import Runtime
 public typealias OffsetRanges = [TopicPartition: Range<Int64>]
 
 /// Reads the records of some ranges of offsets, once. It reads only while it is retained.
+///
+/// It fails with UNKNOWN_TOPIC_ID if a topic is replaced by another of its name, in which the offsets would mean other records.
 public final class RangeReader: ConsumerDelegate {
     /// What has not been read yet, without empty ranges. Not up to date while `visit` runs.
     public private(set) var rest: OffsetRanges
@@ -37,6 +39,12 @@ public final class RangeReader: ConsumerDelegate {
         consumer.delegate = self
         for (partition, range) in rest { consumer.assign(partition, from: .offset(range.lowerBound)) }
         if rest.isEmpty { client.loop.atEndOfTick { [weak self] in self?.stop() } }
+        let topics = Set(rest.keys.map(\.topic)).compactMap { client.metadata.topics[$0] }.map { ($0.name, $0.id) }
+        client.observeMetadata(for: self) { [weak self, unowned client] in
+            for (name, id) in topics where client.metadata.topics[name]?.id ?? id != id {
+                self?.finish(.failure(.topicDeleted(name)))
+            }
+        }
     }
 
     /// Ends the reading with a success, unless it has ended.

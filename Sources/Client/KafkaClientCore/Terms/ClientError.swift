@@ -49,6 +49,10 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         isInDoubt = error == .requestTimedOut || error == .notEnoughReplicasAfterAppend
     }
 
+    package static func topicDeleted(_ name: String) -> ClientError {
+        ClientError(.broker(.unknownTopicId), "topic \(name) was deleted")
+    }
+
     /// A request that got no response.
     init(_ error: RequestError) {
         code =

@@ -90,7 +90,7 @@ package final class RecordSearch {
         if case .failure(let error) = result { return .failure(error) }
         if let failure = filter.decoder?.failure { return .failure(ClientError(.disconnected, "\(failure)")) }
         guard client.metadata.topics[coverage.rest.topic]?.id == coverage.rest.topicID else {
-            return .failure(ClientError(.broker(.unknownTopicId), "topic \(coverage.rest.topic) was deleted"))
+            return .failure(.topicDeleted(coverage.rest.topic))
         }
         if reader.rest == ranges, let partition = ranges.keys.min() {
             return .failure(.stalled(partition))

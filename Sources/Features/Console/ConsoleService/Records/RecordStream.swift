@@ -99,7 +99,7 @@ final class RecordStream {
         position.ranges.merge(all) { known, _ in known }
     }
 
-    private var topicDeleted: Problem { Problem(.gone, "topic \(position.topic) was deleted") }
+    private var topicDeleted: Problem { Problem(ClientError.topicDeleted(position.topic)) }
 
     private func visit(_ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {
         guard comparedBytes < Self.bytesBetweenEvents else {
