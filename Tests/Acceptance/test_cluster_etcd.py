@@ -174,7 +174,7 @@ def test_a_new_broker_with_a_wrong_name_or_without_an_id_is_told_so(tmp_path):
             second.start()
         assert "accept.lost" not in failure.value.log
         second.settings["node.id"] = 1
-        with pytest.raises(brokers.StartFailed, match="such as node.id=2.*Only if they are lost"):
+        with pytest.raises(brokers.StartFailed, match="it is running.*such as node.id=2"):
             second.start()
         second.settings["node.id"] = 2
         with second:

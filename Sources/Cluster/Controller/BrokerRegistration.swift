@@ -23,6 +23,9 @@ public struct BrokerRegistration: Sendable {
     public var lostReplicas: Set<TopicPartition> = []
     /// Whether the lease of the registered incarnation is still alive.
     public var isPreviousAlive = false
+    /// Whether other log directories than the registered ones are refused, with LEADER_NOT_AVAILABLE, unless other brokers lead all
+    /// partitions of this one.
+    public var needsOtherLeaders = false
 
     public init(
         brokerId: NodeID, incarnationId: UUID, endpoints: [BrokerEndpoint], rack: String? = nil,

@@ -126,6 +126,12 @@ extension Controller {
             throw ControllerError(
                 .duplicateBrokerRegistration, "Another broker is registered with that broker id, and it is running.")
         }
+        let registered = image.brokers[registration.brokerId]?.registration.logDirectories ?? []
+        if registration.needsOtherLeaders, !directories.isSuperset(of: registered),
+            let first = image.partitions(of: registration.brokerId, notLedBy: image.isActive).first
+        {
+            throw ControllerError(.leaderNotAvailable, "No other broker leads \(first).")
+        }
         for other in image.brokers.values where other.id != registration.brokerId {
             guard let shared = other.registration.logDirectories.first(where: directories.contains) else { continue }
             throw ControllerError(
@@ -215,5 +221,18 @@ extension BrokerRegistration {
         return previous.incarnationId == incarnationId
             || logDirectories.contains(where: previous.logDirectories.contains)
                 && (broker.isFenced || previous.endpoints == endpoints)
+    }
+}
+
+extension ClusterImage {
+    /// The partitions with a replica on a broker that it cannot fetch from another one, sorted.
+    ///
+    /// - Parameter isRunning: whether a leader can be fetched from.
+    public func partitions(of id: NodeID, notLedBy isRunning: (NodeID) -> Bool) -> [TopicPartition] {
+        topics.all.flatMap { topic in
+            topic.partitions.enumerated()
+                .filter { _, state in state.replicas.contains(id) && (state.leader == id || !isRunning(state.leader)) }
+                .map { TopicPartition(topic: topic.name, partition: Int32($0.offset)) }
+        }.sorted()
     }
 }

@@ -90,7 +90,8 @@ final class ClusterMember {
     func loseDisk(using generator: inout SeededGenerator) {
         losePower(using: &generator)
         disk = SimulatedFileSystem(seed: generator.next())
-        input.arguments.append(.init(key: "martlet.log.dirs.accept.lost", value: "true"))
+        // The others rejoin by themselves, once their partitions have running leaders.
+        if id.isMultiple(of: 2) { input.arguments.append(.init(key: "martlet.log.dirs.accept.lost", value: "true")) }
     }
 
     /// Somebody removes the directory of a partition while the machine is down.

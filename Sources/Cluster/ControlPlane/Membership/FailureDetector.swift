@@ -44,22 +44,12 @@ final class FailureDetector {
 
     /// Connects to all brokers that are active now, and leaves the others.
     func update(_ image: ClusterImage) {
-        let listener = context.configuration.interBrokerListener
-        var peers: [NodeID: PeerLink.Peer] = [:]
-        for broker in image.brokers.values where broker.isActive && broker.id != context.nodeID {
-            peers[broker.id] = PeerLink.Peer(broker, listener: listener)
-        }
-        for (id, link) in links where peers[id] != link.peer {
-            link.close()
-            links[id] = nil
-        }
-        for (id, peer) in peers where links[id] == nil {
-            let link = PeerLink(
+        let others = image.brokers.values.filter { $0.isActive && $0.id != context.nodeID }
+        links.connect(to: others, listener: context.configuration.interBrokerListener) { peer in
+            PeerLink(
                 to: peer, from: context.nodeID, on: loop, resolvers: context.pool, securer,
                 judged: { [weak self] in self?.handle($0, of: peer) }, doubted: { [weak self] in self?.publishDoubts() }
             )
-            links[id] = link
-            link.open()
         }
         publishDoubts()
     }

@@ -43,6 +43,8 @@ final class Membership {
     /// When the present attempt to join has begun.
     private var joiningSince: Int64 = 0
     private var hasServed = false
+    /// Why the registration has to wait, as it was last logged.
+    private var awaited: String?
     /// This broker's newest registration.
     private(set) var epoch = BrokerEpoch.unknown
 
@@ -113,6 +115,7 @@ final class Membership {
         if !hasServed {
             (registration.keepsReplicas, registration.keepsSyncedReplicas) = (kept.complete, kept.synced)
             registration.lostReplicas = kept.lost
+            registration.needsOtherLeaders = !context.configuration.acceptsLostDirectories
         }
         controllerEvents.register(registration) { [self] result in
             guard state == .joining else { return }
@@ -130,6 +133,10 @@ final class Membership {
         let reason = refusal.message ?? "\(refusal.code)"
         if refusal.code == .duplicateBrokerRegistration, loop.nowMs - joiningSince < Membership.registrationTimeoutMs {
             log.warning("waiting for the end of another broker with this id", metadata: ["reason": "\(reason)"])
+            return again()
+        }
+        if refusal.code == .leaderNotAvailable {
+            if exchange(&awaited, with: reason) != reason { log.warning(VolumeReplacement.waiting, metadata: ["reason": "\(reason)"]) }
             return again()
         }
         end(because: "the broker \(context.nodeID) cannot join its cluster: \(reason)")

@@ -52,6 +52,8 @@ final class PeerLink {
     private var isClosed = false
     /// Whether the broker can be reached.
     var isOpen: Bool { connection != nil }
+    /// `view`, if it has come over the connection that is open now.
+    var currentView: PeerView? { isOpen && losses == 0 && refusal == nil ? view : nil }
 
     /// - Parameters:
     ///   - judged: gets what the connection shows about the broker.
@@ -154,5 +156,21 @@ extension PeerLink: ClientLinkHandler {
         }
         (connection, refusal) = (nil, reason)
         handle(.failed)
+    }
+}
+
+extension [NodeID: PeerLink] {
+    /// Opens a link to each of the brokers that has none for its present registration, and closes all others.
+    mutating func connect(to brokers: [BrokerImage], listener: String?, makeLink: (PeerLink.Peer) -> PeerLink) {
+        var peers: [NodeID: PeerLink.Peer] = [:]
+        for broker in brokers { peers[broker.id] = PeerLink.Peer(broker, listener: listener) }
+        for (id, link) in self where peers[id] != link.peer {
+            link.close()
+            self[id] = nil
+        }
+        for (id, peer) in peers where self[id] == nil {
+            self[id] = makeLink(peer)
+            self[id]?.open()
+        }
     }
 }

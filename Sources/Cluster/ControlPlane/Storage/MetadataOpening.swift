@@ -137,13 +137,12 @@ struct MetadataOpening {
     }
 
     private func adopt(_ metadataLog: any MetadataLog, _ follower: MetadataFollower, _ place: Place) {
-        do throws(StartupError) {
-            let controller = Controller(configuration: context.configuration, image: follower.image)
-            if let refusal = controller.refusalOfOpenStart(isAlone: place.isAlone) {
-                throw StartupError(.configuration, refusal)
-            }
-            try compareDirectories(with: follower.image, isAlone: place.isAlone)
-            takeOverDirectories(follower.image, isAlone: place.isAlone) { taken in
+        let controller = Controller(configuration: context.configuration, image: follower.image)
+        if let refusal = controller.refusalOfOpenStart(isAlone: place.isAlone) {
+            return then(.failure(StartupError(.configuration, refusal)))
+        }
+        admitDirectories(follower, isAlone: place.isAlone) { marker in
+            takeOverDirectories(follower.image, isAlone: place.isAlone, marker) { taken in
                 switch taken {
                 case .success(let kept):
                     let home = Home(log: MovableLog(metadataLog, loop), jobs: jobs)
@@ -153,13 +152,35 @@ struct MetadataOpening {
                     then(.failure(StartupError(.environment, "a log directory cannot be taken over: \(error)")))
                 }
             }
-        } catch {
-            then(.failure(error))
+        }
+    }
+
+    /// - Parameter admitted: gets a marker if the directories replace those of the last run. Not called if the start fails.
+    private func admitDirectories(
+        _ follower: MetadataFollower, isAlone: Bool, _ admitted: @escaping (ReplacementMarker?) -> Void
+    ) {
+        let registered = follower.image.brokers[context.nodeID]?.registration.logDirectories ?? []
+        let lost = registered.filter { id in !context.directories.contains { $0.id == id } }
+        guard !lost.isEmpty else { return admitted(nil) }
+        let marker = ReplacementMarker(replacing: registered, context.partitions.fileSystem)
+        let isReplacement = !isAlone && lost == registered && context.directories.allSatisfy(marker.fits)
+        let hasID = ["node.id", "broker.id"].contains { context.configuration.settings.written[$0] != nil }
+        if isReplacement, !hasID { return then(.failure(idTaken(in: follower.image, isSet: false))) }
+        guard isReplacement, !context.configuration.acceptsLostDirectories else {
+            do throws(StartupError) { try giveUp(lost, follower.image) } catch { return then(.failure(error)) }
+            return admitted(nil)
+        }
+        VolumeReplacement(context, loop, follower).wait { outcome in
+            guard outcome == .mayJoin else { return then(.failure(idTaken(in: follower.image, isSet: true))) }
+            Logger(label: "cluster").warning(
+                "this broker's log directories were replaced: it fetches its partitions from their leaders",
+                metadata: ["data": "\(context.directoryList)"])
+            admitted(marker)
         }
     }
 
     private func takeOverDirectories(
-        _ image: ClusterImage, isAlone: Bool, _ then: @escaping (Result<KeptReplicas, any Error>) -> Void
+        _ image: ClusterImage, isAlone: Bool, _ marker: ReplacementMarker?, _ then: @escaping (Result<KeptReplicas, any Error>) -> Void
     ) {
         let registered = image.brokers[context.nodeID]?.registration.incarnationId
         jobs.run(
@@ -168,6 +189,7 @@ struct MetadataOpening {
                     let (directories, fileSystem) = (context.directories, context.partitions.fileSystem)
                     var replays: [(directory: BrokerDirectory, replay: WriteAheadReplay)] = []
                     for directory in directories {
+                        try marker?.write(into: directory)
                         try directory.directory.takeOver(newClusterID: context.identity.id)
                         let replay = try directory.replay(fileSystem) { image.topics[$0]?.id }
                         if let replay { replays.append((directory, replay)) }
@@ -188,12 +210,9 @@ struct MetadataOpening {
             }, then: then)
     }
 
-    /// Why a broker with new log directories cannot have the id of one that the cluster knows; nil if it replaces that one. It is
-    /// more often a new broker whose id was forgotten, or copied with the settings.
-    private func idTaken(in image: ClusterImage) -> StartupError? {
-        let (id, settings) = (context.nodeID, context.configuration.settings)
-        let isSet = ["node.id", "broker.id"].contains { settings.written[$0] != nil }
-        if isSet, context.configuration.acceptsLostDirectories { return nil }
+    /// The error for a new broker whose id was forgotten, or copied with the settings.
+    private func idTaken(in image: ClusterImage, isSet: Bool) -> StartupError {
+        let id = context.nodeID
         let address = image.brokers[id]?.registration.endpoints.first.map { " (\($0.host):\($0.port))" } ?? ""
         let free = (1...Int32.max).first { image.brokers[NodeID($0)] == nil } ?? 0
         guard isSet else {
@@ -202,22 +221,14 @@ struct MetadataOpening {
                 "node.id is not set, and the cluster has a broker with the default id \(id)\(address). Give this one an id of "
                     + "its own, such as node.id=\(free). If it is broker \(id) itself, set node.id=\(id)")
         }
-        let paths = context.directoryList
         return StartupError(
-            .environment,
-            "the cluster has a broker \(id)\(address), and \(paths) has none of its data. If this is a new broker, give it an "
-                + "id of its own, such as node.id=\(free). If it is broker \(id), its log directories may be unmounted or missing "
-                + "in log.dirs. Only if they are lost, start without them by martlet.log.dirs.accept.lost=true")
+            .identity,
+            "the cluster has a broker \(id)\(address), and it is running. Give this one an id of its own, such as node.id=\(free)")
     }
 
-    /// Checks that all directories of the last run are present. If one were missing, its partitions would seem to be
-    /// empty.
-    private func compareDirectories(with image: ClusterImage, isAlone: Bool) throws(StartupError) {
-        let registered = image.brokers[context.nodeID]?.registration.logDirectories ?? []
-        let lost = registered.filter { id in !context.directories.contains { $0.id == id } }
-        guard !lost.isEmpty else { return }
+    /// Goes on without directories of the last run if the settings allow it. Their partitions will seem to be empty.
+    private func giveUp(_ lost: [UUID], _ image: ClusterImage) throws(StartupError) {
         let names = lost.map(\.description).joined(separator: ", ")
-        if !isAlone, context.formattedClusterID == nil, let error = idTaken(in: image) { throw error }
         guard context.configuration.acceptsLostDirectories else {
             let paths = context.directoryList
             throw StartupError(
