@@ -14,7 +14,7 @@ let variant = Context.environment["MARTLET_BUILD"]
 let unoptimized: Set = [
     "ArgumentParsing", "Broker", "CommandSession", "ControlPlane", "Controller", "Diagnostics", "EtcdGateway",
     "EtcdStore", "HTTPClient", "MartletConfiguration", "MirrorService", "OfflineTools", "SASL", "SchemaClient",
-    "martlet",
+    "ServerEnvironment", "martlet",
 ]
 /// Targets that are not on the path of a plain produce or fetch. Optimizing them for size takes less time, and less memory when they run.
 let optimizedForSize: Set = [
@@ -384,13 +384,15 @@ let cliTargets: [Target] = [
             "Authorization", "Broker", "Bytes", "Cryptography", "EtcdGateway", "EtcdStore", "Files", "LogStorage",
             "MartletCollections", "MartletConfiguration", "Metadata", "PlainText", "Runtime", "SASL", "TLS",
         ]),
+    library("CLI/ServerEnvironment", ["Cryptography", "MartletConfiguration", "PlainText", "Runtime", "SASL"]),
+    tests("CLI/ServerEnvironment", ["MartletConfiguration", "PlainText", "SASL"]),
     library(
         "CLI/Diagnostics",
         [
             "Admin", "Authorization", "Broker", "BrokerCore", "Bytes", "CProgram", "EtcdGateway", "EtcdStore", "Files",
             "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "Records",
-            "Runtime", "SASL", "TLS", "TextFormats",
+            "Runtime", "SASL", "ServerEnvironment", "TLS", "TextFormats",
         ]),
     executable(
         "Sources/CLI/martlet",
@@ -400,15 +402,15 @@ let cliTargets: [Target] = [
             "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration",
             "MartletLogging", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "ProtobufSchemas",
             "RecordStreams",
-            "Records", "RegularExpressions", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TLS",
-            "TextFormats", "TopicRecords",
+            "Records", "RegularExpressions", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry",
+            "ServerEnvironment", "TLS", "TextFormats", "TopicRecords",
         ] + (variant == "thread" ? ["CThreadSanitizer"] : []), exclude: ["README.md"]),
     tests(
         "CLI/martlet",
         [
             "Admin", "ArgumentParsing", "Benchmarking", "Bytes", "CommandSession", "Diagnostics", "KafkaClientCore",
             "KafkaConnections", "KafkaProtocol", "MartletConfiguration", "MartletTesting", "PlainText", "RecordStreams",
-            "ReferenceKafka", "Runtime", "TopicRecords",
+            "ReferenceKafka", "Runtime", "ServerEnvironment", "TopicRecords",
         ]),
 ]
 

@@ -275,7 +275,7 @@ def test_a_data_directory_that_cannot_be_used_is_explained(broker):
     forbidden = serve("--data", "/sys/nope")
     assert forbidden.returncode == 1
     assert "error: cannot create /sys/nope: " in forbidden.stderr
-    assert "(not writable by this user; choose another with --data)" in forbidden.stderr
+    assert "(not writable by this user; choose another with --data, or run as its owner)" in forbidden.stderr
     taken = serve("--data", "./data", cwd=broker.directory)
     assert taken.returncode == 1
     assert f"{broker.data} is in use by another process" in taken.stderr

@@ -89,7 +89,7 @@ extension BrokerSettings {
 
     /// The name of the listener that is chosen for brokers, and the key that chooses it. As in Kafka, a protocol stands for
     /// the listener of its name.
-    var chosenInterBrokerListener: (key: String, name: String)? {
+    package var chosenInterBrokerListener: (key: String, name: String)? {
         ["inter.broker.listener.name", "security.inter.broker.protocol"]
             .map { (key: $0, name: written[$0]?.text.uppercased() ?? "") }.first { !$0.name.isEmpty }
     }

@@ -7,6 +7,8 @@ public struct BrokerConfiguration: Sendable {
 
     public let nodeId: Int32
     public let rack: String?
+    /// The cluster id for new data of a broker that is alone; nil for a random one.
+    public let initialClusterID: String?
     public let listeners: [Listener]
     /// The value of `advertised.listeners`; nil if it is not set. See `advertisedAddress(of:)`.
     public let advertisedListeners: [Listener]?
@@ -125,6 +127,7 @@ public struct BrokerConfiguration: Sendable {
         registryListeners = settings.httpListeners("martlet.registry.listeners", &problems)
         let metadataStore = MetadataStore(settings, &problems)
         let interBrokerListener = BrokerConfiguration.interBrokerListener(settings, listeners, advertised, &problems)
+        initialClusterID = BrokerConfiguration.initialClusterID(settings, &problems)
         guard problems.isEmpty else { throw ConfigurationProblems(problems: problems) }
 
         self.settings = settings
@@ -180,6 +183,15 @@ public struct BrokerConfiguration: Sendable {
         var kept: [String] = []
         for directory in all where !directory.isEmpty && !kept.contains(directory) { kept.append(directory) }
         return kept
+    }
+
+    private static func initialClusterID(_ settings: BrokerSettings, _ problems: inout [ConfigurationProblem]) -> String? {
+        let key = "martlet.cluster.id"
+        guard let setting = settings.written[key], !setting.text.isEmpty else { return nil }
+        if setting.text.count > 128 || !setting.text.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-+/=".contains($0)) }) {
+            problems.append(ConfigurationProblem(key: key, origin: setting.origin, message: "may have up to 128 letters, digits and ._-+/="))
+        }
+        return setting.text
     }
 
     private static func checkRoles(_ settings: BrokerSettings) -> [ConfigurationProblem] {

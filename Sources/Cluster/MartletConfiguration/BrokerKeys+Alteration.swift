@@ -31,7 +31,7 @@ extension BrokerKeys {
     }
 
     /// The definition of a key, also with the prefix of a listener.
-    static func definition(_ name: String) -> ConfigurationKey? {
+    package static func definition(_ name: String) -> ConfigurationKey? {
         key(name) ?? listenerKey(name).flatMap(key)
     }
 

@@ -25,11 +25,14 @@ extension BrokerKeys {
             "log.dirs", nil,
             about: "Directories for the broker's data, comma separated; when not set, log.dir is used."),
         list("log.dir", "data", .notEmpty, about: "Directory for the broker's data, used when log.dirs is not set."),
+        string(
+            "martlet.cluster.id", nil,
+            about: "Cluster id that a broker which is alone gives to new data; when not set, a random one."),
         boolean(
             "martlet.log.dirs.accept.lost", false,
             about: "Whether the broker starts when a data directory is lost; its partitions begin anew, empty."),
         int(
             "martlet.shards", nil, .between(1, 1024),
-            about: "Number of threads that serve connections and partitions; when not set, one less than the cores."),
+            about: "Number of threads that serve connections and partitions; when not set, one less than the cores that it may use."),
     ]
 }

@@ -23,9 +23,11 @@ public struct BrokerSettings: Sendable {
     public init(_ input: ConfigurationInput) throws(ConfigurationProblems) {
         var reader = SettingsReader(suggest: input.suggest)
         if let file = input.file { reader.read(file) }
+        reader.read(input.kafkaVariables)
         reader.read(environment: input.environment)
         reader.read(input.arguments)
         reader.resolvePlaceholders(input)
+        reader.read(input.defaults.filter { reader.settings[$0.key] == nil })
         reader.warnOfReplacedProtection()
         reader.setAddress(input.listenAddress, of: "listeners", option: "--listen")
         reader.setAddress(input.advertisedAddress, of: "advertised.listeners", option: "--advertise")
@@ -38,6 +40,12 @@ public struct BrokerSettings: Sendable {
     public func value(of name: String) -> ConfigurationValue? {
         guard let key = BrokerKeys.key(name) else { preconditionFailure("\(name) is not a broker key") }
         return written[name]?.value ?? key.defaultValue
+    }
+
+    /// The well-formed elements of `listeners` or `advertised.listeners`, without those of Kafka's controllers.
+    package func listeners(in key: String) -> [Listener] {
+        var reader = ListenerReader(self)
+        return reader.read(key)
     }
 
     /// Where the value of a key was set.
@@ -106,8 +114,14 @@ private struct SettingsReader {
         }
     }
 
+    mutating func read(_ derived: [String: ConfigurationInput.Derived]) {
+        for (key, setting) in derived.sorted(by: { $0.key < $1.key }) {
+            set(key, setting.value, setting.origin, isUnknownKeyAnError: false, shownAs: "[hidden]")
+        }
+    }
+
     private mutating func set(
-        _ name: String, _ text: String, _ origin: ConfigurationOrigin, isUnknownKeyAnError: Bool
+        _ name: String, _ text: String, _ origin: ConfigurationOrigin, isUnknownKeyAnError: Bool, shownAs shown: String? = nil
     ) {
         if let advice = BrokerKeys.removal(of: name) {
             problems.append(
@@ -128,7 +142,7 @@ private struct SettingsReader {
         } else if Placeholder.occurs(in: text) {
             (unresolved[name], settings[name]) = ((text, origin), nil)
         } else {
-            store(text, shownAs: text, name, key, origin)
+            store(text, shownAs: shown ?? text, name, key, origin)
         }
     }
 

@@ -14,6 +14,14 @@ public struct ConfigurationInput: Sendable {
         }
     }
 
+    /// A setting that follows from where the broker runs. Messages never quote its value.
+    public struct Derived: Sendable {
+        public let value: String
+        public let origin: ConfigurationOrigin
+
+        public init(_ value: String, _ origin: ConfigurationOrigin) { (self.value, self.origin) = (value, origin) }
+    }
+
     /// A file in .properties syntax.
     public struct File: Sendable {
         public var path: String
@@ -32,7 +40,11 @@ public struct ConfigurationInput: Sendable {
     public var advertisedAddress: String?
     /// The environment of the process. Variables that begin with `MARTLET_` are settings; placeholders may name any.
     public var environment: [String: String] = [:]
+    /// What the variables of Kafka's container images mean, by key. They replace values of the file, and `MARTLET_` ones replace them.
+    public var kafkaVariables: [String: Derived] = [:]
     public var file: File?
+    /// Values for the keys that no other source has.
+    public var defaults: [String: Derived] = [:]
     /// Without it every placeholder is refused.
     public var providerSystem: (any ProviderSystem)?
     /// Returns the name among `known` that an unknown `name` was probably meant to be, for messages.
@@ -48,6 +60,8 @@ public enum ConfigurationOrigin: Sendable, Equatable, CustomStringConvertible {
     case file(path: String, line: Int)
     /// Set by AlterConfigs while the broker runs.
     case runTime
+    /// Another default than the usual one, and its cause.
+    case derivedDefault(String)
     case defaultValue
 
     public var description: String {
@@ -56,6 +70,7 @@ public enum ConfigurationOrigin: Sendable, Equatable, CustomStringConvertible {
         case .environment(let variable): "environment variable \(variable)"
         case .file(let path, let line): "\(path):\(line)"
         case .runTime: "set at run time"
+        case .derivedDefault(let cause): "default of \(cause)"
         case .defaultValue: "default"
         }
     }
@@ -82,7 +97,7 @@ public struct ConfigurationProblem: Error, Sendable, Equatable, CustomStringConv
     /// The key or environment variable that was probably meant.
     public let suggestion: String?
 
-    init(
+    package init(
         key: String, origin: ConfigurationOrigin, message: String, kind: Kind = .unsuitable, suggestion: String? = nil
     ) {
         self.key = key
@@ -101,6 +116,8 @@ public struct ConfigurationProblem: Error, Sendable, Equatable, CustomStringConv
 /// All problems of a configuration, at least one.
 public struct ConfigurationProblems: Error, Sendable, Equatable, CustomStringConvertible {
     public let problems: [ConfigurationProblem]
+
+    package init(problems: [ConfigurationProblem]) { self.problems = problems }
 
     public var description: String { problems.map(\.description).joined("\n") }
 }

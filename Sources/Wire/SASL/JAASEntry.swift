@@ -3,11 +3,43 @@ public struct JAASEntry: Equatable, Sendable {
     public let loginModule: String
     public private(set) var options: [String: String] = [:]
 
+    public init(loginModule: String, options: [String: String]) { (self.loginModule, self.options) = (loginModule, options) }
+
     /// Reads exactly one entry. Errors do not quote the text.
     ///
     /// - Throws: if the text is malformed.
     public init(_ text: String) throws(SaslError) {
         var reader = JAASReader(rest: ArraySlice(text.utf8))
+        try self.init(&reader)
+        reader.skipSpace()
+        guard reader.rest.isEmpty else { throw SaslError("only one login module is allowed") }
+    }
+
+    /// Reads a JAAS file, `SECTION { ENTRY … }; …`. Returns the entries of each section.
+    ///
+    /// - Throws: if the text is malformed.
+    public static func sections(ofFile text: String) throws(SaslError) -> [String: [JAASEntry]] {
+        var reader = JAASReader(rest: ArraySlice(text.utf8))
+        var sections: [String: [JAASEntry]] = [:]
+        while let name = reader.value(endedBy: "{") {
+            guard reader.consume("{") else { throw SaslError("a brace must follow the name of a section") }
+            while !reader.consume("}") { sections[name, default: []].append(try JAASEntry(&reader)) }
+            _ = reader.consume(";")
+        }
+        guard reader.rest.isEmpty else { throw SaslError("a section must begin with its name") }
+        return sections
+    }
+
+    /// The entry as a value of `sasl.jaas.config`, in which nothing looks like a placeholder.
+    public var text: String {
+        func quoted(_ text: String) -> String {
+            let escapes: [Unicode.Scalar: String] = ["\"": #"\""#, "\\": #"\\"#, "$": #"\044"#]
+            return "\"\(text.unicodeScalars.map { escapes[$0] ?? String($0) }.joined())\""
+        }
+        return "\(loginModule) required\(options.sorted(by: <).map { " \(quoted($0))=\(quoted($1))" }.joined());"
+    }
+
+    private init(_ reader: inout JAASReader) throws(SaslError) {
         guard let module = reader.value(), let flag = reader.value(),
             ["required", "requisite", "sufficient", "optional"].contains(flag.lowercased())
         else { throw SaslError("it must begin with a login module and the word required") }
@@ -19,8 +51,6 @@ public struct JAASEntry: Equatable, Sendable {
             }
             options[name] = value
         }
-        reader.skipSpace()
-        guard reader.rest.isEmpty else { throw SaslError("only one login module is allowed") }
     }
 }
 
@@ -46,10 +76,10 @@ private struct JAASReader {
         return true
     }
 
-    mutating func value() -> String? {
+    mutating func value(endedBy marks: String = "") -> String? {
         if consume("\"") { return quoted(until: UInt8(ascii: "\"")) }
         if consume("'") { return quoted(until: UInt8(ascii: "'")) }
-        let word = rest.prefix { $0 > 32 && !"=;\"'/".utf8.contains($0) }
+        let word = rest.prefix { $0 > 32 && !"=;\"'/".utf8.contains($0) && !marks.utf8.contains($0) }
         rest = rest.dropFirst(word.count)
         return word.isEmpty ? nil : word.text
     }

@@ -2,16 +2,42 @@ import ArgumentParsing
 import Files
 import Glibc
 import MartletConfiguration
+import MartletLogging
 import PlainText
 import RegularExpressions
+import Runtime
+import ServerEnvironment
 
 extension BrokerOptions {
     /// The input for the broker's configuration: these options, the environment and the file.
-    func configurationInput() throws(UnreadableFile) -> ConfigurationInput {
+    ///
+    /// - Parameter log: gets what is noteworthy about the environment.
+    /// - Throws: `UnreadableFile` or `ConfigurationProblems`.
+    func configurationInput(log: Logger? = nil) throws -> ConfigurationInput {
+        var input = try writtenInput()
+        input.defaults = ControlGroup { try? readText($0) }.defaults(processors: ProcessSetup.processorCount)
+        if !input.defaults.isEmpty {
+            let settings = input.defaults.map { "\($0)=\($1.value)" }.sorted().joined(separator: ", ")
+            log?.info("the limits of processors and memory lower some defaults", metadata: ["defaults": "\(settings)"])
+        }
+        guard kafkaEnv else {
+            let names = KafkaEnvironment.settingVariables(in: input.environment, LocalFiles()).joined(separator: ",")
+            if !names.isEmpty { log?.warning("Kafka's variables are ignored without --kafka-env", metadata: ["variables": "\(names)"]) }
+            return input
+        }
+        let kafka = try KafkaEnvironment.apply(to: input, LocalFiles())
+        if !kafka.ignored.isEmpty {
+            log?.info("ignoring variables that have no effect here", metadata: ["variables": "\(kafka.ignored.joined(separator: ","))"])
+        }
+        for warning in kafka.warnings { log?.warning(warning) }
+        return kafka.input
+    }
+
+    private func writtenInput() throws(UnreadableFile) -> ConfigurationInput {
         var input = ConfigurationInput()
         input.environment = environment()
         input.suggest = nearest
-        input.providerSystem = LocalProviderSystem()
+        input.providerSystem = LocalFiles()
         if let config { input.file = ConfigurationInput.File(path: config, text: try readText(config)) }
         input.arguments = settings.map { .init(key: $0.key, value: $0.value) }
         (input.listenAddress, input.advertisedAddress) = (listen, advertise)
@@ -22,8 +48,11 @@ extension BrokerOptions {
     }
 }
 
-private struct LocalProviderSystem: ProviderSystem {
-    func read(_ path: String) throws -> String { try readText(path) }
+private struct LocalFiles: ProviderSystem, HostFiles {
+    func read(_ path: String) throws(UnreadableFile) -> String { try readText(path) }
+
+    /// Also true below a directory that may not be searched, so that a mounted configuration is never passed over.
+    func exists(_ path: String) -> Bool { access(path, F_OK) == 0 || errno == EACCES }
 
     func realPath(_ path: String) -> String? { resolvedPath(path) }
 

@@ -19,6 +19,8 @@ struct BrokerOptions: ParsableArguments {
     @Option(
         name: .customLong("set"), valueName: "KEY=VALUE", help: "A setting. It overrides the environment and the file.")
     var settings: [SettingArgument]
+    @Flag(help: "Read KAFKA_* variables and mounted files as the container images of Apache Kafka, Bitnami and Confluent do.")
+    var kafkaEnv = false
 
     func validate() throws {
         for (option, address) in [("--listen", listen), ("--advertise", advertise)] {
@@ -29,5 +31,5 @@ struct BrokerOptions: ParsableArguments {
     }
 
     /// Whether no option is given.
-    var isEmpty: Bool { listen == nil && advertise == nil && data == nil && config == nil && settings.isEmpty }
+    var isEmpty: Bool { listen == nil && advertise == nil && data == nil && config == nil && settings.isEmpty && !kafkaEnv }
 }

@@ -9,12 +9,14 @@ import OfflineTools
 import PlainText
 import ProtobufSchemas
 import Runtime
+import ServerEnvironment
 
 /// Runs a broker until SIGTERM, SIGINT or SIGHUP, then stops it cleanly.
 ///
 /// - Parameter logFormat: the format of log lines, and of the error if the broker does not start.
 /// - Throws: the exit status of the process, unless it is success.
-func serve(_ options: BrokerOptions, logFormat: LogFormat) throws {
+func serve(_ options: BrokerOptions, isEphemeral: Bool, readyFile: String?, logFormat: LogFormat) throws {
+    let parent = isEphemeral ? getppid() : nil
     ProcessSetup.tuneAllocator()
     ProtobufIsolation.enable()
     // Records, credentials and the audit are not for the other users of the machine.
@@ -23,7 +25,11 @@ func serve(_ options: BrokerOptions, logFormat: LogFormat) throws {
     ProcessSetup.block(endingSignals)
     let manager = ServiceManager()
     do {
-        try run(options, manager)
+        var input = try options.configurationInput(log: log)
+        let directory = isEphemeral ? try EphemeralDirectory.create(for: &input) : nil
+        defer { directory?.remove() }
+        let report = ReadyReport(style: isEphemeral ? .json : options.kafkaEnv ? .container : .text, file: readyFile)
+        try run(BrokerConfiguration(input), manager, report, until: parent)
     } catch let error as StartupError where error.kind == .interrupted {
         log.info("stopped before the broker had started")
     } catch {
@@ -34,15 +40,18 @@ func serve(_ options: BrokerOptions, logFormat: LogFormat) throws {
     }
 }
 
-private func run(_ options: BrokerOptions, _ manager: ServiceManager) throws {
-    let terminal = Terminal.current()
-    let configuration = try BrokerConfiguration(try options.configurationInput())
+/// - Parameter parent: the broker stops when this process is no longer its parent.
+private func run(_ configuration: BrokerConfiguration, _ manager: ServiceManager, _ report: ReadyReport, until parent: pid_t?) throws {
+    report.withdraw()
     if let refusal = SecurityFolder.refusal(of: configuration) { throw ForgottenSecurity(description: refusal) }
     log.info("starting", metadata: ["version": "\(Version.text)"])
     notify(manager.isOpening)
     let interruption = StartInterruption()
     let end = try Rendezvous<Bool>()
-    let signals = try EventLoop.start(name: "signals") { awaitSignal(on: $0, interruption, end) }
+    let signals = try EventLoop.start(name: "signals") { loop in
+ awaitSignal(on: loop, interruption, end)
+ if let parent { awaitEnd(of: parent, on: loop) }
+ }
     defer {
         signals.stop()
         signals.join()
@@ -56,9 +65,9 @@ private func run(_ options: BrokerOptions, _ manager: ServiceManager) throws {
             metadata: ["listener": "\(endpoint)"])
     }
     notify { () throws(SystemError) in try manager.isReady(on: server.endpoints.map(\.description)) }
-    for endpoint in server.endpoints { announce("martlet ready on \(endpoint)", terminal) }
-    for endpoint in server.httpEndpoints { announce("martlet http on \(endpoint)", terminal) }
+    report.publish(server, configuration)
     _ = end.wait()
+    report.withdraw()
     notify(manager.isStopping)
     server.stop()
     if let failure = server.failure { throw failure }
@@ -123,15 +132,6 @@ private func notify(_ send: () throws(SystemError) -> Void) {
 
 private let log = Logger(label: "martlet")
 
-/// Prints a line on standard output. An error is only logged; the broker continues.
-private func announce(_ line: String, _ terminal: Terminal) {
-    do throws(OutputError) {
-        try terminal.write(line + "\n")
-    } catch {
-        log.warning("the output cannot be written", metadata: ["line": "\(line)", "error": "\(error)"])
-    }
-}
-
 /// Whether only clients on this machine can connect to the listener.
 private func isLoopback(_ endpoint: BoundListener) -> Bool {
     let addresses = try? HostPort(host: endpoint.host, port: endpoint.port).resolve()
@@ -148,4 +148,13 @@ private func awaitSignal(on eventLoop: EventLoop, _ interruption: StartInterrupt
         eventLoop.stop()
     }
     do throws(SystemError) { try eventLoop.onSignal(endingSignals, end) } catch { end(0) }
+}
+
+/// The kernel's signal for this (PR_SET_PDEATHSIG) would come as soon as the parent's thread ends that has started the broker.
+private func awaitEnd(of parent: pid_t, on eventLoop: EventLoop) {
+    if getppid() == parent {
+        eventLoop.schedule(after: .milliseconds(200)) { awaitEnd(of: parent, on: eventLoop) }
+    } else {
+        kill(getpid(), SIGTERM)
+    }
 }

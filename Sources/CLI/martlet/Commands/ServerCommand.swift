@@ -19,20 +19,33 @@ struct ServerCommand: ParsableCommand {
                 Example(
                     "keep records for a day",
                     "martlet server --listen localhost:9092 --data ./data --set log.retention.hours=24"),
+                Example("a broker for one run of tests", "martlet server --ephemeral"),
             ],
             seeAlso: ["martlet topic create", "martlet produce", "martlet consume"])
     }
 
     @OptionGroup var broker: BrokerOptions
+    @Flag(
+        help: """
+            For tests: take free ports and a temporary directory, print the addresses as one line of JSON, and stop \
+            when the parent process ends. The directory is removed, and records are not synced.
+            """)
+    var ephemeral = false
+    @Option(valueName: "FILE", kind: .file, help: "A file that has the addresses as JSON while clients can connect.")
+    var readyFile: String?
     @Option(valueName: "LEVEL", help: "The lowest level that is logged.")
     var logLevel: LogLevelArgument = .info
     @Option(valueName: "FORMAT", help: "The format of log lines.")
     var logFormat: LogFormatArgument = .text
 
+    func validate() throws {
+        if ephemeral, broker.kafkaEnv { throw ValidationError("--ephemeral and --kafka-env exclude each other") }
+    }
+
     func run() throws {
         LogSystem.shared.setLevel(logLevel.level)
         LogSystem.shared.setFormat(logFormat.format)
-        try serve(broker, logFormat: logFormat.format)
+        try serve(broker, isEphemeral: ephemeral, readyFile: readyFile, logFormat: logFormat.format)
     }
 }
 

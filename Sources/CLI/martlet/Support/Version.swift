@@ -3,7 +3,7 @@ import CProgram
 
 /// The version of the program.
 enum Version {
-    static let number = "0.1.0"
+    static let number = String(cString: martlet_version())
 
     static var build: BuildInfo { BuildInfo(version: number, commit: String(cString: martlet_commit())) }
 

@@ -3,6 +3,7 @@ import Bytes
 import KafkaProtocol
 import Metadata
 import Partitions
+import Runtime
 
 /// Metadata, versions 0 to 13.
 ///
@@ -13,6 +14,7 @@ enum MetadataHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             MetadataRequest.self, maximumElements: context.limits.topics)
+        checkAdvertisedAddress(context)
         if let named = body.topics, !areNamed(named, context.version) {
             return context.respond(refused(named, context.version))
         }
@@ -27,6 +29,14 @@ enum MetadataHandler {
             }
         }
         respond(named, body, context)
+    }
+
+    private static func checkAdvertisedAddress(_ context: RequestContext) {
+        let (connection, listener) = (context.session.connection, context.listener.name)
+        guard let own = context.image.brokers[context.view.nodeID]?.endpoint(listener),
+            let mistake = AdvertisingMistake(advertising: own.host, to: connection.peer, at: connection.local)
+        else { return }
+        context.warn(of: .address(mistake, HostPort(host: own.host, port: own.port), listener: listener))
     }
 
     private static func response(

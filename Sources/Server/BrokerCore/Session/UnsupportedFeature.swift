@@ -1,5 +1,6 @@
 import KafkaProtocol
 import MartletLogging
+import Runtime
 import TLS
 
 /// A feature that a client tried to use and that this broker does not support.
@@ -17,6 +18,8 @@ enum UnsupportedFeature: Sendable, Equatable {
     case longLogin(Int32)
     /// Records for a topic that a mirror fetches.
     case mirroredTopic(String, mirror: String)
+    /// An advertised address that the client will probably not reach.
+    case address(AdvertisingMistake, HostPort, listener: String)
     /// Bytes that are not a request of Kafka's protocol, or a malformed request; with the reason.
     case unreadable(String)
 
@@ -49,6 +52,7 @@ enum UnsupportedFeature: Sendable, Equatable {
         case .handshake(let failure): "TLS with a client fails: \(failure)"
         case .api: "a client uses an API that is not served"
         case .mirroredTopic: "a producer waits for a topic that is still mirrored from another cluster"
+        case .address(let mistake, _, _): mistake.message
         case .longRequest: "a client sends a request that is too long"
         case .longLogin: "a client sends a request that is too long before it has logged in"
         case .unreadable: "a client sends a malformed request"
@@ -69,6 +73,8 @@ enum UnsupportedFeature: Sendable, Equatable {
         case .api: "see README.md for what is served"
         case .mirroredTopic(_, let mirror):
             "write to the source, or end the mirroring by 'martlet mirror promote \(mirror)'"
+        case .address:
+            "clients go on at the address in advertised.listeners: give each network a listener with an address that works there"
         case .longRequest: "raise socket.request.max.bytes, or let the client send less at a time"
         case .longLogin: "raise sasl.server.max.receive.size if the client logs in with a large token"
         case .unreadable: "check that it is a Kafka client"
@@ -87,6 +93,7 @@ enum UnsupportedFeature: Sendable, Equatable {
         case .api(let number): ["api": "\(ApiKey(rawValue: number)?.name ?? "\(number)")"]
         case .mirroredTopic(let topic, _): ["topic": "\(topic)"]
         case .longRequest(let length), .longLogin(let length): ["bytes": LogValue(length)]
+        case .address(_, let address, let listener): ["listener": "\(listener)", "advertised": "\(address)"]
         case .unreadable(let reason): ["reason": "\(reason)"]
         }
     }

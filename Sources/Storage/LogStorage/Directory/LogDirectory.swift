@@ -145,7 +145,7 @@ extension LogDirectoryError: CustomStringConvertible {
     public var description: String {
         switch self {
         case .foreign(let path, let name):
-            "\(path) was formatted by Apache Kafka (it has \(name)): choose another directory"
+            "\(path) was formatted by Apache Kafka (it has \(name)): choose another directory, and let 'martlet import' fetch the data from the running Kafka"
         case .inUse(let path): "\(path) is in use by another process"
         case .badMeta(let path, let key): "\(path)/\(LogDirectory.metaProperties) has no valid \(key)"
         case .otherCluster(let path, let found, let expected):
@@ -191,6 +191,10 @@ extension LogDirectory {
         for line in String(decoding: text, as: UTF8.self).split(separator: "\n") where !line.hasPrefix("#") {
             let parts = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             if parts.count == 2 { values[String(parts[0])] = String(parts[1]) }
+        }
+        // Kafka with ZooKeeper leaves none of `foreignNames`.
+        if values["version"] == "0", values["broker.id"] != nil {
+            throw LogDirectoryError.foreign(path: path, name: "a \(metaProperties) of version 0")
         }
         guard [kafkaVersion, writeAheadVersion].contains(values["version"]) else {
             throw LogDirectoryError.badMeta(path: path, key: "version")

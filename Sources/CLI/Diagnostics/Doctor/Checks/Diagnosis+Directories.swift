@@ -1,6 +1,7 @@
 import Admin
 import MartletConfiguration
 import PlainText
+import ServerEnvironment
 
 /// Checks of a broker's log directories.
 extension Diagnosis {

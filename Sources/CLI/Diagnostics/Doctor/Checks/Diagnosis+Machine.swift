@@ -52,7 +52,7 @@ extension Diagnosis {
         let limits = [machine.memory, machine.memoryLimit].compactMap { $0 }
         guard let memory = limits.min() else { return }
         let compaction = configuration.compaction
-        var buffers = Int64(EventLoopOptions().memory.limit)
+        var buffers = Int64(configuration.network.connectionMemoryBytes)
         if compaction.isEnabled { buffers += Int64(compaction.mapBytes) + Int64(compaction.bufferBytes) }
         guard memory < buffers else { return }
         find(

@@ -3,6 +3,7 @@ import Glibc
 import LogStorage
 import MartletConfiguration
 import PlainText
+import ServerEnvironment
 
 extension DirectoryFacts {
     /// How many syncs are measured.

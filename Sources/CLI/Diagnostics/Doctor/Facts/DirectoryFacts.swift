@@ -1,3 +1,5 @@
+import ServerEnvironment
+
 /// The facts about a log directory. Unknown ones are nil.
 package struct DirectoryFacts: Sendable {
     enum Kind: Sendable, Equatable {

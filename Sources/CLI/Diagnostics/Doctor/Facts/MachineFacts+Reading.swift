@@ -2,6 +2,7 @@ import CProgram
 import Glibc
 import PlainText
 import Runtime
+import ServerEnvironment
 
 extension MachineFacts {
     /// Reads the facts from the kernel. Raises this process's limit of open files, as a broker does.
@@ -15,37 +16,10 @@ extension MachineFacts {
         facts.swappiness = number("/proc/sys/vm/swappiness")
         facts.overcommit = number("/proc/sys/vm/overcommit_memory")
         facts.hugePages = text("/sys/kernel/mm/transparent_hugepage/enabled").flatMap(chosen)
-        facts.readControlGroup()
+        let limits = ControlGroup(read: text)
+        (facts.memoryLimit, facts.processorQuota) = (limits.memoryLimit, limits.processorQuota)
         facts.clock = .read()
         return facts
-    }
-
-    /// Reads the limits of the process's control group and of its parents. The lowest limit counts.
-    private mutating func readControlGroup() {
-        for group in MachineFacts.controlGroups(MachineFacts.text("/proc/self/cgroup") ?? "") {
-            let limit = MachineFacts.text("\(group)/memory.max") ?? MachineFacts.text("\(group)/memory.limit_in_bytes")
-            if let limit = limit.flatMap(MachineFacts.limit) { memoryLimit = min(memoryLimit ?? limit, limit) }
-            if let quota = MachineFacts.text("\(group)/cpu.max").flatMap(MachineFacts.quota) {
-                processorQuota = min(processorQuota ?? quota, quota)
-            }
-        }
-    }
-
-    /// The directories of the process's control group and of its parents, from the text of `/proc/self/cgroup`.
-    static func controlGroups(_ text: String) -> [String] {
-        var groups: [String] = []
-        for line in text.split(separator: "\n") {
-            let parts = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
-            guard parts.count == 3, parts[1].isEmpty || parts[1] == "memory" else { continue }
-            let root = parts[1].isEmpty ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory"
-            var path = parts[2][...]
-            while path.hasPrefix("/"), path != "/" {
-                groups.append(root + path)
-                path = path[..<(path.lastIndex(of: "/") ?? path.startIndex)]
-            }
-            groups.append(root)
-        }
-        return groups
     }
 
     private static func text(_ path: String) -> String? { try? readText(path) }

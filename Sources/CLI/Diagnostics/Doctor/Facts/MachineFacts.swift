@@ -1,5 +1,3 @@
-import PlainText
-
 /// The facts about the machine, as this process sees it. Unknown ones are nil.
 package struct MachineFacts: Sendable {
     var processors = 1
@@ -44,21 +42,6 @@ extension MachineFacts {
             return kilobytes.multipliedReportingOverflow(by: 1_024).partialValue
         }
         return nil
-    }
-
-    /// Parses a limit of a control group; nil without limit. Version 2 writes `max` for that, version 1 a very large
-    /// number.
-    static func limit(_ text: String) -> Int64? {
-        guard let bytes = Int64(text.trimmingSpace), bytes < 1 << 60 else { return nil }
-        return bytes
-    }
-
-    /// Parses `cpu.max`, which has the microseconds that may be used in a period, or `max`, and the length of the
-    /// period. Returns the number of processors.
-    static func quota(_ text: String) -> Double? {
-        let words = text.trimmingSpace.split(separator: " ").map { Double($0) }
-        guard words.count == 2, let share = words[0], let period = words[1], period > 0 else { return nil }
-        return share / period
     }
 
     /// Returns the word in brackets, as in `always [madvise] never`.

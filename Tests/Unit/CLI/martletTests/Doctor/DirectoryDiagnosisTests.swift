@@ -4,6 +4,7 @@ import Testing
 @testable import Admin
 @testable import Diagnostics
 @testable import PlainText
+@testable import ServerEnvironment
 @testable import martlet
 
 /// The findings of `martlet doctor` about log directories.

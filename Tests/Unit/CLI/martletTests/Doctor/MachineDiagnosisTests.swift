@@ -3,6 +3,7 @@ import Testing
 
 @testable import Admin
 @testable import Diagnostics
+@testable import ServerEnvironment
 @testable import martlet
 
 /// The findings of `martlet doctor` about a machine.
@@ -90,24 +91,9 @@ struct KernelFileTests {
         #expect(MachineFacts.memory("Broken", in: text) == nil)
     }
 
-    @Test(arguments: [("max\n", nil), ("9223372036854771712", nil), ("536870912\n", 536_870_912), ("", nil)])
-    func aLimitMayBeNone(text: String, limit: Int64?) { #expect(MachineFacts.limit(text) == limit) }
-
-    @Test(arguments: [("50000 100000\n", 0.5), ("max 100000", nil), ("1 0", nil), ("", nil)])
-    func aQuotaIsAShareOfAPeriod(text: String, quota: Double?) { #expect(MachineFacts.quota(text) == quota) }
-
     @Test func theWordInBracketsCounts() {
         #expect(MachineFacts.chosen("always [madvise] never\n") == "madvise")
         #expect(MachineFacts.chosen("always") == nil)
-    }
-
-    @Test func controlGroupsAreTriedUpToTheRoot() {
-        let text = "5:devices:/\n4:memory:/a/b\n0::/system.slice/martlet.service\n"
-        #expect(
-            MachineFacts.controlGroups(text) == [
-                "/sys/fs/cgroup/memory/a/b", "/sys/fs/cgroup/memory/a", "/sys/fs/cgroup/memory",
-                "/sys/fs/cgroup/system.slice/martlet.service", "/sys/fs/cgroup/system.slice", "/sys/fs/cgroup",
-            ])
     }
 
     @Test func theDeepestMountHoldsAPath() throws {

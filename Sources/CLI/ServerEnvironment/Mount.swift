@@ -1,16 +1,16 @@
 /// A mounted file system, from a line of `/proc/self/mountinfo`.
-struct Mount: Sendable, Equatable {
-    let point: String
+package struct Mount: Sendable, Equatable {
+    package let point: String
     /// The type of the file system, such as `ext4` or `tmpfs`.
-    let type: String
+    package let type: String
     /// The device, such as `/dev/sda1`.
-    let source: String
+    package let source: String
     /// The options of the mount and of the file system.
-    let options: Set<String>
-    var isReadOnly: Bool { options.contains("ro") }
+    package let options: Set<String>
+    package var isReadOnly: Bool { options.contains("ro") }
 
     /// Returns the mount that `path` is on. The path must not contain symbolic links.
-    static func holding(_ path: String, in mountinfo: String) -> Mount? {
+    package static func holding(_ path: String, in mountinfo: String) -> Mount? {
         var best: Mount?
         for line in mountinfo.split(separator: "\n") {
             guard let mount = Mount(line), mount.holds(path) else { continue }
