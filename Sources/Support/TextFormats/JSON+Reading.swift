@@ -66,9 +66,20 @@ private struct TreeBuilder {
 
     /// Tokens do not record where an array or object ends, so its text is scanned again.
     private func originalText(of container: JSONToken) -> String {
-        let limit = container.next < tokens.count ? Int(tokens[Int(container.next)].start) : original.count
-        let text = original[Int(container.start)..<limit]
-        return String(decoding: text.prefix(JSONTokenizer.lengthOfValue(in: text)), as: UTF8.self)
+        original.withUnsafeBufferPointer { text in
+            var (end, depth, isInString) = (Int(container.start), 0, false)
+            repeat {
+                switch text[end] {
+                case UInt8(ascii: "\""): isInString.toggle()
+                case UInt8(ascii: "\\"): end += 1
+                case UInt8(ascii: "{"), UInt8(ascii: "["): if !isInString { depth += 1 }
+                case UInt8(ascii: "}"), UInt8(ascii: "]"): if !isInString { depth -= 1 }
+                default: break
+                }
+                end += 1
+            } while depth > 0 && end < text.count
+            return String(decoding: UnsafeBufferPointer(rebasing: text[Int(container.start)..<end]), as: UTF8.self)
+        }
     }
 }
 

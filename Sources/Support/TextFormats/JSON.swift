@@ -22,7 +22,7 @@ public enum JSON: Equatable, Sendable {
         self = .object(members.compactMap { name, value in value.map { Member(name, $0) } })
     }
 
-    public static func integer(_ value: some BinaryInteger) -> JSON { .number(String(value)) }
+    @inlinable public static func integer(_ value: some BinaryInteger) -> JSON { .number(String(value)) }
 
     /// The member of an object with this name. If there are several, the last one counts.
     public subscript(name: String) -> JSON? { members?.last { $0.name == name }?.value }

@@ -61,16 +61,6 @@ public struct JSONTokenizer {
         }
     }
 
-    /// The length of the value with which `text` begins, which must be valid.
-    static func lengthOfValue(in text: ArraySlice<UInt8>) -> Int {
-        var text = Array(text)
-        return text.withUnsafeMutableBufferPointer { text in
-            var tokenizer = JSONTokenizer(text: text)
-            try? tokenizer.value(depth: 0)
-            return tokenizer.position
-        }
-    }
-
     private init(text: UnsafeMutableBufferPointer<UInt8>) { self.text = text }
 
     private mutating func value(depth: Int) throws(Failure) {
@@ -113,6 +103,13 @@ public struct JSONTokenizer {
         let start = position
         var end = position
         var bits: UInt8 = 0
+        // Nothing has to be moved before the first escape.
+        for byte in text[start...] {
+            guard byte >= 32, byte != UInt8(ascii: "\""), byte != UInt8(ascii: "\\") else { break }
+            bits |= byte
+            end &+= 1
+        }
+        position = end
         while !consume("\"") {
             let byte = peek
             guard byte >= 32 else { throw expected(.restOfString) }

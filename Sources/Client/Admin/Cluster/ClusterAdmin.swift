@@ -29,8 +29,16 @@ public struct DescribedLogDirectory: Sendable {
     public var corruptOffsets: [(partition: TopicPartition, offsets: ClosedRange<Int64>)] = []
     /// Partitions that compaction leaves alone for damage. Kafka's brokers do not report it.
     public var uncleanable: [TopicPartition] = []
-    /// Bytes of each partition, without those that are on their way here from another directory.
-    public var sizes: [TopicPartition: Int64] = [:]
+    var topics: [DescribeLogDirsResponse.DescribeLogDirsTopic] = []
+
+    /// Bytes of each partition, without those that are on their way here from another directory. Computed on each access.
+    public var sizes: [TopicPartition: Int64] {
+        topics.reduce(into: [:]) { sizes, topic in
+            for row in topic.partitions where !row.isFutureKey {
+                sizes[TopicPartition(topic: topic.name, partition: row.partitionIndex)] = row.partitionSize
+            }
+        }
+    }
 }
 
 /// What the clock of a cluster's controller showed.
@@ -189,10 +197,10 @@ extension DescribedLogDirectory {
         arrivingCount = partitions.count { $0.isFutureKey }
         size = partitions.reduce(0) { $0 &+ $1.partitionSize }
         space = result.totalBytes >= 0 ? (result.totalBytes, result.usableBytes) : nil
+        topics = result.topics
         for topic in result.topics {
-            for partition in topic.partitions {
+            for partition in topic.partitions where partition.isUncleanable || !partition.corruptOffsets.isEmpty {
                 let id = TopicPartition(topic: topic.name, partition: partition.partitionIndex)
-                if !partition.isFutureKey { sizes[id] = partition.partitionSize }
                 if partition.isUncleanable { uncleanable.append(id) }
                 corruptOffsets += partition.corruptOffsets.filter { $0.first <= $0.last }.map {
                     (partition: id, offsets: $0.first...$0.last)

@@ -62,9 +62,9 @@ package struct ClusterFacts: Sendable {
     package var failure: ClientError?
     var id: String?
     var nodes: [Node] = []
-    /// Brokers that the cluster takes for dead.
     var observesAcls = false
     var acls: [AclBinding] = []
+    /// Brokers that the cluster takes for dead.
     var fenced: [RegisteredBroker] = []
     var partitions = Partitions()
     var skew: Skew?
@@ -76,7 +76,7 @@ extension ClusterFacts.Partitions {
         for topic in cluster.topics.values.sorted(by: { $0.name < $1.name }) {
             for partition in topic.partitions {
                 count += 1
-                let name = "\(topic.name)-\(partition.index)"
+                var name: String { "\(topic.name)-\(partition.index)" }
                 if partition.leader == nil {
                     withoutLeader.append(name)
                 } else if let minimum = minimums[topic.name],
@@ -87,7 +87,7 @@ extension ClusterFacts.Partitions {
                     behind.append(name)
                 }
             }
-            guard let replicas = topic.partitions.map(\.replicas.count).min() else { continue }
+            guard let replicas = topic.partitions.lazy.map({ $0.replicas.count }).min() else { continue }
             if replicas == 1, cluster.brokers.count > 1 { single.append(topic.name) }
             if !topic.isInternal, replicas > 1, let minimum = minimums[topic.name], minimum >= replicas {
                 strict.append(topic.name)

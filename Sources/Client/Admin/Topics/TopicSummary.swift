@@ -38,7 +38,7 @@ package struct TopicSummary {
 extension TopicSummary {
     /// Sorted by name.
     static func all(in usages: [BrokerUsage]) -> [TopicSummary] {
-        Dictionary(grouping: usages.flatMap(\.usage.topics), by: \.topicId).values.map(TopicSummary.init)
+        Dictionary(grouping: usages.flatMap { $0.usage.topics }, by: \.topicId).values.map(TopicSummary.init)
             .sorted { $0.name < $1.name }
     }
 

@@ -51,14 +51,7 @@ public struct ClusterMetadata: Sendable {
     /// Whether a response spoke of a topic after there had been `count` of them.
     func hasSpoken(of topic: String, since count: Int) -> Bool { lastResponses[topic, default: 0] > count }
 
-    public func partition(_ partition: TopicPartition) -> Partition? {
-        guard let partitions = topics[partition.topic]?.partitions else { return nil }
-        let place = Int(partition.partition)
-        if partitions.indices.contains(place), partitions[place].index == partition.partition {
-            return partitions[place]
-        }
-        return partitions.first { $0.index == partition.partition }
-    }
+    public func partition(_ partition: TopicPartition) -> Partition? { topics[partition.topic]?.partition(partition.partition) }
 
     /// The leader of a partition, if it and its address are known.
     public func leader(of partition: TopicPartition) -> Broker? {
@@ -98,10 +91,10 @@ public struct ClusterMetadata: Sendable {
         if let known, known.id != topic.topicId { names[known.id] = nil }
         if !topic.topicId.isZero { names[topic.topicId] = name }
         // A lagging broker may report a stale leader; within one topic id the epochs reveal that.
-        let isSameTopic = known.map { $0.id == topic.topicId } ?? false
+        let same = known?.id == topic.topicId ? known : nil
         let partitions = topic.partitions.map { partition in
             let fresh = Partition(partition)
-            let earlier = isSameTopic ? self.partition(TopicPartition(topic: name, partition: fresh.index)) : nil
+            let earlier = same?.partition(fresh.index)
             if let earlier, fresh.leaderEpoch >= 0, fresh.leaderEpoch < earlier.leaderEpoch { return earlier }
             return fresh
         }
@@ -140,5 +133,12 @@ extension ClusterMetadata.Partition {
         inSyncReplicas = partition.isrNodes
         offlineReplicas = partition.offlineReplicas
         errorCode = partition.errorCode
+    }
+}
+
+extension ClusterMetadata.Topic {
+    fileprivate func partition(_ index: Int32) -> ClusterMetadata.Partition? {
+        if partitions.indices.contains(Int(index)), partitions[Int(index)].index == index { return partitions[Int(index)] }
+        return partitions.first { $0.index == index }
     }
 }

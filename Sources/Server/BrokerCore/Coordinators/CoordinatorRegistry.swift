@@ -4,8 +4,8 @@ import Partitions
 import Runtime
 
 /// The coordinators of one kind on one shard: one for each partition of their topic that this broker leads.
-package final class CoordinatorRegistry<Machine: CoordinatorMachine> {
-    package typealias Found = Result<LocalCoordinator<Machine>, CoordinatorFailure>
+@usableFromInline package final class CoordinatorRegistry<Machine: CoordinatorMachine> {
+    @usableFromInline package typealias Found = Result<LocalCoordinator<Machine>, CoordinatorFailure>
 
     /// By partition.
     package private(set) var running: [Int32: LocalCoordinator<Machine>] = [:]
@@ -46,14 +46,14 @@ package final class CoordinatorRegistry<Machine: CoordinatorMachine> {
     package func shard(of key: String) -> ShardIndex { ledHere(key)?.route.shard ?? host.peers.index }
 
     /// The coordinator of a key, on `shard(of:)`.
-    package func coordinator(of key: String) -> Found {
+    @usableFromInline package func coordinator(of key: String) -> Found {
         guard let partition = ledHere(key)?.partition else { return .failure(.notHere) }
         // Without a coordinator the partition's log is still being opened.
         return running[partition].map(Found.success) ?? .failure(.loading)
     }
 
     /// Submits a command to the coordinator of a key. Call it on `shard(of:)`.
-    package func call(
+    @inlinable package func call(
         _ key: String, _ command: Machine.Command, then: @escaping (LocalCoordinator<Machine>.Response) -> Void
     ) {
         switch coordinator(of: key) {

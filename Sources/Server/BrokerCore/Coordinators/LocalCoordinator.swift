@@ -15,21 +15,23 @@ import Runtime
 /// States: *loading*, while the partition is read, and until all that was read is committed; *running*; *ended*, when
 /// this broker does not lead the partition any more. While it is loading, and after it has ended, commands fail with a
 /// `CoordinatorFailure`.
-package final class LocalCoordinator<Machine: CoordinatorMachine> {
-    package typealias Response = Result<Machine.Reply, CoordinatorFailure>
+///
+/// The path of a command is inlinable, so that it is specialized for each machine.
+@usableFromInline package final class LocalCoordinator<Machine: CoordinatorMachine> {
+    @usableFromInline package typealias Response = Result<Machine.Reply, CoordinatorFailure>
 
-    private enum Phase {
+    @usableFromInline enum Phase {
         case loading
         case running
         case ended
     }
 
     /// The pending completions, by the numbers of their reply tokens.
-    private struct PendingCalls {
-        var waiting: [UInt64: (Response) -> Void] = [:]
-        private var newest: UInt64 = 0
+    @usableFromInline struct PendingCalls {
+        @usableFromInline var waiting: [UInt64: (Response) -> Void] = [:]
+        @usableFromInline var newest: UInt64 = 0
 
-        mutating func add(_ then: @escaping (Response) -> Void) -> ReplyToken {
+        @inlinable mutating func add(_ then: @escaping (Response) -> Void) -> ReplyToken {
             newest += 1
             waiting[newest] = then
             return ReplyToken(newest)
@@ -38,11 +40,11 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
 
     package let hosted: HostedPartition
     private let writer: PartitionWriter
-    private let coordinator: Coordinator<Machine>
-    private var phase = Phase.loading
+    @usableFromInline let coordinator: Coordinator<Machine>
+    @usableFromInline var phase = Phase.loading
     private let beginning: MonotonicTime
-    private var pendingCalls = PendingCalls()
-    private var isAppendDue = false
+    @usableFromInline var pendingCalls = PendingCalls()
+    @usableFromInline var isAppendDue = false
     /// Commands without a response that arrived while the state was loading, such as changes of the metadata.
     private var deferredCommands: [Machine.Command] = []
     /// Failed writes are logged at most every ten seconds.
@@ -77,7 +79,7 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
     /// The present state, including decisions that are not committed yet. nil unless the coordinator is running.
     package var machine: Machine? { phase == .running ? coordinator.machine : nil }
 
-    private var now: CoordinatorTime {
+    @usableFromInline var now: CoordinatorTime {
         CoordinatorTime(clock: writer.loop.nowMs, wall: writer.loop.expiryClockMs)
     }
 
@@ -85,7 +87,7 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
 
     /// Submits a command to the state machine. `then` runs once, when the decisions that the response depends on are
     /// committed.
-    package func call(_ command: Machine.Command, _ then: @escaping (Response) -> Void) {
+    @inlinable package func call(_ command: Machine.Command, _ then: @escaping (Response) -> Void) {
         switch phase {
         case .loading: then(.failure(.loading))
         case .ended: then(.failure(.notHere))
@@ -107,15 +109,20 @@ package final class LocalCoordinator<Machine: CoordinatorMachine> {
 
     /// Called after each decision: sends the responses that are ready, has new records appended in this tick, and sets
     /// the timer for the next deadline.
-    private func settle() {
-        if coordinator.hasRecords, !isAppendDue {
-            isAppendDue = true
-            writer.beforeWrites(appendDecisions)
-        }
+    @inlinable func settle() {
+        if coordinator.hasRecords, !isAppendDue { scheduleAppend() }
         for reply in coordinator.takeResponses() {
             pendingCalls.waiting.removeValue(forKey: reply.token.number)?(reply.outcome)
         }
-        guard phase == .running, let deadline = coordinator.nextDeadline else { return }
+        if case .running = phase, let deadline = coordinator.nextDeadline { setAlarm(deadline) }
+    }
+
+    @usableFromInline func scheduleAppend() {
+        isAppendDue = true
+        writer.beforeWrites(appendDecisions)
+    }
+
+    @usableFromInline func setAlarm(_ deadline: Int64) {
         if let alarm {
             guard deadline < alarm.deadline else { return }
             writer.loop.cancel(alarm.token)

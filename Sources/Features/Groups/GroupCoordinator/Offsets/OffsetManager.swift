@@ -129,6 +129,7 @@ struct OffsetManager {
         var row = OffsetFetchResponse.OffsetFetchResponseTopics()
         row.name = topic
         row.topicId = id
+        let offsets = store.offsets.groups[group]?[Name(topic)] ?? [:]
         row.partitions = partitions.map { partition in
             var result = OffsetFetchResponse.OffsetFetchResponsePartitions()
             result.partitionIndex = partition
@@ -139,7 +140,7 @@ struct OffsetManager {
                 result.errorCode = ErrorCode.unstableOffsetCommit.rawValue
                 return result
             }
-            guard let committed = store.offsets[group, Name(topic), partition], !committed.isOfAnother(than: current)
+            guard let committed = offsets[partition], !committed.isOfAnother(than: current)
             else {
                 return result
             }
