@@ -1,0 +1,74 @@
+"""Brokers start again with empty log directories, as after the loss of a container's volume."""
+import re
+import shutil
+
+import pytest
+
+from brokers import StartFailed
+from clients import Background, wait_until
+from test_cluster_disks import cluster, expect, write  # noqa: F401
+
+pytestmark = pytest.mark.martlet
+
+
+def replace_volumes(brokers):
+    for broker in brokers:
+        broker.kill()
+    for broker in brokers:
+        broker.data.rename(broker.directory / "old")
+
+
+def restore_volume(broker):
+    shutil.rmtree(broker.data)
+    (broker.directory / "old").rename(broker.data)
+
+
+def await_complaint(broker, partitions):
+    wait_until(lambda: re.search(f"waits for partitions that no running broker leads.* partitions={partitions}$", broker.log_text(), re.MULTILINE))
+
+
+@pytest.mark.parametrize("count", [1, pytest.param(2, marks=pytest.mark.nightly)])
+def test_brokers_fetch_what_their_volumes_had(cluster, count):
+    replaced, others = cluster.brokers[:count], cluster.brokers[count:]
+    replace_volumes(replaced)
+    cluster.start(replaced)
+    cluster.heal()
+    write(cluster, range(1_000, 1_100))
+    assert all(broker.stop() == 0 for broker in others)
+    expect(replaced[0], range(1_100))
+
+
+@pytest.mark.nightly
+def test_without_any_volume_all_wait_until_one_is_back(cluster):
+    # Nobody is left to fence the leader, so the metadata still says that it runs.
+    replace_volumes(cluster.brokers)
+    *starts, interrupted = [Background(broker.start) for broker in cluster.brokers]
+    for broker in cluster.brokers:
+        await_complaint(broker, "t-0")
+        assert not (broker.data / "meta.properties").exists()
+    last = cluster.brokers[-1]
+    assert last.stop() == 0
+    with pytest.raises(StartFailed):
+        interrupted.finish()
+    restore_volume(last)
+    last.start()
+    for start in starts:
+        start.finish()
+    cluster.heal()
+    expect(cluster, range(1_000))
+
+
+@pytest.mark.nightly
+def test_the_only_replica_is_not_given_up_and_an_older_volume_is_refused(cluster):
+    broker = cluster.brokers[2]
+    cluster.call("topic", "create", "single")
+    cluster.call("cluster", "move", "single", "--to", "3")
+    replace_volumes([broker])
+    start = Background(broker.start)
+    await_complaint(broker, "single-0")
+    cluster.call("topic", "delete", "single", "--yes")
+    start.finish()
+    assert broker.stop() == 0
+    restore_volume(broker)
+    with pytest.raises(StartFailed, match="martlet.log.dirs.accept.lost=true"):
+        broker.start()
