@@ -1,4 +1,5 @@
 """Brokers start again with empty log directories, as after the loss of a container's volume."""
+import http.client
 import re
 import shutil
 
@@ -6,6 +7,8 @@ import pytest
 
 from brokers import StartFailed
 from clients import Background, wait_until
+from clusters import call
+from reserved_ports import reserve_port
 from test_cluster_disks import cluster, expect, write  # noqa: F401
 
 pytestmark = pytest.mark.martlet
@@ -52,6 +55,8 @@ def test_without_any_volume_all_wait_until_one_is_back(cluster):
         interrupted.finish()
     restore_volume(last)
     last.start()
+    # It has left the in-sync replicas before the others did, so only a person can say that it is good enough.
+    call(last, "config", "set", "--topic", "t", "unclean.leader.election.enable=true")
     for start in starts:
         start.finish()
     cluster.heal()
@@ -72,3 +77,24 @@ def test_the_only_replica_is_not_given_up_and_an_older_volume_is_refused(cluster
     restore_volume(broker)
     with pytest.raises(StartFailed, match="martlet.log.dirs.accept.lost=true"):
         broker.start()
+
+
+@pytest.mark.nightly
+def test_a_broker_is_not_in_sync_before_it_has_fetched_its_replicas(cluster):
+    def health(path):
+        connection = http.client.HTTPConnection(address, timeout=60)
+        connection.request("GET", f"/health/{path}")
+        return connection.getresponse().status
+
+    broker = cluster.brokers[2]
+    address = broker.settings["martlet.http.listeners"] = f"127.0.0.1:{reserve_port()}"
+    broker.settings["replica.fetch.max.bytes"] = 1
+    for first in range(1_000, 1_500, 100):
+        write(cluster, range(first, first + 100))
+    cluster.call("config", "set", "--topic", "t", "follower.replication.throttled.replicas=*")
+    cluster.call("config", "set", "--broker", "3", "follower.replication.throttled.rate=1")
+    replace_volumes([broker])
+    broker.start()
+    assert (health("ready"), health("in-sync")) == (200, 503)
+    cluster.call("config", "unset", "--topic", "t", "follower.replication.throttled.replicas")
+    wait_until(lambda: health("in-sync") == 200)

@@ -15,12 +15,18 @@ package struct ControlGroup: Equatable {
         for group in Self.directories(read("/proc/self/cgroup") ?? "") {
             let limit = read("\(group)/memory.max") ?? read("\(group)/memory.limit_in_bytes")
             // For no limit, version 2 has `max`, and version 1 a very large number or -1.
-            if let bytes = limit.flatMap({ Int64($0.trimmingSpace) }), bytes < 1 << 60 { memoryLimit = min(memoryLimit ?? bytes, bytes) }
+            if let bytes = limit.flatMap({ Int64($0.trimmingSpace) }), bytes < 1 << 60 {
+                memoryLimit = min(memoryLimit ?? bytes, bytes)
+            }
             let times = ["cpu.max", "cpu.cfs_quota_us", "cpu.cfs_period_us"].compactMap { read("\(group)/\($0)") }
                 .flatMap { $0.split(whereSeparator: \.isWhitespace) }.map { Double(Int32($0) ?? 0) }
-            if times.count == 2, times.allSatisfy({ $0 > 0 }) { processorQuota = min(processorQuota ?? .infinity, times[0] / times[1]) }
+            if times.count == 2, times.allSatisfy({ $0 > 0 }) {
+                processorQuota = min(processorQuota ?? .infinity, times[0] / times[1])
+            }
         }
-        let mask = read("/proc/self/status")?.split(separator: "\n").first { $0.hasPrefix("Cpus_allowed:") }?.drop { $0 != ":" }
+        let mask = read("/proc/self/status")?.split(separator: "\n").first { $0.hasPrefix("Cpus_allowed:") }?.drop {
+            $0 != ":"
+        }
         allowedProcessors = mask?.reduce(0) { $0 + ($1.hexDigitValue?.nonzeroBitCount ?? 0) }
     }
 
@@ -44,7 +50,8 @@ package struct ControlGroup: Equatable {
     private static func directories(_ membership: String) -> [String] {
         membership.split(separator: "\n").flatMap { line -> [String] in
             let parts = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
-            guard parts.count == 3, parts[1].isEmpty || parts[1].split(separator: ",").contains(where: ["memory", "cpu"].contains)
+            guard parts.count == 3,
+                parts[1].isEmpty || parts[1].split(separator: ",").contains(where: { $0 == "memory" || $0 == "cpu" })
             else { return [] }
             let (root, path) = (["/sys/fs/cgroup", parts[1]].filter { !$0.isEmpty }, parts[2].split(separator: "/"))
             return (0...path.count).map { (root + path.prefix($0)).joined(separator: "/") }

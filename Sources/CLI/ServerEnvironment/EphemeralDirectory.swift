@@ -8,7 +8,8 @@ import Runtime
 /// A shell removes it when a pipe from this process is closed, so it is removed after `kill -9` too.
 package final class EphemeralDirectory {
     private static let defaults = [
-        "listeners": "PLAINTEXT://127.0.0.1:0", "martlet.http.listeners": "127.0.0.1:0", "martlet.registry.listeners": "127.0.0.1:0",
+        "listeners": "PLAINTEXT://127.0.0.1:0", "martlet.http.listeners": "127.0.0.1:0",
+        "martlet.registry.listeners": "127.0.0.1:0",
         "group.initial.rebalance.delay.ms": "0", "log.flush.interval.messages": "\(Int64.max)", "martlet.shards": "1",
     ]
 
@@ -21,13 +22,20 @@ package final class EphemeralDirectory {
         let settings = try BrokerSettings(input)
         let problems = ["log.dirs", "log.dir", "martlet.metadata.store"].compactMap { key in
             settings.written[key].map {
-                ConfigurationProblem(key: key, origin: $0.origin, message: "cannot be set with --ephemeral, which removes the broker's data")
+                ConfigurationProblem(
+                    key: key, origin: $0.origin,
+                    message: "cannot be set with --ephemeral, which removes the broker's data")
             }
         }
         guard problems.isEmpty else { throw ConfigurationProblems(problems: problems) }
-        let parent = absolutePath(input.environment["TMPDIR"].flatMap { $0.isEmpty || $0.contains(",") ? nil : $0 } ?? "/tmp")
+        let parent = absolutePath(
+            input.environment["TMPDIR"].flatMap { $0.isEmpty || $0.contains(",") ? nil : $0 } ?? "/tmp")
         var template = Array("\(parent)/martlet-XXXXXX".utf8CString)
-        guard let path = template.withUnsafeMutableBufferPointer({ $0.baseAddress.flatMap { mkdtemp($0) }.map { String(cString: $0) } }) else {
+        guard
+            let path = template.withUnsafeMutableBufferPointer({
+                $0.baseAddress.flatMap { mkdtemp($0) }.map { String(cString: $0) }
+            })
+        else {
             throw SystemError("create a directory in \(parent)", code: errno)
         }
         for (key, value) in defaults.merging(["log.dirs": path], uniquingKeysWith: { $1 }) {
@@ -46,7 +54,9 @@ package final class EphemeralDirectory {
 
     private static func startRemover(of path: String) throws(SystemError) -> (process: pid_t, input: Int32) {
         var ends: [Int32] = [-1, -1]
-        guard pipe(&ends) == 0, fcntl(ends[1], F_SETFD, FD_CLOEXEC) == 0 else { throw SystemError("create a pipe", code: errno) }
+        guard pipe(&ends) == 0, fcntl(ends[1], F_SETFD, FD_CLOEXEC) == 0 else {
+            throw SystemError("create a pipe", code: errno)
+        }
         let script = "trap '' HUP INT TERM; exec > /dev/null 2>&1; read _; command -p rm -rf -- \"$0\""
         let arguments = (["sh", "-c", script, path] as [String]).map { strdup($0) } + [nil]
         var (actions, attributes, process) = (posix_spawn_file_actions_t(), posix_spawnattr_t(), pid_t())

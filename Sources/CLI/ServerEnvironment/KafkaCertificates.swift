@@ -1,4 +1,5 @@
 import MartletConfiguration
+import SASL
 
 /// The settings of TLS that Kafka's images take from files in fixed places.
 struct KafkaCertificates {
@@ -31,11 +32,16 @@ struct KafkaCertificates {
 
     private var bitnami: Settings {
         var settings = Settings()
-        let (isPEM, password) = (variables.take("KAFKA_TLS_TYPE")?.value.uppercased() == "PEM", variables.take("KAFKA_CERTIFICATE_PASSWORD"))
+        let (isPEM, password) = (
+            variables.take("KAFKA_TLS_TYPE")?.value.uppercased() == "PEM", variables.take("KAFKA_CERTIFICATE_PASSWORD")
+        )
         settings["ssl.key.password"] = password
-        settings["ssl.truststore.location"] = variables.take("KAFKA_TLS_TRUSTSTORE_FILE") ?? file("kafka.truststore.\(isPEM ? "pem" : "jks")")
+        settings["ssl.truststore.location"] =
+            variables.take("KAFKA_TLS_TRUSTSTORE_FILE") ?? file("kafka.truststore.\(isPEM ? "pem" : "jks")")
         if isPEM {
-            for (key, name) in [("ssl.keystore.certificate.chain", "kafka.keystore.pem"), ("ssl.keystore.key", "kafka.keystore.key")] {
+            for (key, name) in [
+                ("ssl.keystore.certificate.chain", "kafka.keystore.pem"), ("ssl.keystore.key", "kafka.keystore.key"),
+            ] {
                 settings[key] = file(name).flatMap { variables.content(of: $0.value, $0.origin) }
             }
         } else {
@@ -43,8 +49,10 @@ struct KafkaCertificates {
             (settings["ssl.keystore.password"], settings["ssl.truststore.password"]) = (password, password)
         }
         // Unlike Kafka, Bitnami asks clients for certificates unless it is told not to.
-        let asksByDefault = (variables.areBitnamis || !settings.isEmpty) && listeners.contains { $0.securityProtocol == .tls }
-        settings["ssl.client.auth"] = variables.take("KAFKA_TLS_CLIENT_AUTH") ?? (asksByDefault ? .init("required", .bitnami) : nil)
+        let asksByDefault =
+            (variables.areBitnamis || !settings.isEmpty) && listeners.contains { $0.securityProtocol == .tls }
+        settings["ssl.client.auth"] =
+            variables.take("KAFKA_TLS_CLIENT_AUTH") ?? (asksByDefault ? .init("required", .bitnami) : nil)
         for listener in listeners {
             settings["\(listener.prefix)ssl.client.auth"] = variables.take("KAFKA_TLS_\(listener.name)_CLIENT_AUTH")
         }

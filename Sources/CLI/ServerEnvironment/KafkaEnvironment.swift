@@ -1,19 +1,27 @@
 import MartletConfiguration
 import PlainText
 import Runtime
+import SASL
 
 /// Configures a broker as the container images of Apache Kafka, Bitnami and Confluent do (`martlet server --kafka-env`).
 /// docs/CONTAINERS.md has the rules.
 package struct KafkaEnvironment {
-    private static let mountedFiles = ["/mnt/shared/config", "/bitnami/kafka/config", "/opt/bitnami/kafka/config", "/opt/kafka/config", "/etc/kafka"]
-        .map { "\($0)/server.properties" }
-    private static let zooKeeperAuthorizers = ["kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"]
+    private static let mountedFiles = [
+        "/mnt/shared/config", "/bitnami/kafka/config", "/opt/bitnami/kafka/config", "/opt/kafka/config", "/etc/kafka",
+    ]
+    .map { "\($0)/server.properties" }
+    private static let zooKeeperAuthorizers = [
+        "kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer",
+    ]
     /// Variables that may stand for any setting, or for one that protects a listener.
     private static let unsupported = [
-        "KAFKA_EXTRA_FLAGS", "KAFKA_NODE_ID_COMMAND", "KAFKA_BROKER_ID_COMMAND", "KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND",
+        "KAFKA_EXTRA_FLAGS", "KAFKA_NODE_ID_COMMAND", "KAFKA_BROKER_ID_COMMAND",
+        "KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND",
         "KAFKA_MOUNTED_CONF_DIR", "KAFKA_TLS_INTER_BROKER_AUTH",
     ]
-    private static let httpPorts: [String: UInt16] = ["martlet.http.listeners": 9644, "martlet.registry.listeners": 8081]
+    private static let httpPorts: [String: UInt16] = [
+        "martlet.http.listeners": 9644, "martlet.registry.listeners": 8081,
+    ]
 
     package private(set) var input: ConfigurationInput
     /// To be logged at the start. They have names of variables, and none of their values.
@@ -25,18 +33,24 @@ package struct KafkaEnvironment {
     /// The variables that would configure Kafka, sorted.
     package static func settingVariables(in environment: [String: String], _ files: any HostFiles) -> [String] {
         let variables = KafkaVariables(environment, files)
-        return variables.values.keys.filter { $0 == "KAFKA_CLIENT_USERS" || BrokerKeys.definition(variables.key(of: $0)) != nil }.sorted()
+        return variables.values.keys.filter {
+            $0 == "KAFKA_CLIENT_USERS" || BrokerKeys.definition(variables.key(of: $0)) != nil
+        }.sorted()
     }
 
     /// Adds to the input what the variables and mounted files mean, and the defaults of a container.
     ///
     /// - Throws: the problems of the settings, and the variables that can neither be honoured nor safely ignored.
-    package static func apply(to input: ConfigurationInput, _ files: any HostFiles) throws(ConfigurationProblems) -> KafkaEnvironment {
+    package static func apply(to input: ConfigurationInput, _ files: any HostFiles) throws(ConfigurationProblems)
+        -> KafkaEnvironment
+    {
         var environment = KafkaEnvironment(input: input, variables: KafkaVariables(input.environment, files))
         environment.translate()
         environment.addPlaces(try BrokerSettings(environment.input))
         environment.addSecurity(try BrokerSettings(environment.input))
-        guard environment.variables.problems.isEmpty else { throw ConfigurationProblems(problems: environment.variables.problems) }
+        guard environment.variables.problems.isEmpty else {
+            throw ConfigurationProblems(problems: environment.variables.problems)
+        }
         let configuration = try BrokerConfiguration(environment.input)
         environment.addHTTP(configuration)
         environment.warnOfSurprises(configuration)
@@ -48,11 +62,15 @@ package struct KafkaEnvironment {
             input.file = variables.content(of: path, .container).map { .init(path: path, text: $0.value) }
         }
         input.kafkaVariables = variables.takeSettings()
-        if let authorizer = input.kafkaVariables["authorizer.class.name"], Self.zooKeeperAuthorizers.contains(authorizer.value) {
+        if let authorizer = input.kafkaVariables["authorizer.class.name"],
+            Self.zooKeeperAuthorizers.contains(authorizer.value)
+        {
             input.kafkaVariables["authorizer.class.name"] = .init(BrokerKeys.standardAuthorizer, authorizer.origin)
         }
         for variable in Self.unsupported.compactMap({ variables.take($0) }) {
-            variables.refuse(variable.origin, "is not supported, and ignoring it may be unsafe: write its settings as KAFKA_CFG_ variables")
+            variables.refuse(
+                variable.origin,
+                "is not supported, and ignoring it may be unsafe: write its settings as KAFKA_CFG_ variables")
         }
     }
 
@@ -61,7 +79,8 @@ package struct KafkaEnvironment {
         let isAlone = settings.written["martlet.metadata.store"]?.text.isEmpty ?? true
         if isAlone {
             KafkaTopology.refuseSeveralBrokers(settings, variables)
-            input.defaults["martlet.cluster.id"] = variables.take("CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID")
+            input.defaults["martlet.cluster.id"] = variables.take(
+                "CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID")
         }
         input.kafkaVariables = input.kafkaVariables.filter { !$0.key.hasPrefix("controller.quorum.") }
         let advertised = settings.listeners(in: "advertised.listeners")
@@ -93,17 +112,26 @@ package struct KafkaEnvironment {
     private mutating func addHTTP(_ configuration: BrokerConfiguration) {
         // The listener between brokers is often private, and says nothing about what clients may do.
         let open = configuration.openListeners().filter { $0.isWildcard && $0.securityProtocol == .plaintext }
-        let isOpen = !open.isEmpty && (open.contains { $0.name != configuration.replication.listener } || configuration.listeners.allSatisfy { $0.securityProtocol == .plaintext })
+        let isOpen =
+            !open.isEmpty
+            && (open.contains { $0.name != configuration.replication.listener }
+                || configuration.listeners.allSatisfy { $0.securityProtocol == .plaintext })
         let unset = Self.httpPorts.filter { key, port in
             configuration.settings.written[key] == nil && !configuration.listeners.contains { $0.port == port }
         }
         for (key, port) in unset { setDefault(key, ["\(isOpen ? "" : "127.0.0.1"):\(port)"]) }
-        setDefault("martlet.console.hosts", [ProcessSetup.hostName] + (configuration.advertisedListeners ?? []).map(\.host).filter { !$0.isEmpty })
+        setDefault(
+            "martlet.console.hosts",
+            [ProcessSetup.hostName] + (configuration.advertisedListeners ?? []).map(\.host).filter { !$0.isEmpty })
         if isOpen {
             setDefault("martlet.console.anonymous.remote", ["true"])
-            warnings.append("the console and the schema registry need no login by default, and listen on all addresses, as \(open[0].name) does")
+            warnings.append(
+                "the console and the schema registry need no login by default, and listen on all addresses, as \(open[0].name) does"
+            )
         } else if !unset.isEmpty {
-            warnings.append("the console, metrics and the schema registry listen only on localhost by default, as clients have no open listener: see MARTLET_HTTP_LISTENERS and MARTLET_REGISTRY_LISTENERS")
+            warnings.append(
+                "the console, metrics and the schema registry listen only on localhost by default, as clients have no open listener: see MARTLET_HTTP_LISTENERS and MARTLET_REGISTRY_LISTENERS"
+            )
         }
     }
 
@@ -111,11 +139,17 @@ package struct KafkaEnvironment {
         if let flush = configuration.settings.written["log.flush.interval.messages"], Int64(flush.text) != 1 {
             warnings.append("\(flush.origin) turns syncing off: a power loss can take acknowledged records")
         }
-        if configuration.listeners.allSatisfy({ $0.host == "localhost" || SocketAddress($0.host, port: 0)?.isLoopback == true }) {
-            warnings.append("all listeners are on localhost, which a container's published ports do not reach: leave the host out of listeners, and keep it in advertised.listeners")
+        if configuration.listeners.allSatisfy({
+            $0.host == "localhost" || SocketAddress($0.host, port: 0)?.isLoopback == true
+        }) {
+            warnings.append(
+                "all listeners are on localhost, which a container's published ports do not reach: leave the host out of listeners, and keep it in advertised.listeners"
+            )
         }
         if configuration.metadataStore == nil, ignored.contains(where: { $0.hasSuffix("ZOOKEEPER_CONNECT") }) {
-            warnings.append("ZooKeeper is not used: this broker is alone, and has none of the topics, users and ACLs that are stored there")
+            warnings.append(
+                "ZooKeeper is not used: this broker is alone, and has none of the topics, users and ACLs that are stored there"
+            )
         }
     }
 

@@ -9,7 +9,9 @@ struct KafkaLogins {
     private typealias User = (name: String, password: String)
 
     private static let kafkaModules = "org.apache.kafka.common.security."
-    private static let bitnamiFiles = ["/bitnami/kafka/config/kafka_jaas.conf", "/opt/bitnami/kafka/config/kafka_jaas.conf"]
+    private static let bitnamiFiles = [
+        "/bitnami/kafka/config/kafka_jaas.conf", "/opt/bitnami/kafka/config/kafka_jaas.conf",
+    ]
     private static let bitnamiMechanisms = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"
 
     private(set) var defaults: [String: ConfigurationInput.Derived] = [:]
@@ -25,15 +27,22 @@ struct KafkaLogins {
         let listeners = settings.listeners(in: "listeners").filter(\.securityProtocol.usesSASL)
         let names = variables.take("KAFKA_BROKER_USER", "KAFKA_CLIENT_USERS")
         guard !listeners.isEmpty else {
-            if let names { variables.refuse(names.origin, "needs a listener with SASL_SSL or SASL_PLAINTEXT: no client has to log in") }
+            if let names {
+                variables.refuse(
+                    names.origin, "needs a listener with SASL_SSL or SASL_PLAINTEXT: no client has to log in")
+            }
             return
         }
         clients = users(names, variables.take("KAFKA_BROKER_PASSWORD", "KAFKA_CLIENT_PASSWORDS"))
         broker = users(variables.take("KAFKA_INTER_BROKER_USER"), variables.take("KAFKA_INTER_BROKER_PASSWORD")).first
         readFile()
         if variables.areBitnamis || !clients.isEmpty {
-            defaults["sasl.enabled.mechanisms"] = variables.take("KAFKA_CFG_SASL_ENABLED_MECHANISMS") ?? .init(Self.bitnamiMechanisms, .bitnami)
-            if clients.isEmpty, file == nil { warnings.append("Bitnami's default user is not created: set KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS") }
+            defaults["sasl.enabled.mechanisms"] =
+                variables.take("KAFKA_CFG_SASL_ENABLED_MECHANISMS") ?? .init(Self.bitnamiMechanisms, .bitnami)
+            if clients.isEmpty, file == nil {
+                warnings.append(
+                    "Bitnami's default user is not created: set KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS")
+            }
         }
         for listener in listeners {
             for mechanism in mechanisms(of: listener) { configure(mechanism, on: listener) }
@@ -43,9 +52,13 @@ struct KafkaLogins {
 
     private func users(_ names: ConfigurationInput.Derived?, _ passwords: ConfigurationInput.Derived?) -> [User] {
         guard let origin = (passwords ?? names)?.origin else { return [] }
-        let lists = [names?.value ?? "user", passwords?.value ?? ""].map { $0.split { ",;".contains($0) || $0.isWhitespace }.map(String.init) }
+        let lists = [names?.value ?? "user", passwords?.value ?? ""].map {
+            $0.split { ",;".contains($0) || $0.isWhitespace }.map(String.init)
+        }
         if lists[0].count != lists[1].count {
-            variables.refuse(origin, "each user needs one password, without commas, semicolons and spaces; there is no default password")
+            variables.refuse(
+                origin,
+                "each user needs one password, without commas, semicolons and spaces; there is no default password")
         }
         return zip(lists[0], lists[1]).map { ($0, $1) }
     }
@@ -81,17 +94,22 @@ struct KafkaLogins {
         let plainKey = "martlet.sasl.plain.without.tls"
         if mechanism == .plain, !listener.securityProtocol.usesTLS, settings.written[own.name(of: plainKey)] == nil {
             defaults[listener.prefix + plainKey] = .init("true", .container)
-            warnings.append("passwords reach \(listener.name) unencrypted, since it has the mechanism PLAIN without TLS")
+            warnings.append(
+                "passwords reach \(listener.name) unencrypted, since it has the mechanism PLAIN without TLS")
         }
-        guard settings.written[own.name(of: "sasl.jaas.config")] == nil, let entry = entry(for: mechanism, on: listener) else { return }
-        defaults["\(listener.prefix)\(mechanism.rawValue.lowercased()).sasl.jaas.config"] = .init(entry.text, file?.origin ?? .bitnami)
+        guard settings.written[own.name(of: "sasl.jaas.config")] == nil, let entry = entry(for: mechanism, on: listener)
+        else { return }
+        defaults["\(listener.prefix)\(mechanism.rawValue.lowercased()).sasl.jaas.config"] = .init(
+            entry.text, file?.origin ?? .bitnami)
     }
 
     private func entry(for mechanism: SaslMechanism, on listener: Listener) -> JAASEntry? {
         let kind = mechanism == .plain ? "Plain" : mechanism == .oauthBearer ? "OAuthBearer" : "Scram"
         let module = "\(Self.kafkaModules)\(kind.lowercased()).\(kind)LoginModule"
         if let sections = file?.sections {
-            return (sections["\(listener.name.lowercased()).KafkaServer"] ?? sections["KafkaServer"])?.first { $0.loginModule == module }
+            return (sections["\(listener.name.lowercased()).KafkaServer"] ?? sections["KafkaServer"])?.first {
+                $0.loginModule == module
+            }
         }
         var (users, options) = (clients, [String: String]())
         if let broker, listener.name == settings.chosenInterBrokerListener?.name ?? "INTERNAL" {
@@ -104,7 +122,11 @@ struct KafkaLogins {
     private mutating func storeUsers() {
         let brokerUsesScram = settings.written["sasl.mechanism.inter.broker.protocol"]?.text.hasPrefix("SCRAM") == true
         let passwords = Dictionary(clients + [brokerUsesScram ? broker : nil].compactMap(\.self)) { _, last in last }
-        let entries = passwords.sorted(by: <).map { NamedCredential.text(user: $0, password: $1, randomBytes: [UInt8].secureRandom) }
-        if !entries.isEmpty { defaults["martlet.sasl.initial.credentials"] = .init(entries.joined(separator: ","), .bitnami) }
+        let entries = passwords.sorted(by: <).map {
+            NamedCredential.text(user: $0, password: $1, randomBytes: [UInt8].secureRandom)
+        }
+        if !entries.isEmpty {
+            defaults["martlet.sasl.initial.credentials"] = .init(entries.joined(separator: ","), .bitnami)
+        }
     }
 }

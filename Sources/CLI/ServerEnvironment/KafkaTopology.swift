@@ -10,7 +10,8 @@ enum KafkaTopology {
 
     static func refuseSeveralBrokers(_ settings: BrokerSettings, _ variables: KafkaVariables) {
         let quorums =
-            ["controller.quorum.voters", "controller.quorum.bootstrap.servers"].compactMap { settings.written[$0] }.map { ($0.text, $0.origin) }
+            ["controller.quorum.voters", "controller.quorum.bootstrap.servers"].compactMap { settings.written[$0] }.map
+        { ($0.text, $0.origin) }
             + [variables.take("KAFKA_INITIAL_CONTROLLERS")].compactMap(\.self).map { ($0.value, $0.origin) }
         if let (_, origin) = quorums.first(where: { $0.0.split(separator: ",").count > 1 }) {
             return variables.refuse(origin, "is a quorum of several KRaft voters. \(advice)")
@@ -22,7 +23,9 @@ enum KafkaTopology {
         let hasOthers = ["broker.id", "node.id", "default.replication.factor", "offsets.topic.replication.factor"]
             .contains { settings.written[$0].flatMap { Int($0.text) } ?? 1 > 1 }
         if hasOthers, let zooKeeper = variables.take("KAFKA_ZOOKEEPER_CONNECT", "KAFKA_CFG_ZOOKEEPER_CONNECT") {
-            variables.refuse(zooKeeper.origin, "seems to join several brokers, as the id or a replication factor is above 1. \(alone)")
+            variables.refuse(
+                zooKeeper.origin,
+                "seems to join several brokers, as the id or a replication factor is above 1. \(alone)")
         }
     }
 }

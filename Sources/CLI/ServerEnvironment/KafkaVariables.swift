@@ -5,7 +5,8 @@ import PlainText
 final class KafkaVariables {
     /// Bitnami's other names of keys.
     private static let renamed = [
-        "KAFKA_LOGS_DIRS": "log.dirs", "KAFKA_SEGMENT_BYTES": "log.segment.bytes", "KAFKA_MAX_MESSAGE_BYTES": "message.max.bytes",
+        "KAFKA_LOGS_DIRS": "log.dirs", "KAFKA_SEGMENT_BYTES": "log.segment.bytes",
+        "KAFKA_MAX_MESSAGE_BYTES": "message.max.bytes",
     ]
 
     let files: any HostFiles
@@ -17,7 +18,8 @@ final class KafkaVariables {
         self.files = files
         // Kubernetes sets the last two kinds in every container if there is a service named kafka.
         values = environment.filter { name, _ in
-            name == "CLUSTER_ID" || name.hasPrefix("KAFKA_") && !["KAFKA_SERVICE_", "KAFKA_PORT_"].contains(where: name.hasPrefix)
+            name == "CLUSTER_ID"
+                || name.hasPrefix("KAFKA_") && !["KAFKA_SERVICE_", "KAFKA_PORT_"].contains(where: name.hasPrefix)
         }
         unused = Set(values.keys)
     }
@@ -54,13 +56,20 @@ final class KafkaVariables {
         var settings: [String: ConfigurationInput.Derived] = [:]
         let names = values.keys.sorted()
         for name in names.filter({ $0.hasPrefix("KAFKA_CFG_") }) + names.filter({ !$0.hasPrefix("KAFKA_CFG_") }) {
-            let (key, setting) = (key(of: name), ConfigurationInput.Derived(values[name] ?? "", .environment(variable: name)))
-            guard let definition = BrokerKeys.definition(key.hasPrefix("config.providers.") ? "config.providers" : key) else {
-                if key.hasPrefix("listener.name."), key.hasSuffix(".ssl.client.auth") { refuse(setting.origin, "names no listener") }
+            let (key, setting) = (
+                key(of: name), ConfigurationInput.Derived(values[name] ?? "", .environment(variable: name))
+            )
+            guard let definition = BrokerKeys.definition(key.hasPrefix("config.providers.") ? "config.providers" : key)
+            else {
+                if key.hasPrefix("listener.name."), key.hasSuffix(".ssl.client.auth") {
+                    refuse(setting.origin, "names no listener")
+                }
                 continue
             }
             if setting.value.isEmpty, definition.type != .string { continue }
-            if case .environment(let replaced)? = settings.updateValue(setting, forKey: key)?.origin { unused.insert(replaced) }
+            if case .environment(let replaced)? = settings.updateValue(setting, forKey: key)?.origin {
+                unused.insert(replaced)
+            }
             if definition.hasEffect { unused.remove(name) }
         }
         return settings
@@ -73,9 +82,12 @@ final class KafkaVariables {
             .replacing("_", with: ".").replacing("...", with: "-").replacing("..", with: "_")
         guard key.hasPrefix("listener.name.") else { return key }
         // Bitnami has no spelling of _ and -, and many files for the other images do not use theirs.
-        let map = values.filter { $0.key.hasSuffix("LISTENER_SECURITY_PROTOCOL_MAP") }.values.flatMap { $0.split(separator: ",") }
+        let map = values.filter { $0.key.hasSuffix("LISTENER_SECURITY_PROTOCOL_MAP") }.values.flatMap {
+            $0.split(separator: ",")
+        }
         let listeners = ["sasl_ssl", "sasl_plaintext"] + map.map { $0.prefix { $0 != ":" }.lowercased().trimmingSpace }
-        let meant = listeners.sorted { $0.count > $1.count }.map { "listener.name.\($0)." }
+        let meant =
+            listeners.sorted { $0.count > $1.count }.map { "listener.name.\($0)." }
             .first { key.hasPrefix($0.replacing("_", with: ".").replacing("-", with: ".")) } ?? ""
         return meant + key.dropFirst(meant.count).replacing("scram.sha.", with: "scram-sha-")
     }

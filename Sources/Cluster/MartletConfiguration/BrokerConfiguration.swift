@@ -185,11 +185,17 @@ public struct BrokerConfiguration: Sendable {
         return kept
     }
 
-    private static func initialClusterID(_ settings: BrokerSettings, _ problems: inout [ConfigurationProblem]) -> String? {
+    private static func initialClusterID(_ settings: BrokerSettings, _ problems: inout [ConfigurationProblem])
+        -> String?
+    {
         let key = "martlet.cluster.id"
         guard let setting = settings.written[key], !setting.text.isEmpty else { return nil }
-        if setting.text.count > 128 || !setting.text.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-+/=".contains($0)) }) {
-            problems.append(ConfigurationProblem(key: key, origin: setting.origin, message: "may have up to 128 letters, digits and ._-+/="))
+        if setting.text.count > 128
+            || !setting.text.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-+/=".contains($0)) })
+        {
+            problems.append(
+                ConfigurationProblem(
+                    key: key, origin: setting.origin, message: "may have up to 128 letters, digits and ._-+/="))
         }
         return setting.text
     }

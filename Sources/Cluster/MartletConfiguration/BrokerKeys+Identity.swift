@@ -33,6 +33,8 @@ extension BrokerKeys {
             about: "Whether the broker starts when a data directory is lost; its partitions begin anew, empty."),
         int(
             "martlet.shards", nil, .between(1, 1024),
-            about: "Number of threads that serve connections and partitions; when not set, one less than the cores that it may use."),
+            about:
+                "Number of threads that serve connections and partitions; when not set, one less than the cores that it may use."
+        ),
     ]
 }

@@ -45,6 +45,9 @@ extension BrokerKeys {
             "ssl.truststore.password", update: .perBroker,
             about: "Password of the trust store in ssl.truststore.location."),
         string(
+            "martlet.ssl.key.location", nil,
+            about: "File with the broker's private key in PEM, if ssl.keystore.location has only its certificates."),
+        string(
             "martlet.ssl.crl.location", nil, update: .perBroker,
             about: "File with a revocation list of each authority that issues certificates to peers, in PEM or DER."),
     ]

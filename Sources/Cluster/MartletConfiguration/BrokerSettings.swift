@@ -121,7 +121,8 @@ private struct SettingsReader {
     }
 
     private mutating func set(
-        _ name: String, _ text: String, _ origin: ConfigurationOrigin, isUnknownKeyAnError: Bool, shownAs shown: String? = nil
+        _ name: String, _ text: String, _ origin: ConfigurationOrigin, isUnknownKeyAnError: Bool,
+        shownAs shown: String? = nil
     ) {
         if let advice = BrokerKeys.removal(of: name) {
             problems.append(

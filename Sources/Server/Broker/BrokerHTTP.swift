@@ -3,6 +3,7 @@ import ConsoleService
 import HTTPServer
 import MartletConfiguration
 import MartletMetrics
+import Metadata
 import Partitions
 import Runtime
 
@@ -11,10 +12,17 @@ enum BrokerHTTP {
     /// Starts the HTTP server on the configured addresses. Returns nil if there are none.
     static func start(
         _ configuration: BrokerConfiguration.Observability, _ status: BrokerStatus, _ security: HTTPSecurity,
-        _ limits: HTTPLimits, _ console: ConsoleHTTP?
+        _ limits: HTTPLimits, _ console: ConsoleHTTP?, _ firstShard: PublishedValue<Mailbox<ShardMessage>>
     ) throws(StartupError) -> HTTPServer? {
         guard !configuration.httpListeners.isEmpty else { return nil }
         var (routes, limits) = (routes(status), limits)
+        routes.add(.get, "/health/in-sync") { _, responder in
+            guard status.phase == .running, let shard = firstShard.current else {
+                responder.respond(readiness(status))
+                return
+            }
+            shard.post(.call { responder.respond(replication(of: $0.view)) })
+        }
         console?.add(to: &routes, &limits)
         do {
             return try security.serve(
@@ -55,6 +63,14 @@ enum BrokerHTTP {
 
             """
         return .json(json, status: phase == .running ? .ok : .serviceUnavailable)
+    }
+
+    /// Status 200 if this broker has caught up, so that another one may be restarted.
+    private static func replication(of view: ClusterView) -> HTTPResponse {
+        let (isActive, behind) = (view.image.isActive(view.nodeID), view.laggingReplicaCount)
+        return .json(
+            "{\"active\":\(isActive),\"behind\":\(behind)}\n",
+            status: isActive && behind == 0 ? .ok : .serviceUnavailable)
     }
 
     private static func response(_ metrics: Result<[UInt8], MetricsUnavailable>) -> HTTPResponse {

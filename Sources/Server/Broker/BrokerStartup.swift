@@ -77,7 +77,9 @@ struct BrokerStartup {
     ) throws -> StartedBroker {
         let status = BrokerStatus(failed: failed)
         let console = ConsoleHTTP(configuration, descriptors.http)
-        threads.http = try BrokerHTTP.start(configuration.observability, status, https, descriptors.http, console)
+        let firstShard = PublishedValue<Mailbox<ShardMessage>>()
+        threads.http = try BrokerHTTP.start(
+            configuration.observability, status, https, descriptors.http, console, firstShard)
         // An audit that cannot be written is better noticed now.
         if let path = configuration.settings.auditFile { _ = try fileSystem.open(path, .readWriteCreate) }
         if let topic = configuration.settings.auditTopic,
@@ -95,6 +97,7 @@ struct BrokerStartup {
         let control = try startControlPlane(context, &threads, then)
         let shards = try startShards(context, &threads)
         introduce(shards, control)
+        firstShard.set(shards[0])
         control.post(
             .publishStart {
                 BrokerStartup.logRecovery(context)

@@ -49,7 +49,8 @@ struct OpenedDirectories: Sendable {
         }
         var failure = error as? FileError
         if case .file(let inner)? = error as? LogDirectoryError { failure = inner }
-        return failure?.isForbidden == true ? " (not writable by this user; choose another with --data, or run as its owner)" : ""
+        return failure?.isForbidden == true
+            ? " (not writable by this user; choose another with --data, or run as its owner)" : ""
     }
 
     /// Releases the locks of the directories after a failed start.

@@ -56,7 +56,7 @@ public struct TLSSettings: Equatable, Sendable {
         }
         keyStore = try sources(
             "ssl.keystore.location", "ssl.keystore.key", "ssl.keystore.certificate.chain", "ssl.key.location",
-            "ssl.key.pem", "ssl.certificate.location", "ssl.certificate.pem")
+            "martlet.ssl.key.location", "ssl.key.pem", "ssl.certificate.location", "ssl.certificate.pem")
         trustStore = try sources(
             "ssl.truststore.location", "ssl.truststore.certificates", "ssl.ca.location", "ssl.ca.pem")
         revocationLists = try sources("martlet.ssl.crl.location", "ssl.crl.location")

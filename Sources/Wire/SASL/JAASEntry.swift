@@ -3,7 +3,9 @@ public struct JAASEntry: Equatable, Sendable {
     public let loginModule: String
     public private(set) var options: [String: String] = [:]
 
-    public init(loginModule: String, options: [String: String]) { (self.loginModule, self.options) = (loginModule, options) }
+    public init(loginModule: String, options: [String: String]) {
+        (self.loginModule, self.options) = (loginModule, options)
+    }
 
     /// Reads exactly one entry. Errors do not quote the text.
     ///

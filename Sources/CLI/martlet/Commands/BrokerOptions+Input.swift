@@ -22,12 +22,16 @@ extension BrokerOptions {
         }
         guard kafkaEnv else {
             let names = KafkaEnvironment.settingVariables(in: input.environment, LocalFiles()).joined(separator: ",")
-            if !names.isEmpty { log?.warning("Kafka's variables are ignored without --kafka-env", metadata: ["variables": "\(names)"]) }
+            if !names.isEmpty {
+                log?.warning("Kafka's variables are ignored without --kafka-env", metadata: ["variables": "\(names)"])
+            }
             return input
         }
         let kafka = try KafkaEnvironment.apply(to: input, LocalFiles())
         if !kafka.ignored.isEmpty {
-            log?.info("ignoring variables that have no effect here", metadata: ["variables": "\(kafka.ignored.joined(separator: ","))"])
+            log?.info(
+                "ignoring variables that have no effect here",
+                metadata: ["variables": "\(kafka.ignored.joined(separator: ","))"])
         }
         for warning in kafka.warnings { log?.warning(warning) }
         return kafka.input

@@ -19,7 +19,10 @@ struct BrokerOptions: ParsableArguments {
     @Option(
         name: .customLong("set"), valueName: "KEY=VALUE", help: "A setting. It overrides the environment and the file.")
     var settings: [SettingArgument]
-    @Flag(help: "Read KAFKA_* variables and mounted files as the container images of Apache Kafka, Bitnami and Confluent do.")
+    @Flag(
+        help:
+            "Read KAFKA_* variables and mounted files as the container images of Apache Kafka, Bitnami and Confluent do."
+    )
     var kafkaEnv = false
 
     func validate() throws {
@@ -31,5 +34,7 @@ struct BrokerOptions: ParsableArguments {
     }
 
     /// Whether no option is given.
-    var isEmpty: Bool { listen == nil && advertise == nil && data == nil && config == nil && settings.isEmpty && !kafkaEnv }
+    var isEmpty: Bool {
+        listen == nil && advertise == nil && data == nil && config == nil && settings.isEmpty && !kafkaEnv
+    }
 }

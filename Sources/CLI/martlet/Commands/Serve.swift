@@ -41,7 +41,9 @@ func serve(_ options: BrokerOptions, isEphemeral: Bool, readyFile: String?, logF
 }
 
 /// - Parameter parent: the broker stops when this process is no longer its parent.
-private func run(_ configuration: BrokerConfiguration, _ manager: ServiceManager, _ report: ReadyReport, until parent: pid_t?) throws {
+private func run(
+    _ configuration: BrokerConfiguration, _ manager: ServiceManager, _ report: ReadyReport, until parent: pid_t?
+) throws {
     report.withdraw()
     if let refusal = SecurityFolder.refusal(of: configuration) { throw ForgottenSecurity(description: refusal) }
     log.info("starting", metadata: ["version": "\(Version.text)"])
@@ -49,9 +51,9 @@ private func run(_ configuration: BrokerConfiguration, _ manager: ServiceManager
     let interruption = StartInterruption()
     let end = try Rendezvous<Bool>()
     let signals = try EventLoop.start(name: "signals") { loop in
- awaitSignal(on: loop, interruption, end)
- if let parent { awaitEnd(of: parent, on: loop) }
- }
+        awaitSignal(on: loop, interruption, end)
+        if let parent { awaitEnd(of: parent, on: loop) }
+    }
     defer {
         signals.stop()
         signals.join()

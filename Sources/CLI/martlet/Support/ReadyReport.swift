@@ -21,9 +21,12 @@ struct ReadyReport {
 
     func publish(_ server: BrokerServer, _ configuration: BrokerConfiguration) {
         let json = "\(addresses(server, configuration))\n"
-        var lines = server.endpoints.map { "martlet ready on \($0)\n" } + server.httpEndpoints.map { "martlet http on \($0)\n" }
+        var lines =
+            server.endpoints.map { "martlet ready on \($0)\n" } + server.httpEndpoints.map { "martlet http on \($0)\n" }
         if style == .container {
-            lines.append("in Kafka's words: Transitioning from RECOVERY to RUNNING, [KafkaServer id=\(configuration.nodeId)] started, Kafka Server started\n")
+            lines.append(
+                "in Kafka's words: Transitioning from RECOVERY to RUNNING, [KafkaServer id=\(configuration.nodeId)] started, Kafka Server started\n"
+            )
         }
         let log = Logger(label: "martlet")
         do {
@@ -48,7 +51,10 @@ struct ReadyReport {
             HostPort(host: ["", "0.0.0.0", "::"].contains(host) ? "localhost" : host, port: port).description
         }
         func url(_ endpoints: [HostPort], _ listeners: [HTTPListener]) -> JSON {
-            zip(endpoints, listeners).map { .string("\($1.usesTLS ? "https" : "http")://\(local($0.host, $0.port))") }.first ?? .null
+            zip(endpoints, listeners).map {
+                JSON.string("\($1.usesTLS ? "https" : "http")://\(local($0.host, $0.port))")
+            }
+            .first ?? .null
         }
         return JSON(members: [
             "bootstrap": server.endpoints.first.map { .string(local($0.host, $0.port)) },

@@ -51,7 +51,9 @@ public struct ClusterMetadata: Sendable {
     /// Whether a response spoke of a topic after there had been `count` of them.
     func hasSpoken(of topic: String, since count: Int) -> Bool { lastResponses[topic, default: 0] > count }
 
-    public func partition(_ partition: TopicPartition) -> Partition? { topics[partition.topic]?.partition(partition.partition) }
+    public func partition(_ partition: TopicPartition) -> Partition? {
+        topics[partition.topic]?.partition(partition.partition)
+    }
 
     /// The leader of a partition, if it and its address are known.
     public func leader(of partition: TopicPartition) -> Broker? {
@@ -138,7 +140,9 @@ extension ClusterMetadata.Partition {
 
 extension ClusterMetadata.Topic {
     fileprivate func partition(_ index: Int32) -> ClusterMetadata.Partition? {
-        if partitions.indices.contains(Int(index)), partitions[Int(index)].index == index { return partitions[Int(index)] }
+        if partitions.indices.contains(Int(index)), partitions[Int(index)].index == index {
+            return partitions[Int(index)]
+        }
         return partitions.first { $0.index == index }
     }
 }

@@ -136,7 +136,9 @@ final class Membership {
             return again()
         }
         if refusal.code == .leaderNotAvailable {
-            if exchange(&awaited, with: reason) != reason { log.warning(VolumeReplacement.waiting, metadata: ["reason": "\(reason)"]) }
+            if exchange(&awaited, with: reason) != reason {
+                log.warning(VolumeReplacement.waiting, metadata: ["reason": "\(reason)"])
+            }
             return again()
         }
         end(because: "the broker \(context.nodeID) cannot join its cluster: \(reason)")

@@ -24,7 +24,8 @@ final class VolumeReplacement {
 
     static let waiting = """
         this broker's log directories are new, and it waits for partitions that no running broker leads. Start their other \
-        replicas, or mount the old directories; martlet.log.dirs.accept.lost=true gives up the records that only they had
+        replicas, or mount the old directories; martlet.log.dirs.accept.lost=true gives up the records that only they had \
+        (docs/CLUSTER.md)
         """
     private static let checkInterval = Interval.milliseconds(200)
     /// In checks. The first report leaves the other brokers time to respond.
@@ -54,8 +55,10 @@ final class VolumeReplacement {
     }
 
     private func check(_ image: ClusterImage) -> Outcome? {
-        links.connect(to: image.brokers.values.filter(\.isActive), listener: context.configuration.interBrokerListener) {
-            PeerLink(to: $0, from: context.nodeID, on: loop, resolvers: context.pool, securer, judged: { _ in }, doubted: {})
+        links.connect(to: image.brokers.values.filter(\.isActive), listener: context.configuration.interBrokerListener)
+        {
+            PeerLink(
+                to: $0, from: context.nodeID, on: loop, resolvers: context.pool, securer, judged: { _ in }, doubted: {})
         }
         // With newer metadata than this broker's, a peer may have a registration that is not known here yet.
         let running = links.filter { id, link in
@@ -69,7 +72,8 @@ final class VolumeReplacement {
         if hasWaited, awaited != reported || checks.isMultiple(of: Self.reportInterval) {
             reported = awaited
             let names = awaited.prefix(Self.namedPartitions).map { "\($0)" }.joined(separator: ",")
-            Logger(label: "cluster").warning(Self.waiting, metadata: ["count": .init(awaited.count), "partitions": "\(names)"])
+            Logger(label: "cluster").warning(
+                Self.waiting, metadata: ["count": .init(awaited.count), "partitions": "\(names)"])
         }
         return nil
     }
@@ -87,7 +91,8 @@ struct ReplacementMarker: Sendable {
 
     /// Whether a directory has never had records.
     func fits(_ directory: BrokerDirectory) -> Bool {
-        directory.directory.isNew ? directory.partitions.isEmpty : (try? fileSystem.readAll(path(in: directory))) == text
+        directory.directory.isNew
+            ? directory.partitions.isEmpty : (try? fileSystem.readAll(path(in: directory))) == text
     }
 
     func write(into directory: BrokerDirectory) throws(FileError) {

@@ -3,6 +3,7 @@ import Bytes
 import EmbeddedStore
 import Files
 import LogStorage
+import MartletConfiguration
 import MartletLogging
 import Metadata
 import Partitions
@@ -49,7 +50,9 @@ struct EmbeddedOpening {
 
     func run(_ then: @escaping Completion) {
         var random = ProcessRandomNumberGenerator()
-        context.identity.id = context.formattedClusterID ?? context.configuration.initialClusterID ?? UUID.random(using: &random).description
+        context.identity.id =
+            context.formattedClusterID ?? context.configuration.initialClusterID
+            ?? UUID.random(using: &random).description
         EmbeddedLog.open(
             path, on: context.partitions.fileSystem, mayBeNew: !context.hasPartitions,
             wasClosed: home.directory.wasCleanShutdown, now: loop.wallClockMs, jobs: jobs

@@ -180,7 +180,8 @@ struct MetadataOpening {
     }
 
     private func takeOverDirectories(
-        _ image: ClusterImage, isAlone: Bool, _ marker: ReplacementMarker?, _ then: @escaping (Result<KeptReplicas, any Error>) -> Void
+        _ image: ClusterImage, isAlone: Bool, _ marker: ReplacementMarker?,
+        _ then: @escaping (Result<KeptReplicas, any Error>) -> Void
     ) {
         let registered = image.brokers[context.nodeID]?.registration.incarnationId
         jobs.run(
@@ -223,7 +224,8 @@ struct MetadataOpening {
         }
         return StartupError(
             .identity,
-            "the cluster has a broker \(id)\(address), and it is running. Give this one an id of its own, such as node.id=\(free)")
+            "the cluster has a broker \(id)\(address), and it is running. Give this one an id of its own, such as node.id=\(free)"
+        )
     }
 
     /// Goes on without directories of the last run if the settings allow it. Their partitions will seem to be empty.

@@ -34,3 +34,17 @@ package final class ClusterView {
         return true
     }
 }
+
+extension ClusterView {
+    /// The replicas of this broker that are not in sync, without those that have no leader to catch up with or are being moved here.
+    package var laggingReplicaCount: Int {
+        let id = nodeID
+        return image.topics.all.reduce(0) { count, topic in
+            count
+                + topic.partitions.count {
+                    !$0.inSyncReplicas.contains(id) && $0.replicas.contains(id) && $0.leader != .none
+                        && !$0.addingReplicas.contains(id)
+                }
+        }
+    }
+}

@@ -63,7 +63,8 @@ enum DescribeLogDirsHandler {
 extension DescribeLogDirsResponse.DescribeLogDirsResult {
     fileprivate init(_ partitions: [StoredPartition]) {
         self.init()
-        topics = Dictionary(grouping: partitions, by: { $0.id.topic }).sorted { $0.key < $1.key }.map { name, partitions in
+        topics = Dictionary(grouping: partitions, by: { $0.id.topic }).sorted { $0.key < $1.key }.map {
+            name, partitions in
             var topic = DescribeLogDirsResponse.DescribeLogDirsTopic()
             topic.name = name
             topic.partitions = partitions.sorted { $0.id.partition < $1.id.partition }.map { partition in

@@ -24,8 +24,10 @@ enum AdvertisingMistake: Sendable {
 
     var message: String {
         switch self {
-        case .loopback: "a client on another machine or in another container is told to connect to localhost, which is itself"
-        case .containerAddress: "a client that seems to be outside the container network is told a name that may be known only inside"
+        case .loopback:
+            "a client on another machine or in another container is told to connect to localhost, which is itself"
+        case .containerAddress:
+            "a client that seems to be outside the container network is told a name that may be known only inside"
         }
     }
 }

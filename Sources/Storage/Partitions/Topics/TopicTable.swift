@@ -27,7 +27,7 @@ public final class TopicTable {
 
     /// The partitions whose logs are open on this shard.
     public var hosted: some Sequence<HostedPartition> {
-        byID.values.lazy.flatMap { $0.partitions.lazy.compactMap(\.hosted) }
+        byID.values.lazy.flatMap { topic in topic.partitions.indices.compactMap { topic.partitions[$0].hosted } }
     }
 
     /// Visits `hosted`, several times faster than a loop in another module.

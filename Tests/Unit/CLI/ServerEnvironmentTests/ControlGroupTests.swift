@@ -9,7 +9,8 @@ struct ControlGroupTests {
 
     @Test func theLowestLimitOfAGroupAndItsParentsCounts() {
         let files = [
-            "/proc/self/cgroup": "0::/a/b\n", "/sys/fs/cgroup/a/b/memory.max": "max\n", "/sys/fs/cgroup/a/memory.max": "268435456\n",
+            "/proc/self/cgroup": "0::/a/b\n", "/sys/fs/cgroup/a/b/memory.max": "max\n",
+            "/sys/fs/cgroup/a/memory.max": "268435456\n",
             "/sys/fs/cgroup/a/b/cpu.max": "350000 100000\n", "/sys/fs/cgroup/cpu.max": "800000 100000\n",
         ]
         #expect(
@@ -24,13 +25,16 @@ struct ControlGroupTests {
         let files = [
             "/proc/self/cgroup": "5:devices:/\n4:memory:/docker/1\n3:cpu,cpuacct:/docker/1\n",
             "/sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
-            "/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us": quota, "/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_period_us": "100000\n",
+            "/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us": quota,
+            "/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_period_us": "100000\n",
         ]
         #expect(defaults(files) == expected)
     }
 
     @Test func aSetOfProcessorsIsALimitToo() {
-        let files = ["/proc/self/status": "Name:\tmartlet\nCpus_allowed:\t00000001,0000000f\nCpus_allowed_list:\t0-3,32\n"]
+        let files = [
+            "/proc/self/status": "Name:\tmartlet\nCpus_allowed:\t00000001,0000000f\nCpus_allowed_list:\t0-3,32\n"
+        ]
         #expect(defaults(files) == ["martlet.shards": "4"])
         #expect(defaults(files, processors: 5).isEmpty)
     }

@@ -21,7 +21,9 @@ private struct Container: HostFiles {
         return try KafkaEnvironment.apply(to: input, self)
     }
 
-    func settings() throws -> [String: String] { try BrokerConfiguration(environment().input).settings.written.mapValues(\.text) }
+    func settings() throws -> [String: String] {
+        try BrokerConfiguration(environment().input).settings.written.mapValues(\.text)
+    }
 
     var refusal: String {
         do { _ = try settings() } catch { return "\(error)" }
@@ -36,7 +38,9 @@ struct KafkaEnvironmentTests {
     @Test func sourcesHaveAnOrder() throws {
         var container = Container(files: ["/mnt/shared/config/server.properties": "num.partitions=2"])
         #expect(try container.settings()["num.partitions"] == "2")
-        for (name, value) in [("KAFKA_CFG_NUM_PARTITIONS", "3"), ("KAFKA_NUM_PARTITIONS", "4"), ("MARTLET_NUM_PARTITIONS", "5")] {
+        for (name, value) in [
+            ("KAFKA_CFG_NUM_PARTITIONS", "3"), ("KAFKA_NUM_PARTITIONS", "4"), ("MARTLET_NUM_PARTITIONS", "5"),
+        ] {
             container.variables[name] = value
             #expect(try container.settings()["num.partitions"] == value)
         }
@@ -45,31 +49,40 @@ struct KafkaEnvironmentTests {
     @Test(arguments: ["KAFKA_LISTENER_NAME_A__B___C", "KAFKA_CFG_LISTENER_NAME_A_B_C"])
     func aListenerIsFoundByEitherSpelling(prefix: String) throws {
         let container = Container(variables: [
-            "KAFKA_LISTENERS": "A_B-C://:1", "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "A_B-C:SSL", "\(prefix)_SSL_CLIENT_AUTH": "required",
+            "KAFKA_LISTENERS": "A_B-C://:1", "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "A_B-C:SSL",
+            "\(prefix)_SSL_CLIENT_AUTH": "required",
         ])
         #expect(try container.settings()["listener.name.a_b-c.ssl.client.auth"] == "required")
     }
 
     @Test func whatHasNoEffectIsNamed() throws {
         let environment = try Container(variables: [
-            "KAFKA_HEAP_OPTS": "-Xmx1G", "KAFKA_NUM_IO_THREADS": "8", "KAFKA_NODE_ID": "1", "KAFKA_PORT_9092_TCP": "tcp://a",
+            "KAFKA_HEAP_OPTS": "-Xmx1G", "KAFKA_NUM_IO_THREADS": "8", "KAFKA_NODE_ID": "1",
+            "KAFKA_PORT_9092_TCP": "tcp://a",
             "KAFKA_LOG_FLUSH_INTERVAL_MESSAGES": "1000",
         ]).environment()
         #expect(environment.ignored == ["KAFKA_HEAP_OPTS", "KAFKA_NUM_IO_THREADS"])
         #expect(environment.warnings.contains { $0.contains("KAFKA_LOG_FLUSH_INTERVAL_MESSAGES turns syncing off") })
     }
 
-    @Test(arguments: [
-        (["KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:1,2@b:1"], "several KRaft voters"),
-        (["KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": "a:1,b:1"], "MARTLET_METADATA_STORE"),
-        (["KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:1", "KAFKA_PROCESS_ROLES": "broker"], "separate controller"),
-        (["KAFKA_ZOOKEEPER_CONNECT": "a:2181", "KAFKA_BROKER_ID": "2"], "several brokers"),
-        (["KAFKA_CLIENT_USERS": "ann", "KAFKA_CLIENT_PASSWORDS": "s3cret"], "no client has to log in"),
-        (sasl.merging(["KAFKA_CLIENT_USERS": "ann,bob", "KAFKA_CLIENT_PASSWORDS": "s3cret"]) { $1 }, "one password"),
-        (sasl.merging(["KAFKA_OPTS": "-Da=s3cret -Djava.security.auth.login.config=/jaas"]) { $1 }, "/jaas cannot be read"),
-        (["KAFKA_EXTRA_FLAGS": "--override a=s3cret"], "may be unsafe"),
-        (["KAFKA_NUM_PARTITIONS": "s3cret"], "KAFKA_NUM_PARTITIONS"),
-    ] as [([String: String], String)])
+    @Test(
+        arguments: [
+            (["KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:1,2@b:1"], "several KRaft voters"),
+            (["KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": "a:1,b:1"], "MARTLET_METADATA_STORE"),
+            (["KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:1", "KAFKA_PROCESS_ROLES": "broker"], "separate controller"),
+            (["KAFKA_ZOOKEEPER_CONNECT": "a:2181", "KAFKA_BROKER_ID": "2"], "several brokers"),
+            (["KAFKA_CLIENT_USERS": "ann", "KAFKA_CLIENT_PASSWORDS": "s3cret"], "no client has to log in"),
+            (
+                sasl.merging(["KAFKA_CLIENT_USERS": "ann,bob", "KAFKA_CLIENT_PASSWORDS": "s3cret"]) { $1 },
+                "one password"
+            ),
+            (
+                sasl.merging(["KAFKA_OPTS": "-Da=s3cret -Djava.security.auth.login.config=/jaas"]) { $1 },
+                "/jaas cannot be read"
+            ),
+            (["KAFKA_EXTRA_FLAGS": "--override a=s3cret"], "may be unsafe"),
+            (["KAFKA_NUM_PARTITIONS": "s3cret"], "KAFKA_NUM_PARTITIONS"),
+        ] as [([String: String], String)])
     func refusalsGiveAReasonAndNoValue(variables: [String: String], reason: String) {
         let refusal = Container(variables: variables).refusal
         #expect(refusal.contains(reason) && !refusal.contains("s3cret"))
@@ -101,20 +114,26 @@ struct KafkaEnvironmentTests {
         #expect(try container.settings()["ssl.client.auth"] == "none")
     }
 
-    @Test(arguments: [
-        ([:], true), (sasl, false), (["KAFKA_LISTENERS": "PLAINTEXT://localhost:9092"], false), (["KAFKA_LISTENERS": "SSL://:9092"], false),
-        (["KAFKA_AUTHORIZER_CLASS_NAME": "kafka.security.authorizer.AclAuthorizer"], false),
-        (["KAFKA_LISTENERS": "PLAINTEXT://:1,SSL://:2", "KAFKA_INTER_BROKER_LISTENER_NAME": "PLAINTEXT"], false),
-    ] as [([String: String], Bool)])
+    @Test(
+        arguments: [
+            ([:], true), (sasl, false), (["KAFKA_LISTENERS": "PLAINTEXT://localhost:9092"], false),
+            (["KAFKA_LISTENERS": "SSL://:9092"], false),
+            (["KAFKA_AUTHORIZER_CLASS_NAME": "kafka.security.authorizer.AclAuthorizer"], false),
+            (["KAFKA_LISTENERS": "PLAINTEXT://:1,SSL://:2", "KAFKA_INTER_BROKER_LISTENER_NAME": "PLAINTEXT"], false),
+        ] as [([String: String], Bool)])
     func httpIsNoMoreOpenThanAListenerOfClients(variables: [String: String], isOpen: Bool) throws {
         let settings = try Container(variables: variables).settings()
         #expect(settings["martlet.registry.listeners"] == (isOpen ? ":8081" : "127.0.0.1:8081"))
         #expect(settings["martlet.console.anonymous.remote"] == (isOpen ? "true" : nil))
     }
 
-    @Test(arguments: [("/bitnami", "/bitnami/kafka/data"), ("/tmp", "/var/lib/kafka/data"), ("/tmp/kafka-logs", "/tmp/kafka-logs")])
+    @Test(arguments: [
+        ("/bitnami", "/bitnami/kafka/data"), ("/tmp", "/var/lib/kafka/data"), ("/tmp/kafka-logs", "/tmp/kafka-logs"),
+    ])
     func dataGoesToTheVolume(volume: String, directory: String) throws {
         let mounts = "1 0 0:1 / / rw - overlay overlay rw\n2 1 8:1 /v \(volume) rw - ext4 /dev/sda1 rw\n"
-        #expect(try Container(files: ["/proc/self/mountinfo": mounts, "/var/lib/kafka/data": ""]).settings()["log.dir"] == directory)
+        #expect(
+            try Container(files: ["/proc/self/mountinfo": mounts, "/var/lib/kafka/data": ""]).settings()["log.dir"]
+                == directory)
     }
 }

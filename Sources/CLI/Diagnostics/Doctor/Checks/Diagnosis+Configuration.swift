@@ -43,7 +43,7 @@ extension Diagnosis {
             case .file(let path, let line): "in line \(line) of \(path)"
             case .environment(let variable): "in the environment (\(variable))"
             case .argument(let option): "at \(option)"
-            case .runTime, .defaultValue: "of \(problem.key)"
+            case .runTime, .derivedDefault, .defaultValue: "of \(problem.key)"
             }
         switch problem.kind {
         case .unused: return "remove it \(place), or ignore this"
