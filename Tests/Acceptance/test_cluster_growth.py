@@ -2,6 +2,7 @@
 
 GROWTH_MEGABYTES is the size of the records that have to be copied (20).
 """
+import json
 import os
 import subprocess
 
@@ -10,7 +11,8 @@ import pytest
 import brokers
 import clusters
 import groups
-from clusters import call
+from clusters import Etcd, call
+from http_api import open_transaction
 
 MEGABYTES = int(os.environ.get("GROWTH_MEGABYTES", 20))
 LIBRDKAFKA = [groups.ClassicMember, groups.ConsumerProtocolMember]
@@ -38,7 +40,7 @@ def history(broker):
     pytest.param(LIBRDKAFKA, id="librdkafka"),
     pytest.param([*LIBRDKAFKA, groups.KafkaPythonMember], id="and-kafka-python", marks=pytest.mark.nightly)])
 def test_a_broker_grows_to_three_and_shrinks_to_one_under_its_clients(tmp_path, kinds):
-    with clusters.Etcd(tmp_path) as etcd:
+    with Etcd(tmp_path) as etcd:
         first, *others = [
             brokers.Martlet(tmp_path / f"broker-{node}", {**groups.SETTINGS, "node.id": node, **settings})
             for node, settings in [(1, {})] + [(node, {"martlet.metadata.store": etcd.store}) for node in (2, 3)]]
@@ -82,3 +84,21 @@ def test_a_broker_grows_to_three_and_shrinks_to_one_under_its_clients(tmp_path, 
                 group.shrink(2)
                 assert not group.journal.faults
             assert history(first) == list(range(MEGABYTES * 100))
+
+
+@pytest.mark.nightly
+def test_the_commands_of_rare_days_write_only_json(tmp_path, tmp_path_factory):
+    def result(*arguments):
+        output = subprocess.check_output([brokers.BINARY, *arguments, "--json"], env={"MARTLET_BOOTSTRAP": broker.address}, timeout=120)
+        return [json.loads(line) for line in output.splitlines()][-1]["result"]
+
+    with Etcd(tmp_path) as etcd, Etcd(tmp_path_factory.mktemp("etcd")) as empty, brokers.Martlet(tmp_path / "broker") as broker:
+        call(broker, "topic", "create", "t")
+        open_transaction(broker, "stuck", "t", [{"value": "open"}])
+        results = [result("txn", "abort", "stuck"), result("cluster", "grow", "--store", etcd.store)]
+        assert broker.stop() == 0
+        broker.settings["martlet.metadata.store"] = empty.store
+        options = [tmp_path / "export", "--data", broker.data, "--set", f"martlet.metadata.store={empty.store}"]
+        results += [result("cluster", command, *options) for command in ("export", "recover")]
+        broker.start()
+        assert [*results, result("cluster", "shrink", "--to", "1")] == ["aborted", "grown", "exported", "recovered", "shrunk"]
