@@ -91,6 +91,7 @@ def lists(options, start, _):
     pages(options, broker)
     api = Api(broker)
     assert (api("/topics")["total"], api("/groups")["total"]) == (4000, 10_000)
+    assert api("/groups?sort=lag")["items"][0]["lag"] == api("/groups?sort=-lag")["items"][0]["lag"] == 1
     for path in ("/cluster /topics /topics?sort=-size /topics?filter=99 /topics/topic-7 /groups /groups?filter=99 /groups?sort=-lag "
                  "/groups?topic=topic-7 /groups/group-7 /clients /transactions /schemas /findings").split():
         show(f"GET {path}", [1000 * timed(lambda: api(path)) for _ in range(options.rounds)], "ms", 0)

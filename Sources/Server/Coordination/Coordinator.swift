@@ -175,6 +175,9 @@ public final class Coordinator<Machine: CoordinatorMachine> {
 
     // MARK: Writing
 
+    /// Whether the machine has nothing that a crash could undo, so that a reply would not have to wait.
+    @inlinable public var isCommitted: Bool { untaken.isEmpty && underWay.isEmpty }
+
     /// Whether there is something to append.
     @inlinable public var hasRecords: Bool { !untaken.isEmpty }
 

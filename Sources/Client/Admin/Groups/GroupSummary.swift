@@ -17,10 +17,11 @@ package struct GroupSummary {
     }
 }
 
+private typealias Logs = [String: [Int32: TopicSummary.Extent]]
 private typealias TopicOffsets = OffsetFetchResponse.OffsetFetchResponseTopics
 
 extension GroupSummary {
-    fileprivate init(_ group: ListedGroup, _ offsets: [TopicOffsets], _ logs: [String: [Int32: TopicSummary.Extent]]) {
+    fileprivate init(_ group: ListedGroup, _ offsets: [TopicOffsets], _ logs: Logs) {
         var lag: Int64? = offsets.isEmpty ? nil : 0
         for topic in offsets {
             let extents = logs[topic.name]
@@ -35,6 +36,8 @@ extension GroupSummary {
 }
 
 extension GroupAdmin {
+    private static let groupsInRequest = 500
+
     /// Adds the lag to groups of `list`, with a request for each 500 (KIP-709). Before Kafka 3.0 it stays unknown.
     ///
     /// - Parameter topic: counts only this topic, and leaves out the groups without an offset in it.
@@ -42,40 +45,67 @@ extension GroupAdmin {
         _ groups: [ListedGroup], in topic: String? = nil,
         completion: @escaping AdminCompletion<PartialList<GroupSummary>>
     ) {
-        fetchOffsets(of: groups) { responses in
-            var offsets: [Name: [TopicOffsets]] = [:]
-            for row in responses.items.flatMap(\.groups) {
-                offsets[Name(row.groupId)] = topic == nil ? row.topics : row.topics.filter { $0.name == topic }
-            }
+        func describe(_ names: [String]?, then: @escaping (Logs, [ClientError]) -> Void) {
             let listed = orFail(completion) { (topics: PartialList<TopicSummary>) in
-                let logs = Dictionary(topics.items.map { ($0.name, $0.partitions) }) { first, _ in first }
-                let summaries = groups.map { GroupSummary($0, offsets[Name($0.name)] ?? [], logs) }
-                    .filter { topic == nil || !$0.topics.isEmpty }
-                completion(
-                    .success(PartialList(items: summaries, problems: responses.problems.prefix(1) + topics.problems)))
+                then(Dictionary(topics.items.map { ($0.name, $0.partitions) }) { first, _ in first }, topics.problems)
             }
-            client.admin.topics.list(
-                Array(Set(offsets.values.joined().map(\.name))), withPartitions: true, completion: listed)
+            client.admin.topics.list(names, withPartitions: true, completion: listed)
+        }
+        var summaries = groups.map { GroupSummary(group: $0) }
+        func add(_ place: Int, _ offsets: [TopicOffsets], _ logs: Logs) {
+            summaries[place] = GroupSummary(
+                groups[place], topic == nil ? offsets : offsets.filter { $0.name == topic }, logs)
+        }
+        func finish(_ problems: [ClientError]) {
+            completion(
+                .success(
+                    PartialList(items: summaries.filter { topic == nil || !$0.topics.isEmpty }, problems: problems)))
+        }
+        // Many groups read most topics. With those first, each response is summed up while the broker works on the next.
+        if topic != nil || groups.count > Self.groupsInRequest {
+            return describe(topic.map { [$0] }) { logs, problems in
+                fetchOffsets(of: groups, visit: { add($0, $1, logs) }, completion: { finish($0 + problems) })
+            }
+        }
+        var offsets: [Int: [TopicOffsets]] = [:]
+        fetchOffsets(of: groups) {
+            offsets[$0] = $1
+        } completion: { failures in
+            describe(Array(Set(offsets.values.joined().map(\.name)))) { logs, problems in
+                for (place, topics) in offsets { add(place, topics, logs) }
+                finish(failures + problems)
+            }
         }
     }
 
+    /// - Parameters:
+    ///   - visit: gets the place of a group in `groups`, and its offsets.
+    ///   - completion: gets the first failure, if there is one.
     private func fetchOffsets(
-        of groups: [ListedGroup], completion: @escaping (PartialList<OffsetFetchResponse>) -> Void
+        of groups: [ListedGroup], visit: @escaping (Int, [TopicOffsets]) -> Void,
+        completion: @escaping ([ClientError]) -> Void
     ) {
-        let parts = Dictionary(grouping: groups, by: \.coordinator).values.flatMap { $0.chunks(ofCount: 500) }
-        let results = ResultCollector<Result<OffsetFetchResponse, ClientError>>(count: parts.count) {
-            completion(PartialList($0))
+        let parts = Dictionary(grouping: groups.indices) { groups[$0].coordinator }.values.flatMap {
+            $0.chunks(ofCount: Self.groupsInRequest)
         }
-        for (place, part) in parts.enumerated() {
+        let results = ResultCollector<Result<Void, ClientError>>(count: parts.count) {
+            completion(Array(PartialList($0).problems.prefix(1)))
+        }
+        for (number, part) in parts.enumerated() {
             var request = OffsetFetchRequest()
             request.groups = part.map {
                 var row = OffsetFetchRequest.OffsetFetchRequestGroup()
-                (row.groupId, row.topics) = ($0.name, nil)
+                (row.groupId, row.topics) = (groups[$0].name, nil)
                 return row
             }
             let timeout = client.configuration.requestTimeout
-            client.attempt(request, to: .node(part[0].coordinator), timeout: timeout, versions: 8...9) {
-                results.put($0, at: place)
+            client.attempt(request, to: .node(groups[part[0]].coordinator), timeout: timeout, versions: 8...9) {
+                result in
+                let places = Dictionary(part.map { (Name(groups[$0].name), $0) }) { first, _ in first }
+                for row in (try? result.get().groups) ?? [] {
+                    if let place = places[Name(row.groupId)] { visit(place, row.topics) }
+                }
+                results.put(result.map { _ in }, at: number)
             }
         }
     }

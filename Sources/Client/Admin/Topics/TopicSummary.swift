@@ -51,7 +51,7 @@ extension TopicSummary {
         let isComplete = rows.sum(\.leaderCount) == topic.partitionCount
         (size, records) = isComplete ? (rows.sum(\.leaderBytes), rows.sum(\.leaderRecords)) : (nil, nil)
         rates = rows.map(\.rates).sum
-        let extents = rows.flatMap(\.partitions).map {
+        let extents = rows.flatMap { $0.partitions }.map {
             ($0.partitionIndex, Extent(start: $0.startOffset, end: $0.endOffset, size: $0.size))
         }
         partitions = Dictionary(extents) { $0.end > $1.end ? $0 : $1 }

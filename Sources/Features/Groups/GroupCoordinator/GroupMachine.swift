@@ -63,6 +63,12 @@ public struct GroupMachine: CoordinatorMachine {
 
     public func list(_ request: ListGroupsRequest) -> [ListGroupsResponse.ListedGroup] { admin.list(request) }
 
+    public func fetch(_ request: OffsetFetchRequest.OffsetFetchRequestGroup, requiresStable: Bool)
+        -> OffsetFetchResponse.OffsetFetchResponseGroup
+    {
+        offsets.fetch(request, requiresStable: requiresStable)
+    }
+
     // MARK: Deciding
 
     public mutating func handle(

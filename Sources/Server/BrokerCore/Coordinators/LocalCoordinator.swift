@@ -97,6 +97,12 @@ import Runtime
         }
     }
 
+    /// Reads the state without the cost of a command. Returns nil unless the coordinator runs and all its decisions are committed.
+    @inlinable package func readCommitted<Value>(_ read: (Machine) -> Value) -> Value? {
+        guard case .running = phase, coordinator.isCommitted else { return nil }
+        return read(coordinator.machine)
+    }
+
     /// Submits a command that needs no response. While the state is loading, the command waits.
     package func send(_ command: Machine.Command) {
         guard phase == .running else {

@@ -39,17 +39,17 @@ enum DescribeLogDirsHandler {
                 let (directories, fileSystem) = (host.environment.directories, host.environment.fileSystem)
                 loop.run(
                     patientlyOn: host.environment.pool, job: { directories.map { try? fileSystem.space($0.path) } },
-                    then: { spaces in respond(describe(partitions.flatMap { $0 }, spaces, host)) })
+                    then: { spaces in respond(describe(partitions, spaces, host)) })
             })
     }
 
     private static func describe(
-        _ partitions: [StoredPartition], _ spaces: [(total: Int64, usable: Int64)?], _ host: PartitionHost
+        _ partitions: [[StoredPartition]], _ spaces: [(total: Int64, usable: Int64)?], _ host: PartitionHost
     ) -> DescribeLogDirsResponse {
         var response = DescribeLogDirsResponse()
         response.results = host.environment.directories.indices.map { index in
             let directory = DirectoryIndex(index)
-            var result = Result(partitions.filter { $0.directory == directory })
+            var result = Result(partitions.lazy.joined().filter { $0.directory == directory })
             result.logDir = host.environment.directories[index].path
             if host.isFailed(directory) { result.errorCode = ErrorCode.kafkaStorageError.rawValue }
             if let space = spaces[index] { (result.totalBytes, result.usableBytes) = space }
@@ -61,7 +61,7 @@ enum DescribeLogDirsHandler {
 }
 
 extension DescribeLogDirsResponse.DescribeLogDirsResult {
-    fileprivate init(_ partitions: [StoredPartition]) {
+    fileprivate init(_ partitions: some Sequence<StoredPartition>) {
         self.init()
         topics = Dictionary(grouping: partitions, by: { $0.id.topic }).sorted { $0.key < $1.key }.map {
             name, partitions in

@@ -48,18 +48,18 @@ extension PartitionHost {
 
     /// The partitions of this shard that are named; all where `wanted` is nil.
     public func storedPartitions(_ wanted: Set<TopicPartition>?) -> [StoredPartition] {
-        let present = topics.hosted.map { hosted in
+        var all = Array(topics.hosted).map { hosted in
             StoredPartition(
                 id: hosted.id, directory: hosted.directory, size: hosted.log.size,
                 corruptOffsets: Array(hosted.log.corruptOffsets.prefix(StoredPartition.maximumRanges)),
                 isUncleanable: compactor.isUncleanable(hosted))
         }
-        let coming = mover.moves.values.map { move in
+        all += mover.moves.values.map { move in
             StoredPartition(
                 id: move.id, directory: move.target, size: move.copy.bytes,
                 lag: max(move.source.log.logEndOffset - move.copiedOffset, 0))
         }
-        return (present + coming).filter { wanted?.contains($0.id) ?? true }
+        return wanted.map { wanted in all.filter { wanted.contains($0.id) } } ?? all
     }
 
     // MARK: The end

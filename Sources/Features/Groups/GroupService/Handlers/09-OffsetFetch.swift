@@ -6,6 +6,7 @@ import KafkaMessages
 import KafkaProtocol
 import Metadata
 import Partitions
+import Runtime
 
 /// OffsetFetch, versions 1 to 10. Version 2 added requests for all topics of a group, and an error for the whole
 /// response; 3 the throttle time; 5 leader epochs; 6 flexible encoding; 7 requests for stable offsets only (KIP-447); 8
@@ -23,24 +24,37 @@ enum OffsetFetchHandler {
         var groups = requested
         let refused = groups.indices.map { screen(&groups[$0], context) }
         let isVisible = context.access.visibility(of: .topic)
-        context.respond(
-            via: manager, groups: groups.map { ($0.groupId, .fetchOffsets($0, requiresStable: body.requireStable)) },
-            needs: .describe,
-            row: { (reply) -> Row? in
-                guard case .fetchOffsets(var row) = reply else { return nil }
-                row.topics.removeAll { !isVisible($0.name) }
-                return row
-            },
-            failed: { name, error in
-                var row = Row()
-                row.groupId = name
-                row.errorCode = error.rawValue
-                return row
-            },
-            response: { rows in
-                let all = response(rows, refused)
-                return version >= 8 ? all : singleResponse(all.groups.first ?? Row(), of: requested[0], version)
-            })
+        let respond: (OffsetFetchResponse) -> Void = context.respondLater()
+        let rows = ResultCollector<Row>(count: groups.count) { rows in
+            let all = response(rows, refused, isVisible)
+            respond(version >= 8 ? all : singleResponse(all.groups.first ?? Row(), of: requested[0], version))
+        }
+        context.forEachInSlices(groups) { place, group in
+            guard context.may(.describe, .group(group.groupId)) else {
+                return rows.put(failed(group, .groupAuthorizationFailed), at: place)
+            }
+            fetch(group, requiresStable: body.requireStable, manager) { rows.put($0, at: place) }
+        }
+    }
+
+    private static func fetch(
+        _ group: Group, requiresStable: Bool, _ manager: GroupManager, then: @escaping (Row) -> Void
+    ) {
+        // Monitoring fetches thousands of groups at once, and a command costs more than its lookup.
+        if case .success(let coordinator) = manager.groups.coordinator(of: group.groupId),
+            let row = coordinator.readCommitted({ $0.fetch(group, requiresStable: requiresStable) })
+        {
+            return then(row)
+        }
+        manager.call(group.groupId, .fetchOffsets(group, requiresStable: requiresStable)) { outcome in
+            then(outcome.settled({ if case .fetchOffsets(let row) = $0 { row } else { nil } }, { failed(group, $0) }))
+        }
+    }
+
+    private static func failed(_ group: Group, _ error: ErrorCode) -> Row {
+        var row = Row()
+        (row.groupId, row.errorCode) = (group.groupId, error.rawValue)
+        return row
     }
 
     /// Merges the rows that name the same group, so that each group has one row in the response.
@@ -82,12 +96,13 @@ enum OffsetFetchHandler {
     }
 
     private static func response(
-        _ rows: [Row], _ refused: [[OffsetFetchResponse.OffsetFetchResponseTopics]]
+        _ rows: [Row], _ refused: [[OffsetFetchResponse.OffsetFetchResponseTopics]], _ isVisible: (String) -> Bool
     ) -> OffsetFetchResponse {
         var response = OffsetFetchResponse()
         response.groups = zip(rows, refused).map { row, refused in
             var row = row
-            if row.errorCode == 0 { row.topics += refused }
+            row.topics.removeAll { !isVisible($0.name) }
+            if row.errorCode == 0, !refused.isEmpty { row.topics += refused }
             return row
         }
         return response

@@ -67,7 +67,7 @@ extension RequestLimits {
 
 extension Result where Success == GroupReply, Failure == CoordinatorFailure {
     /// The part of the response that stands for this reply or failure.
-    fileprivate func settled<Part>(_ part: (GroupReply) -> Part?, _ failed: (ErrorCode) -> Part) -> Part {
+    func settled<Part>(_ part: (GroupReply) -> Part?, _ failed: (ErrorCode) -> Part) -> Part {
         switch self {
         case .success(let reply):
             guard let part = part(reply) else { preconditionFailure("the coordinator replied to another command") }
