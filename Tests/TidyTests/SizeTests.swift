@@ -36,9 +36,9 @@ struct SizeTests {
             var isInside = false
             for line in Repository.text(of: file.path).split(separator: "\n") {
                 if line.first != " " {
-                    isInside = line.prefixMatch(of: /(?:\w+ )*(?:class|struct|extension) (\w+)/)?.1 == name[...]
+                    isInside = line.prefixMatch(of: /(?:@?\w+ )*(?:class|struct|extension) (\w+)/)?.1 == name[...]
                 } else if isInside,
-                    let member = line.prefixMatch(of: /\s{4}((?:[\w()]+ )*?)(let |var |func |init\()([^=]*)/)
+                    let member = line.prefixMatch(of: /\s{4}((?:@?[\w()]+ )*?)(let |var |func |init\()([^=]*)/)
                 {
                     members += 1
                     let isComputed = member.3.contains("{") && !member.3.contains("didSet")

@@ -29,6 +29,8 @@ package struct KafkaEnvironment {
     /// The variables without effect, sorted.
     package var ignored: [String] { variables.unused.sorted() }
     private let variables: KafkaVariables
+    /// The text of `/proc/self/mountinfo`.
+    private let mounts: String
 
     /// The variables that would configure Kafka, sorted.
     package static func settingVariables(in environment: [String: String], _ files: any HostFiles) -> [String] {
@@ -44,7 +46,9 @@ package struct KafkaEnvironment {
     package static func apply(to input: ConfigurationInput, _ files: any HostFiles) throws(ConfigurationProblems)
         -> KafkaEnvironment
     {
-        var environment = KafkaEnvironment(input: input, variables: KafkaVariables(input.environment, files))
+        var environment = KafkaEnvironment(
+            input: input, variables: KafkaVariables(input.environment, files),
+            mounts: (try? files.read("/proc/self/mountinfo")) ?? "")
         environment.translate()
         environment.addPlaces(try BrokerSettings(environment.input))
         environment.addSecurity(try BrokerSettings(environment.input))
@@ -61,7 +65,10 @@ package struct KafkaEnvironment {
         if input.file == nil, let path = Self.mountedFiles.first(where: variables.files.exists) {
             input.file = variables.content(of: path, .container).map { .init(path: path, text: $0.value) }
         }
-        input.kafkaVariables = variables.takeSettings()
+        // Bitnami reads no settings from variables if there is a file.
+        if input.file?.path != "/bitnami/kafka/config/server.properties" {
+            input.kafkaVariables = variables.takeSettings()
+        }
         if let authorizer = input.kafkaVariables["authorizer.class.name"],
             Self.zooKeeperAuthorizers.contains(authorizer.value)
         {
@@ -96,11 +103,12 @@ package struct KafkaEnvironment {
 
     /// Where the images keep their data by default, if a volume is mounted for it.
     private var dataDirectory: String? {
-        let mounts = (try? variables.files.read("/proc/self/mountinfo")) ?? ""
-        return ["/bitnami/kafka/data", "/tmp/kraft-combined-logs", "/tmp/kafka-logs"]
-            .first { !["/", "/tmp", nil].contains(Mount.holding($0, in: mounts)?.point) }
+        ["/bitnami/kafka/data", "/tmp/kraft-combined-logs", "/tmp/kafka-logs"]
+            .first { !["/", "/tmp", nil].contains(mountPoint(of: $0)) }
             ?? ["/var/lib/kafka/data"].first(where: variables.files.exists)
     }
+
+    private func mountPoint(of path: String) -> String? { Mount.holding(path, in: mounts)?.point }
 
     private mutating func addSecurity(_ settings: BrokerSettings) {
         let logins = KafkaLogins(variables, settings)
@@ -114,7 +122,7 @@ package struct KafkaEnvironment {
         let open = configuration.openListeners().filter { $0.isWildcard && $0.securityProtocol == .plaintext }
         let isOpen =
             !open.isEmpty
-            && (open.contains { $0.name != configuration.replication.listener }
+            && (open.contains { $0.name != configuration.settings.chosenInterBrokerListener?.name ?? "PLAINTEXT" }
                 || configuration.listeners.allSatisfy { $0.securityProtocol == .plaintext })
         let unset = Self.httpPorts.filter { key, port in
             configuration.settings.written[key] == nil && !configuration.listeners.contains { $0.port == port }
@@ -145,6 +153,10 @@ package struct KafkaEnvironment {
             warnings.append(
                 "all listeners are on localhost, which a container's published ports do not reach: leave the host out of listeners, and keep it in advertised.listeners"
             )
+        }
+        if let dataDirectory, configuration.logDirectories.contains(where: { mountPoint(of: $0) == "/" }) {
+            warnings.append(
+                "log.dirs is not on a volume, and is lost with the container; the default is \(dataDirectory)")
         }
         if configuration.metadataStore == nil, ignored.contains(where: { $0.hasSuffix("ZOOKEEPER_CONNECT") }) {
             warnings.append(

@@ -125,8 +125,10 @@ struct KafkaLogins {
         let entries = passwords.sorted(by: <).map {
             NamedCredential.text(user: $0, password: $1, randomBytes: [UInt8].secureRandom)
         }
-        if !entries.isEmpty {
-            defaults["martlet.sasl.initial.credentials"] = .init(entries.joined(separator: ","), .bitnami)
-        }
+        guard !entries.isEmpty else { return }
+        defaults["martlet.sasl.initial.credentials"] = .init(entries.joined(separator: ","), .bitnami)
+        warnings.append(
+            "the users of the first start stay stored with their passwords, whatever the variables say later: see 'martlet user'"
+        )
     }
 }

@@ -3,6 +3,7 @@ import MartletConfiguration
 /// Recognizes the settings of one of several Kafka brokers. Without etcd each would start as a cluster of its own, and clients would
 /// find their records in one and miss them in the next.
 enum KafkaTopology {
+    private static let firstGeneratedID = 1_001
     private static let advice = """
         Each broker would be a cluster of its own, since Martlet's find each other through etcd: add an etcd, and give every broker \
         MARTLET_METADATA_STORE=etcd://HOST:2379/NAME, as deploy/compose/cluster.yaml does
@@ -21,7 +22,7 @@ enum KafkaTopology {
             return variables.refuse(origin, "names a separate controller, which several brokers may share. \(alone)")
         }
         let hasOthers = ["broker.id", "node.id", "default.replication.factor", "offsets.topic.replication.factor"]
-            .contains { settings.written[$0].flatMap { Int($0.text) } ?? 1 > 1 }
+            .compactMap { settings.written[$0].flatMap { Int($0.text) } }.contains { $0 > 1 && $0 != firstGeneratedID }
         if hasOthers, let zooKeeper = variables.take("KAFKA_ZOOKEEPER_CONNECT", "KAFKA_CFG_ZOOKEEPER_CONNECT") {
             variables.refuse(
                 zooKeeper.origin,

@@ -8,6 +8,7 @@ final class KafkaVariables {
         "KAFKA_LOGS_DIRS": "log.dirs", "KAFKA_SEGMENT_BYTES": "log.segment.bytes",
         "KAFKA_MAX_MESSAGE_BYTES": "message.max.bytes",
     ]
+    private static let securityPrefixes = ["ssl.", "sasl.", "authorizer.", "super.", "allow."]
 
     let files: any HostFiles
     let values: [String: String]
@@ -51,23 +52,25 @@ final class KafkaVariables {
         problems.append(ConfigurationProblem(key: "", origin: origin, message: message))
     }
 
-    /// The variables that name a key of the broker, by key. As with Bitnami, `KAFKA_X` wins over `KAFKA_CFG_X`.
+    /// The variables that name a key of the broker, by key. As with Bitnami, `KAFKA_X` wins over `KAFKA_CFG_X`, but not in matters
+    /// of security.
     func takeSettings() -> [String: ConfigurationInput.Derived] {
         var settings: [String: ConfigurationInput.Derived] = [:]
         let names = values.keys.sorted()
         for name in names.filter({ $0.hasPrefix("KAFKA_CFG_") }) + names.filter({ !$0.hasPrefix("KAFKA_CFG_") }) {
-            let (key, setting) = (
-                key(of: name), ConfigurationInput.Derived(values[name] ?? "", .environment(variable: name))
+            let (key, origin, value) = (
+                key(of: name), ConfigurationOrigin.environment(variable: name), unescaped(values[name] ?? "")
             )
             guard let definition = BrokerKeys.definition(key.hasPrefix("config.providers.") ? "config.providers" : key)
             else {
-                if key.hasPrefix("listener.name."), key.hasSuffix(".ssl.client.auth") {
-                    refuse(setting.origin, "names no listener")
+                if key.hasPrefix("listener.name."), key.hasSuffix(".client.auth") {
+                    refuse(origin, "names no listener")
                 }
                 continue
             }
-            if setting.value.isEmpty, definition.type != .string { continue }
-            if case .environment(let replaced)? = settings.updateValue(setting, forKey: key)?.origin {
+            if value.isEmpty, definition.type != .string { continue }
+            if settings[key] != nil, Self.securityPrefixes.contains(where: definition.name.hasPrefix) { continue }
+            if case .environment(let replaced)? = settings.updateValue(.init(value, origin), forKey: key)?.origin {
                 unused.insert(replaced)
             }
             if definition.hasEffect { unused.remove(name) }
@@ -75,20 +78,28 @@ final class KafkaVariables {
         return settings
     }
 
+    /// The images copy values into a properties file, so that its escapes and continued lines apply.
+    private func unescaped(_ value: String) -> String {
+        guard value.contains("\\"), let entries = try? PropertiesFile("key=\(value)").entries, entries.count == 1 else {
+            return value
+        }
+        return entries[0].value
+    }
+
     /// The key that a variable would be in Kafka's configuration: `_` is `.`, `__` is `_`, and `___` is `-`.
     func key(of name: String) -> String {
         if let key = Self.renamed[name] { return key }
         let key = name.trimmingPrefix("KAFKA_").trimmingPrefix("CFG_").lowercased()
-            .replacing("_", with: ".").replacing("...", with: "-").replacing("..", with: "_")
+            .replacing("_", with: ".").replacing("...", with: "-").replacing("..", with: "_").replacing(
+                "scram.sha.", with: "scram-sha-")
         guard key.hasPrefix("listener.name.") else { return key }
         // Bitnami has no spelling of _ and -, and many files for the other images do not use theirs.
         let map = values.filter { $0.key.hasSuffix("LISTENER_SECURITY_PROTOCOL_MAP") }.values.flatMap {
             $0.split(separator: ",")
         }
         let listeners = ["sasl_ssl", "sasl_plaintext"] + map.map { $0.prefix { $0 != ":" }.lowercased().trimmingSpace }
-        let meant =
-            listeners.sorted { $0.count > $1.count }.map { "listener.name.\($0)." }
-            .first { key.hasPrefix($0.replacing("_", with: ".").replacing("-", with: ".")) } ?? ""
-        return meant + key.dropFirst(meant.count).replacing("scram.sha.", with: "scram-sha-")
+        return listeners.sorted { $0.count > $1.count }.map { "listener.name.\($0)." }
+            .filter { key.hasPrefix($0.replacing("_", with: ".").replacing("-", with: ".")) }
+            .map { $0 + key.dropFirst($0.count) }.first { BrokerKeys.definition($0) != nil } ?? key
     }
 }

@@ -127,6 +127,8 @@ static bool prepare(martlet_curl_request *request, const martlet_curl_settings *
         SET(CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) && SET(CURLOPT_HTTPHEADER, request->headers) &&
         SET(CURLOPT_NOSIGNAL, 1L) && SET(CURLOPT_PROXY, "") && SET(CURLOPT_TCP_KEEPALIVE, 1L) &&
         SET(CURLOPT_CONNECTTIMEOUT_MS, settings->connect_timeout) && SET(CURLOPT_TIMEOUT_MS, settings->timeout) &&
+        /* A restarted container has a new address at once. */
+        SET(CURLOPT_DNS_CACHE_TIMEOUT, 0L) &&
         SET(CURLOPT_ERRORBUFFER, request->error) && SET(CURLOPT_PRIVATE, request) &&
         SET(CURLOPT_WRITEFUNCTION, on_body) && SET(CURLOPT_WRITEDATA, request) &&
         (!settings->body || (SET(CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)settings->body_size) &&

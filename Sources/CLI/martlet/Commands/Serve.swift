@@ -23,6 +23,9 @@ func serve(_ options: BrokerOptions, isEphemeral: Bool, readyFile: String?, logF
     umask(umask(0) | 0o007)
     _ = ProcessSetup.raiseDescriptorLimit()
     ProcessSetup.block(endingSignals)
+    if parent == 1 {
+        log.warning("the parent is process 1: if the real one has ended already, only a signal stops the broker")
+    }
     let manager = ServiceManager()
     do {
         var input = try options.configurationInput(log: log)

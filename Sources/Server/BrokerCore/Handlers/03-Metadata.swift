@@ -34,7 +34,9 @@ enum MetadataHandler {
     private static func checkAdvertisedAddress(_ context: RequestContext) {
         let (connection, listener) = (context.session.connection, context.listener.name)
         guard let own = context.image.brokers[context.view.nodeID]?.endpoint(listener),
-            let mistake = AdvertisingMistake(advertising: own.host, to: connection.peer, at: connection.local)
+            let mistake = AdvertisingMistake(advertising: own.host, to: connection.peer, at: connection.local),
+            // The console's connections have the address of its user.
+            context.request.clientID != "martlet-console"
         else { return }
         context.warn(of: .address(mistake, HostPort(host: own.host, port: own.port), listener: listener))
     }

@@ -55,6 +55,22 @@ struct KafkaEnvironmentTests {
         #expect(try container.settings()["listener.name.a_b-c.ssl.client.auth"] == "required")
     }
 
+    @Test(
+        arguments: [
+            (["KAFKA_LISTENER_NAME_A_SSL_CLIENT_AUTH": "required"], "listener.name.a.ssl.client.auth", "required"),
+            (
+                ["KAFKA_CFG_SSL_CLIENT_AUTH": "required", "KAFKA_SSL_CLIENT_AUTH": "none"], "ssl.client.auth",
+                "required"
+            ),
+            (["KAFKA_SSL_KEYSTORE_KEY": "a\\nb \\\n  c"], "ssl.keystore.key", "a\nb c"),
+        ] as [([String: String], String, String)])
+    func settingsOfTLSArriveAsTheyWouldInKafka(variables: [String: String], key: String, value: String) throws {
+        let listeners = [
+            "KAFKA_LISTENERS": "A://:1,A_SSL://:2", "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "A:SSL,A_SSL:SSL",
+        ]
+        #expect(try Container(variables: variables.merging(listeners) { $1 }).settings()[key] == value)
+    }
+
     @Test func whatHasNoEffectIsNamed() throws {
         let environment = try Container(variables: [
             "KAFKA_HEAP_OPTS": "-Xmx1G", "KAFKA_NUM_IO_THREADS": "8", "KAFKA_NODE_ID": "1",

@@ -34,7 +34,9 @@ struct KeyEffectTests {
 
     @Test func whatIsReadHasEffect() {
         #expect(readers.contains("socket.request.max.bytes"))
-        for key in BrokerKeys.all where !key.hasEffect {
+        // A quorum is only read to refuse it, with --kafka-env.
+        let refused = ["controller.quorum.voters", "controller.quorum.bootstrap.servers"]
+        for key in BrokerKeys.all where !key.hasEffect && !refused.contains(key.name) {
             #expect(!readers.contains(key.name), "\(key.name) is read")
         }
     }

@@ -38,7 +38,7 @@ struct MachineDiagnosisTests {
     static let cases: [Case] = [
         ("warning descriptors.connections", { $0.openFiles = 20_000 }),
         ("warning memory.small", { $0.memory = 256 << 20 }),
-        ("warning memory.small", { $0.memoryLimit = 512 << 20 }),
+        ("warning memory.small", { $0.memoryLimit = 384 << 20 }),
         ("warning processors.quota", { $0.processorQuota = 0.5 }),
         ("warning memory.overcommit", { $0.overcommit = 2 }),
         ("note memory.hugepages", { $0.hugePages = "always" }),
