@@ -166,6 +166,14 @@ def test_a_group_is_shown_reset_and_deleted(api, name):
     assert mirrors.offsets(api.broker, group) == {} and refusal(api.get, path) == 404
 
 
+@nightly
+def test_more_groups_than_one_request_takes_are_sorted_by_lag(alone):
+    filled(alone, "t", 600)
+    for number in range(600):
+        mirrors.commit(alone.broker, f"g{number}", "t", number)
+    assert column(alone.items("/groups", sort="-lag", limit=600), "group", "lag") == [(f"g{n}", 600 - n) for n in range(600)]
+
+
 def test_schemas_have_versions_and_a_diff(api, name):
     subject, path = f"{name}%2Fview", f"/schemas/{name}%2Fview"
     ids = [Registry(api.broker).register(subject, each) for each in (avro(page="string", age="int"), avro(page="string"))]
@@ -266,7 +274,7 @@ def test_keys_go_where_javas_partitioner_puts_them_also_after_the_topic_has_chan
 
 
 def test_bytes_are_written_as_given_and_what_is_read_can_be_written_again(api, name):
-    binary, text, exact = bytes(range(256)), 'é\0\r\n\n"\\<b>\u2028😀', b'{"b": 1.50,"a":12345678901234567890123}'
+    binary, text, exact = bytes(range(256)), 'é\0\r\n\n"\\<b>\u2028😀', rb'{"b": 1.50,"}\"]\\": [{}],"a":12345678901234567890123}'
     api.produce(
         api.create(name), {"key": text, "value": None, "headers": {"a": "b", "none": None}, "timestamp": FIRST_TIMESTAMP},
         {"keyBase64": "", "valueBase64": sasl.text(binary), "headers": [{"key": "a", "valueBase64": "/w=="}, {"key": "a", "value": ""}]})

@@ -45,37 +45,38 @@ extension GroupAdmin {
         _ groups: [ListedGroup], in topic: String? = nil,
         completion: @escaping AdminCompletion<PartialList<GroupSummary>>
     ) {
-        func describe(_ names: [String]?, then: @escaping (Logs, [ClientError]) -> Void) {
-            let listed = orFail(completion) { (topics: PartialList<TopicSummary>) in
-                then(Dictionary(topics.items.map { ($0.name, $0.partitions) }) { first, _ in first }, topics.problems)
-            }
-            client.admin.topics.list(names, withPartitions: true, completion: listed)
-        }
         var summaries = groups.map { GroupSummary(group: $0) }
-        func add(_ place: Int, _ offsets: [TopicOffsets], _ logs: Logs) {
-            summaries[place] = GroupSummary(
-                groups[place], topic == nil ? offsets : offsets.filter { $0.name == topic }, logs)
-        }
-        func finish(_ problems: [ClientError]) {
+        var (logs, waiting) = (Logs?.none, [Int: [TopicOffsets]]())
+        let problems = ResultCollector<[ClientError]>(count: 2) {
             completion(
                 .success(
-                    PartialList(items: summaries.filter { topic == nil || !$0.topics.isEmpty }, problems: problems)))
+                    PartialList(
+                        items: summaries.filter { topic == nil || !$0.topics.isEmpty }, problems: Array($0.joined()))))
         }
-        // Many groups read most topics. With those first, each response is summed up while the broker works on the next.
-        if topic != nil || groups.count > Self.groupsInRequest {
-            return describe(topic.map { [$0] }) { logs, problems in
-                fetchOffsets(of: groups, visit: { add($0, $1, logs) }, completion: { finish($0 + problems) })
+        func add(_ place: Int, _ offsets: [TopicOffsets]) {
+            let counted = topic == nil ? offsets : offsets.filter { $0.name == topic }
+            if let logs {
+                summaries[place] = GroupSummary(groups[place], counted, logs)
+            } else {
+                waiting[place] = counted
             }
         }
-        var offsets: [Int: [TopicOffsets]] = [:]
-        fetchOffsets(of: groups) {
-            offsets[$0] = $1
-        } completion: { failures in
-            describe(Array(Set(offsets.values.joined().map(\.name)))) { logs, problems in
-                for (place, topics) in offsets { add(place, topics, logs) }
-                finish(failures + problems)
+        let listed = orFail(completion) { (topics: PartialList<TopicSummary>) in
+            logs = Dictionary(topics.items.map { ($0.name, $0.partitions) }) { first, _ in first }
+            for (place, offsets) in exchange(&waiting, with: [:]) { add(place, offsets) }
+            problems.put(topics.problems, at: 1)
+        }
+        guard topic != nil || groups.count > Self.groupsInRequest else {
+            return fetchOffsets(of: groups, visit: add) {
+                problems.put($0, at: 0)
+                client.admin.topics.list(
+                    Array(Set(waiting.values.joined().map(\.name))), withPartitions: true, completion: listed)
             }
         }
+        // Many groups read most topics. If those come first, each response is summed up while the broker works on the next. Their
+        // request follows one for the brokers, so the offsets wait for the same.
+        client.admin.topics.list(topic.map { [$0] }, withPartitions: true, completion: listed)
+        client.describeCluster(topics: []) { _ in fetchOffsets(of: groups, visit: add) { problems.put($0, at: 0) } }
     }
 
     /// - Parameters:

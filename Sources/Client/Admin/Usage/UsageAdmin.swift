@@ -51,5 +51,3 @@ package struct UsageAdmin {
         client.describeCluster(topics: [], completion: found)
     }
 }
-
-typealias BrokerUsage = (broker: Int32, usage: DescribeUsageResponse)

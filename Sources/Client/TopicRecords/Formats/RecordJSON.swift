@@ -53,3 +53,37 @@ extension [UInt8] {
         }
     }
 }
+
+extension [UInt8] {
+    /// Appends what became of produced records, as an array of objects. A tree of `JSON` would cost as much as their parsing.
+    package mutating func appendJSON(_ outcomes: [Result<RecordMetadata, ClientError>]) {
+        let names = ["{\"partition\":", ",\"offset\":", ",\"timestamp\":"].map { [UInt8]($0.utf8) }
+        reserveCapacity(count + 64 * outcomes.count)
+        append(UInt8(ascii: "["))
+        for (place, outcome) in outcomes.enumerated() {
+            if place > 0 { append(UInt8(ascii: ",")) }
+            switch outcome {
+            case .failure(let error):
+                appendJSON(value: JSON(members: ["error": .string(error.message), "inDoubt": .bool(error.isInDoubt)]))
+            case .success(let record):
+                append(names[0], decimal: Int64(record.partition.partition))
+                append(names[1], decimal: record.offset)
+                append(names[2], decimal: record.timestamp)
+                append(UInt8(ascii: "}"))
+            }
+        }
+        append(UInt8(ascii: "]"))
+    }
+
+    private mutating func append(_ name: [UInt8], decimal number: Int64) {
+        self += name
+        if number < 0 { append(UInt8(ascii: "-")) }
+        let start = count
+        var rest = number.magnitude
+        repeat {
+            append(UInt8(ascii: "0") + UInt8(rest % 10))
+            rest /= 10
+        } while rest > 0
+        withUnsafeMutableBufferPointer { $0[start...].reverse() }
+    }
+}

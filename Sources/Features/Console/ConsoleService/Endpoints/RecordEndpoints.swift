@@ -37,13 +37,15 @@ enum RecordEndpoints {
         let topic = call["topic"]
         withProducer(for: topic, call) { producer in
             producer.send(all: try records(for: topic, call)) { outcomes in
-                let rows = JSON.array(outcomes.map(json))
+                var text = Array("{\"records\":".utf8)
+                text.appendJSON(outcomes)
+                text += "}\n".utf8
                 for case .failure(let error) in outcomes {
                     var problem = Problem(error)
-                    problem.records = rows
+                    problem.records = try? JSON(text)["records"]
                     return call.fail(problem)
                 }
-                call.respond(HTTPResponse(JSON(members: ["records": rows])))
+                call.respond(HTTPResponse(protected: .bytes(text), type: "application/json"))
             }
         }
     }
@@ -97,17 +99,6 @@ enum RecordEndpoints {
             throw Problem(
                 .badRequest,
                 "\(place.map { "records[\($0)]" } ?? "the body is not JSON"): \(error); nothing was written")
-        }
-    }
-
-    private static func json(_ outcome: Result<RecordMetadata, ClientError>) -> JSON {
-        switch outcome {
-        case .failure(let error): JSON(members: ["error": .string(error.message), "inDoubt": .bool(error.isInDoubt)])
-        case .success(let record):
-            .object([
-                .init("partition", .integer(record.partition.partition)), .init("offset", .integer(record.offset)),
-                .init("timestamp", .integer(record.timestamp)),
-            ])
         }
     }
 

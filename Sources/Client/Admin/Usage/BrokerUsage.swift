@@ -1,0 +1,3 @@
+import KafkaMessages
+
+typealias BrokerUsage = (broker: Int32, usage: DescribeUsageResponse)
