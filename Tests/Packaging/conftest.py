@@ -1,0 +1,47 @@
+"""These tests use what `make dist image ENGINE=podman` has made. MARTLET_IMAGE names another image."""
+import os
+import shutil
+import subprocess
+from contextlib import closing
+
+import pytest
+
+from clients import wait_until
+from containers import Network, podman
+
+
+@pytest.fixture(scope="session")
+def image():
+    if os.geteuid() != 0 or not shutil.which("podman"):
+        pytest.skip("needs podman, and root to reach the addresses of containers")
+    name = os.environ.get("MARTLET_IMAGE", "localhost/martlet:latest")
+    podman("image", "inspect", name)
+    return name
+
+
+@pytest.fixture
+def network(request, image):
+    with closing(Network(image)) as network:
+        request.node.containers = network.containers
+        yield network
+
+
+@pytest.fixture(scope="session")
+def docker_host(image, tmp_path_factory):
+    """The value of DOCKER_HOST at which podman serves Docker's API."""
+    path = tmp_path_factory.mktemp("podman") / "socket"
+    with subprocess.Popen(["podman", "system", "service", "--time=0", f"unix://{path}"]) as service:
+        try:
+            wait_until(path.exists)
+            yield f"unix://{path}"
+        finally:
+            service.terminate()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item):
+    report = yield
+    if report.failed:
+        for container in getattr(item, "containers", []):
+            report.sections.append((f"log of {container.name}", subprocess.getoutput(f"podman logs --tail=40 {container.name}")))
+    return report
