@@ -4,7 +4,7 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help run cluster cluster-stop build install uninstall deb test test-gate nightly test-swift test-fuzz test-sanitized \
 	test-acceptance test-examples bench fuzz soak damage simulate campaign planted wire reference generate compatibility format lint clean \
-	build-tests build-address build-thread build-simulators build-fuzzers \
+	build-tests build-address build-thread build-simulators build-fuzzers dist image stripped image-archive dist-packages container-tools \
 	kafka-home wire-home toolchain build-packages test-packages java-packages test-tools console-tools all-examples commit
 
 LISTEN ?= localhost:9092
@@ -56,12 +56,21 @@ RUN_TIER = @$(TEST_ENVIRONMENT) exec $(PYTHON) Tests/Runner/run.py
 SOURCES := Package.swift Sources Tests Tools Fuzz/Sources Fuzz/Tests
 EXAMPLES := $(patsubst Examples/%/run.py,%,$(wildcard Examples/*/run.py))
 COMMIT_SOURCE := Sources/System/CProgram/commit.c
+VERSION = $(word 2,$(shell $(BINARY) --version))
+DIST := .build/dist
+DIST_NAME = martlet-$(VERSION)-linux-$(shell uname -m)
+STAGE := .build/stage
+IMAGE_BASE := .build/image/base.tar
+IMAGE_ARCHIVE = $(STAGE)/$(DIST_NAME)-image.tar.gz
+ENGINE ?= $(shell docker info &>/dev/null && echo docker || echo podman)
 
 # The first line is needed by the Swift toolchain, the others by Martlet.
 BUILD_PACKAGES := git binutils libc6-dev libstdc++-12-dev libncurses6 libsqlite3-0 libcurl4 libxml2 tzdata \
 	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libssl-dev \
 	libjs-chart.js
 TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl zsh fish groff-base systemd etcd-server etcd-client iproute2 nftables protobuf-compiler
+DIST_PACKAGES := python3-venv mmdebstrap buildah uidmap fuse-overlayfs
+PODMAN_PACKAGES := podman runc iptables slirp4netns
 
 # Installs the named Debian packages that are missing. Prints nothing if none is.
 define install
@@ -140,10 +149,46 @@ uninstall: ## Remove what "install" put there (never data)
 	rm -f $(foreach file,$(INSTALLED),'$(DESTDIR)$(file)')
 	@rmdir '$(DESTDIR)$(PREFIX)/libexec/martlet' 2>/dev/null || true
 
-deb: $(BINARY) ## Make a Debian package of the release in .build
-	rm -rf .build/deb
+deb: toolchain build-packages $(BINARY) ## Make a Debian package of the release in .build
+	$(call install,python3)
+	rm -rf .build/deb .build/martlet_*.deb
 	$(MAKE) install PREFIX=/usr DESTDIR=$(CURDIR)/.build/deb ZSH_COMPLETIONS=/usr/share/zsh/vendor-completions
 	packaging/debian/build .build/deb .build
+
+dist: deb image-archive .build/wheel/installed ## Make the tarball, Debian package, image, wheel, SBOM and checksums in .build/dist
+	rm -rf $(DIST) && mkdir $(DIST)
+	cp .build/martlet_*.deb $(IMAGE_ARCHIVE) $(DIST)
+	tar -C $(STAGE) --owner=0 --group=0 -czf $(DIST)/$(DIST_NAME).tar.gz $(DIST_NAME)
+	tar -C $(STAGE) --owner=0 --group=0 -czf $(DIST)/$(DIST_NAME)-symbols.tar.gz --transform 's|^|$(DIST_NAME)/bin/|' martlet.debug
+	PATH="$(CURDIR)/.build/wheel/bin:$$PATH" packaging/wheel/build $(STAGE)/$(DIST_NAME) $(VERSION) $(DIST)
+	packaging/components.py sbom $(VERSION) $(IMAGE_BASE) > $(DIST)/$(DIST_NAME).cdx.json
+	cd $(DIST) && sha256sum martlet* > SHA256SUMS
+
+# Debian 12's podman fails to read a compressed archive.
+image: image-archive ## Make the image localhost/martlet, and load it into docker if that runs, else podman (ENGINE: which)
+	$(call install,$(if $(filter podman,$(ENGINE)),$(PODMAN_PACKAGES)))
+	zcat $(IMAGE_ARCHIVE) | $(ENGINE) load -q
+	$(ENGINE) tag localhost/martlet:$(VERSION) localhost/martlet:latest
+
+image-archive: stripped $(IMAGE_BASE)
+	packaging/image/build $(STAGE)/$(DIST_NAME) $(VERSION) $(IMAGE_BASE) $(IMAGE_ARCHIVE)
+
+$(IMAGE_BASE): packaging/image/base | dist-packages
+	$< $@
+
+# What the tarball, the image and the wheel are made of.
+stripped: toolchain build-packages dist-packages $(BINARY)
+	rm -rf $(STAGE)
+	$(MAKE) install PREFIX= DESTDIR=$(STAGE)/$(DIST_NAME)
+	objcopy --only-keep-debug $(BINARY) $(STAGE)/martlet.debug
+	objcopy --strip-all --add-gnu-debuglink=$(STAGE)/martlet.debug $(STAGE)/$(DIST_NAME)/bin/martlet
+	install -D -m 0644 -t $(STAGE)/$(DIST_NAME)/share/doc/martlet LICENSE CHANGELOG.md
+	packaging/components.py licenses program > $(STAGE)/$(DIST_NAME)/share/doc/martlet/THIRD-PARTY-LICENSES
+
+.build/wheel/installed: packaging/wheel/requirements.txt | dist-packages
+	python3 -m venv $(@D)
+	$(@D)/bin/pip install -q --disable-pip-version-check -r $<
+	@touch $@
 
 test: test-tools ## Install what is missing, then lint and run the quick tests, with real clients (minutes)
 	$(RUN_TIER) quick $(PARTS)
@@ -151,7 +196,7 @@ test: test-tools ## Install what is missing, then lint and run the quick tests, 
 test-gate: test-tools java-packages .build/examples/messaging/installed ## Run what CI adds to "test": the wire comparison, Java's client, Kafka's tools, an example
 	$(RUN_TIER) gate $(PARTS)
 
-nightly: test-tools java-packages console-tools all-examples ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (an hour)
+nightly: test-tools java-packages console-tools container-tools all-examples ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (an hour)
 	$(RUN_TIER) nightly $(PARTS)
 
 test-swift: test-tools java-packages ## Run all tests of the Swift packages, of every tier
@@ -237,12 +282,13 @@ kafka-home:
 wire-home:
 	$(call needed,WIRE_HOME,the folder with the comparison tool)
 
-# Writes the current commit into the source of the program. Does nothing outside of a checkout, or without git.
+# Writes the version and the commit into the source of the program. Does nothing if neither is known.
 commit:
 	@commit=; if [ -e .git ]; then commit=$$(git describe --always --dirty --abbrev=10 --exclude='*' 2>/dev/null); fi; \
-	if [ -n "$$commit" ]; then \
-		line="const char *martlet_commit(void) { return \"$$commit\"; }"; \
-		if [ "$$line" != "$$(cat $(COMMIT_SOURCE) 2>/dev/null)" ]; then echo "$$line" > $(COMMIT_SOURCE); fi; \
+	version=$$(bash packaging/version); \
+	if [ -n "$$commit" ] || [ "$$version" != 0.0.0 ]; then \
+		text=$$(printf 'const char *martlet_%s(void) { return "%s"; }\n' version "$$version" $${commit:+commit "$$commit"}); \
+		if [ "$$text" != "$$(cat $(COMMIT_SOURCE) 2>/dev/null)" ]; then echo "$$text" > $(COMMIT_SOURCE); fi; \
 	fi
 
 toolchain:
@@ -253,6 +299,9 @@ build-packages:
 
 test-packages:
 	$(call install,$(TEST_PACKAGES))
+
+dist-packages:
+	$(call install,$(DIST_PACKAGES))
 
 java-packages: test-packages
 	$(call install,$(if $(KAFKA_HOME)$(SERVERS_HOME),openjdk-17-jdk-headless))
@@ -276,6 +325,13 @@ console-tools: .venv/console-installed
 	$(call install,chromium)
 
 .venv/console-installed: Tests/Acceptance/requirements-console.txt $(VENV)
+	.venv/bin/pip install -q -r $<
+	@touch $@
+
+container-tools: .venv/containers-installed
+	$(call install,$(PODMAN_PACKAGES) golang-github-containernetworking-plugin-dnsname)
+
+.venv/containers-installed: Tests/Packaging/requirements.txt $(VENV)
 	.venv/bin/pip install -q -r $<
 	@touch $@
 

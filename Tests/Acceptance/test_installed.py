@@ -335,7 +335,7 @@ def test_the_program_tells_its_commit():
     told = run(brokers.BINARY, "--version").stdout
     if not (brokers.ROOT / ".git").exists():
         pytest.skip("this is no checkout")
-    assert re.fullmatch(r"martlet \d+\.\d+\.\d+ \([0-9a-f]{10,}(-dirty)?\)\n", told), told
+    assert re.fullmatch(r"martlet \d+\.\d+\.\d+(-dev\.\d+)? \([0-9a-f]{10,}(-dirty)?\)\n", told), told
 
 
 def git(place, *arguments):
@@ -344,11 +344,42 @@ def git(place, *arguments):
     return done.stdout.strip()
 
 
+def copy_build_files(place):
+    for name in ["Makefile", ".gitignore", ".gitattributes", "packaging/version", "Sources/System/CProgram/README.md"]:
+        (place / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(brokers.ROOT / name, place / name)
+
+
+def test_versions_follow_the_tags_and_rise(tmp_path):
+    def version(place):
+        assert make("-C", place, "commit") == ""
+        written = place / "Sources/System/CProgram/commit.c"
+        return re.search(r'martlet_version.*"(.+)"', written.read_text())[1] if written.exists() else "0.0.0"
+
+    checkout = tmp_path / "checkout"
+    copy_build_files(checkout)
+    git(checkout, "init", "-q")
+    git(checkout, "add", ".")
+    previous = "0.1.0+ffffffffff"
+    for tag, expected, archived, shallow in [
+        (None, "0.1.1-dev.1", "0.0.0", "0.0.0"), ("v0.9.0", "0.9.0", "0.9.0", "0.9.0"),
+        (None, "0.9.1-dev.1", "0.9.1-dev.1", "0.0.0"), ("v1.0.0-rc1", "0.9.1-dev.2", "0.9.1-dev.2", "0.0.0"),
+        ("v0.9.1", "0.9.1", "0.9.1", "0.9.1"), ("v0.10.0", "0.10.0", "0.10.0", "0.10.0"),
+    ]:
+        git(checkout, "commit", "-q", "--allow-empty", "-m", expected)
+        if tag:
+            git(checkout, "tag", tag)
+        archive, clone = tmp_path / f"archive-{expected}", tmp_path / f"clone-{expected}"
+        git(checkout, "archive", "-o", f"{archive}.tar", "HEAD")
+        shutil.unpack_archive(f"{archive}.tar", archive)
+        git(checkout, "clone", "-q", "--depth=1", f"file://{checkout}", clone)
+        assert [version(place) for place in (checkout, archive, clone)] == [expected, archived, shallow]
+        assert run("dpkg", "--compare-versions", previous, "lt", previous := expected.replace("-", "~")).returncode == 0
+
+
 def test_the_commit_is_written_only_where_it_is_another(tmp_path):
-    shutil.copy(brokers.ROOT / "Makefile", tmp_path)
-    shutil.copy(brokers.ROOT / ".gitignore", tmp_path)
+    copy_build_files(tmp_path)
     written = tmp_path / "Sources/System/CProgram/commit.c"
-    written.parent.mkdir(parents=True)
 
     def make_commit():
         done = run("make", "-s", "commit", cwd=tmp_path)
@@ -360,7 +391,7 @@ def test_the_commit_is_written_only_where_it_is_another(tmp_path):
     git(tmp_path, "add", ".")
     git(tmp_path, "commit", "-q", "-m", "one")
     commit = git(tmp_path, "rev-parse", "--short=10", "HEAD")
-    assert make_commit() == f'const char *martlet_commit(void) {{ return "{commit}"; }}\n'
+    assert f'const char *martlet_commit(void) {{ return "{commit}"; }}\n' in make_commit()
     assert git(tmp_path, "status", "--porcelain") == ""
     before = written.stat().st_mtime_ns
     make_commit()
