@@ -144,4 +144,4 @@ def test_each_file_of_acceptance_tests_is_in_one_nightly_part():
 
 def test_an_unknown_part_is_refused_with_the_known_ones():
     done = subprocess.run([sys.executable, run.__file__, "nightly", "kils"], text=True, capture_output=True, timeout=60)
-    assert done.returncode == 1 and "make nightly has no part kils; its parts are: acceptance kills " in done.stderr
+    assert done.returncode == 1 and "make nightly has no part kils; its parts are: containers acceptance kills " in done.stderr

@@ -133,6 +133,11 @@ def nightly_acceptance(name):
         name, lambda: [Pytest(name, sorted(own), "nightly", workers, **variables)], ("build",), is_background=name == "mixed")
 
 
+def containers():
+    yield Command("dist", "make", "--no-print-directory", "dist", "image", "ENGINE=podman")
+    yield Pytest("containers", ["Tests/Packaging"], "nightly")
+
+
 def address_sanitizer():
     # Under the sanitizer one random seed of a cluster can take ten minutes, so these have the seeds of `make test`.
     yield from swift_tests(
@@ -179,6 +184,7 @@ TIERS = {
         Part("gate", lambda: [Pytest("gate", ["Tests/Acceptance", "Tests/Examples"], "gate")], ("build",)),
     ]),
     "nightly": Tier("nightly", lambda: random.randrange(2, 1_000_000_000), goes_on_after_failed_build=True, parts=[
+        Part("containers", containers, ("build",)),
         *map(nightly_acceptance, ["acceptance", *ACCEPTANCE_FILES]),
         Part("examples", lambda: [Pytest("examples", ["Tests/Examples"], "nightly")], ("build",)),
         Part("address", address_sanitizer, ("build-address",), width=SOME_WAITING),
