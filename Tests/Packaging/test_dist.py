@@ -88,7 +88,8 @@ def test_the_wheel_needs_no_library_beyond_the_c_and_cpp_runtimes(network, tmp_p
     borrowed = [python, Path(os.__file__).parent, *re.findall(r"=> (\S*lib(?:expat|python)\S*)", run("ldd", python))]
     script = f"""
         rm /usr/bin/martlet /usr/lib/*/lib{{microhttpd,curl,gnutls,nettle,hogweed,p11-kit,tasn1,idn2,unistring,gmp}}.so*
-        mkdir /data; TMPDIR=/data {python} -m pytest /site/test_orders.py; rmdir /data"""
+        mkdir /data; TMPDIR=/data {python} -m pytest /site/test_orders.py
+        until rmdir /data; do sleep 0.1; done"""
     container = network.start(
         "--user=0", f"--volume={site}:/site", f"--volume={python}:{sys.executable}:ro", *(f"--volume={path}:{path}:ro" for path in borrowed),
         environment={"PYTHONPATH": "/site"}, command=["sh", "-ec", script])

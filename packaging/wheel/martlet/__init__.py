@@ -30,8 +30,8 @@ class Broker:
         self.bootstrap, self.registry_url, self.http_url = ready["bootstrap"], ready["registry_url"], ready["http_url"]
 
     def stop(self):
-        """Returns when the broker has ended and its data is removed."""
-        self._process.terminate()
+        # A clean stop can take a second. The data is removed either way.
+        self._process.kill()
         self._process.wait()
 
     def __enter__(self):
