@@ -83,9 +83,9 @@ def test_the_hints_of_make_cluster_work_and_make_cluster_stop_ends_it(tmp_path, 
     assert processes_with(str(tmp_path / "data")) == []
 
 
-def test_the_tour_of_the_readme_goes_on_with_three_brokers(tmp_path, cluster):
+def test_the_tour_goes_on_with_three_brokers(tmp_path, cluster):
     (tmp_path / "cluster-data").symlink_to(tmp_path / "data")
-    (_, script), (_, printed) = blocks("README.md", CLUSTER_TOUR)
+    (_, script), (_, printed) = blocks("docs/TOUR.md", CLUSTER_TOUR)
     assert run(script, checkout(tmp_path, cluster)) == printed
     cluster.wait_for("Broker 2 has ended")
 

@@ -1,4 +1,4 @@
-"""The tour of the README is run as it stands, and prints what it says; the Korean one has the same commands."""
+"""The tours are run as they stand, and print what they say; the Korean ones have the same commands."""
 import re
 import subprocess
 
@@ -8,11 +8,12 @@ import brokers
 from reserved_ports import reserve_port, reserve_ports
 
 pytestmark = pytest.mark.martlet
-TOUR = {"README.md": "## A five-minute tour", "README.ko.md": "## 5분 둘러보기"}
-CLUSTER_TOUR = {"README.md": "## Three brokers", "README.ko.md": "## 브로커 세 대"}
+SHORT_TOUR = {"README.md": "## A short tour", "README.ko.md": "## 잠깐 둘러보기"}
+TOUR = {"docs/TOUR.md": "## One broker", "docs/TOUR.ko.md": "## 브로커 한 대"}
+CLUSTER_TOUR = {"docs/TOUR.md": "## Three brokers", "docs/TOUR.ko.md": "## 브로커 세 대"}
 
 
-def blocks(readme, headings=TOUR):
+def blocks(readme, headings):
     """(language, text) of the code blocks of the tour."""
     text = (brokers.ROOT / readme).read_text()
     tour = text.split(headings[readme], 1)[1].split("\n## ", 1)[0]
@@ -38,7 +39,7 @@ def test_tour(make_broker, tmp_path):
         host="localhost", settings={"group.initial.rebalance.delay.ms": 0, "martlet.registry.listeners": registry}).start()
     place = checkout(tmp_path, broker)
     printed = None
-    for language, text in blocks("README.md"):
+    for language, text in blocks("README.md", SHORT_TOUR) + blocks("docs/TOUR.md", TOUR):
         if language == "text":
             assert printed == text
             continue
@@ -60,28 +61,37 @@ def test_the_broker_of_the_tour_lets_the_first_member_of_a_group_read_at_once():
 
 def test_swift_example_is_tested():
     tested = (brokers.ROOT / "Tests/Unit/Server/BrokerTests/ExampleTests.swift").read_text()
-    for readme in (*TOUR, "Sources/Testing/MartletTesting/README.md"):
-        example, = re.findall(r"^```swift\n(.*?)^```$", (brokers.ROOT / readme).read_text(), re.MULTILINE | re.DOTALL)
-        imports, test = example.split("\n\n", 1)
-        assert test in tested
-        assert set(imports.splitlines()) <= set(tested.splitlines())
+    readme = "Sources/Testing/MartletTesting/README.md"
+    example, = re.findall(r"^```swift\n(.*?)^```$", (brokers.ROOT / readme).read_text(), re.MULTILINE | re.DOTALL)
+    imports, test = example.split("\n\n", 1)
+    assert test in tested
+    assert set(imports.splitlines()) <= set(tested.splitlines())
 
 
-@pytest.mark.parametrize("headings", [TOUR, CLUSTER_TOUR])
+@pytest.mark.parametrize("headings", [SHORT_TOUR, TOUR, CLUSTER_TOUR])
 def test_korean_tour_has_the_same_commands(headings):
     without_comments = [
         [(language, re.sub(r"^# .*\n", "", text, flags=re.MULTILINE)) for language, text in blocks(readme, headings)]
-        for readme in TOUR
+        for readme in headings
     ]
     assert without_comments[0] == without_comments[1]
 
 
 def test_both_readmes_have_the_same_shape():
     shapes = []
-    for readme in TOUR:
+    for readme in SHORT_TOUR:
         lines = (brokers.ROOT / readme).read_text().splitlines()
         shapes.append([len([line for line in lines if re.match(pattern, line)]) for pattern in ("#", r"\|", "```", r"\* ")])
     assert shapes[0] == shapes[1]
+
+
+def test_the_index_names_every_page_and_all_links_lead_somewhere():
+    def links(page):
+        return {page.parent / link for link in re.findall(r"\]\(([^):#]+)[)#]", page.read_text())}
+
+    docs = brokers.ROOT / "docs"
+    assert {page.name for page in set(docs.glob("*.md")) - links(docs / "README.md")} == {"README.md", "TOUR.ko.md"}
+    assert [(page.name, link) for page in docs.rglob("*.md") for link in links(page) if not link.exists()] == []
 
 
 def test_the_commands_of_the_page_about_schemas(make_broker, tmp_path):
