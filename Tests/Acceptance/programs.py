@@ -1,7 +1,18 @@
 """Programs that run beside a test and tell on their standard output how far they are."""
 import re
+import shutil
 import subprocess
 import threading
+
+import pytest
+
+
+def need_program(name):
+    path = shutil.which(name)
+    if not path:
+        print(f"SKIPPED: there is no {name}")
+        pytest.skip(f"there is no {name}")
+    return path
 
 
 class Program:

@@ -13,16 +13,9 @@ from confluent_kafka.admin import AdminClient, ConfigResource
 import brokers
 import clusters
 import fixtures
+from programs import need_program
 
 pytestmark = pytest.mark.martlet
-
-
-def need_program(name):
-    path = shutil.which(name)
-    if not path:
-        print(f"SKIPPED: there is no {name}")
-        pytest.skip(f"there is no {name}")
-    return path
 
 
 def run(*arguments, **options):

@@ -7,7 +7,8 @@ from contextlib import closing
 import pytest
 
 from clients import wait_until
-from containers import Network, podman
+from containers import Network, podman, unique_name
+from programs import need_program
 
 
 @pytest.fixture(scope="session")
@@ -17,6 +18,20 @@ def image():
     name = os.environ.get("MARTLET_IMAGE", "localhost/martlet:latest")
     podman("image", "inspect", name)
     return name
+
+
+@pytest.fixture(scope="session")
+def etcd_image(image):
+    """Stands in for etcd's official image, so that no registry is needed: the installed etcd at the same path, run by root."""
+    program, name = need_program("etcd"), unique_name()
+    podman("create", "--name", name, "--no-healthcheck", image)
+    try:
+        podman("cp", program, f"{name}:/usr/local/bin/etcd")
+        podman("commit", "--change=USER=0", "--change=ENTRYPOINT=[]", name, name)
+    finally:
+        podman("rm", "--volumes", name)
+    yield f"localhost/{name}"
+    podman("rmi", name)
 
 
 @pytest.fixture
