@@ -1,0 +1,53 @@
+{{/* The brokers' settings that `config` can replace, as YAML. */}}
+{{- define "martlet.defaultSettings" -}}
+{{- if ge (int .Values.replicas) 3 }}
+default.replication.factor: 3
+min.insync.replicas: 2
+{{- end }}
+{{- if .Values.zones.enabled }}
+replica.selector.class: org.apache.kafka.common.replica.RackAwareReplicaSelector
+{{- end }}
+{{- if .Values.users.secretName }}
+sasl.enabled.mechanisms: SCRAM-SHA-512
+{{- end }}
+{{- end }}
+
+{{/* Those that have to match the rest of the chart. */}}
+{{- define "martlet.fixedSettings" -}}
+{{- $name := include "martlet.name" . }}
+{{- $protocol := include "martlet.protocol" . }}
+log.dirs: /var/lib/kafka/data
+listeners: CLIENT://:9092,INTERNAL://:9093{{ if .Values.external.type }},EXTERNAL://:9094{{ end }}
+listener.security.protocol.map: CLIENT:{{ $protocol }},INTERNAL:{{ $protocol }},EXTERNAL:{{ $protocol }}
+inter.broker.listener.name: INTERNAL
+martlet.http.listeners: "{{ if .Values.tls.secretName }}https://{{ end }}:9644"
+martlet.registry.listeners: "{{ if .Values.tls.secretName }}https://{{ end }}:8081"
+
+{{- if .Values.tls.secretName }}
+ssl.keystore.location: /mnt/tls/tls.crt
+martlet.ssl.key.location: /mnt/tls/tls.key
+ssl.truststore.location: /mnt/tls/ca.crt
+{{- end }}
+
+{{- if .Values.users.secretName }}
+sasl.mechanism.inter.broker.protocol: SCRAM-SHA-512
+authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users: User:inter-broker{{ range .Values.users.superUsers }};User:{{ . }}{{ end }}
+{{- end }}
+
+{{- $members := list }}
+{{- range until 3 }}
+  {{- $members = append $members (printf "%s-etcd-%d.%s:2379" $name . (include "martlet.etcdHost" $)) }}
+{{- end }}
+martlet.metadata.store: {{ .Values.existingEtcd.url | default (printf "etcd://%s/martlet" (join "," $members)) }}
+{{- if .Values.existingEtcd.caSecretName }}
+martlet.metadata.store.ca.file: /mnt/etcd-ca/ca.crt
+{{- end }}
+{{- if .Values.existingEtcd.certificateSecretName }}
+martlet.metadata.store.certificate.file: /mnt/etcd-certificate/tls.crt
+martlet.metadata.store.key.file: /mnt/etcd-certificate/tls.key
+{{- end }}
+{{- if .Values.existingEtcd.userSecretName }}
+martlet.metadata.store.password.file: /mnt/etcd-user/password
+{{- end }}
+{{- end }}

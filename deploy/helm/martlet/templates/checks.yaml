@@ -1,0 +1,39 @@
+{{- /* What values.schema.json cannot say clearly. */}}
+{{- with .Values }}
+{{- if not .image }}
+  {{- fail "image is required: build it with `make image`, and push it to a registry that your nodes reach" }}
+{{- end }}
+{{- if gt (len (include "martlet.name" $)) 47 }}
+  {{- fail "the release's name is too long for the labels of its pods" }}
+{{- end }}
+{{- if and .users.secretName (not .tls.secretName) }}
+  {{- fail "users.secretName needs tls.secretName: the console and the schema registry take no password without TLS" }}
+{{- end }}
+{{- if and .external.type (not .users.secretName) (not .external.allowAnonymous) }}
+  {{- fail "external.type would let everybody outside do everything: set users.secretName, or external.allowAnonymous" }}
+{{- end }}
+{{- if and .external.type (not .external.domain) (or .tls.secretName (eq .external.type "LoadBalancer")) }}
+  {{- fail "external.domain is required with load balancers and with TLS: clients need a name for each broker" }}
+{{- end }}
+{{- if and .external.loadBalancerSourceRanges (ne .external.type "LoadBalancer") }}
+  {{- fail "external.loadBalancerSourceRanges restricts only the external.type LoadBalancer" }}
+{{- end }}
+{{- if and .zones.enabled (semverCompare "<1.35.0-0" $.Capabilities.KubeVersion.Version) }}
+  {{- fail "zones.enabled needs Kubernetes 1.35, which tells a pod its zone" }}
+{{- end }}
+{{- if and .existingEtcd.userSecretName (not .existingEtcd.url) }}
+  {{- fail "existingEtcd.userSecretName needs existingEtcd.url" }}
+{{- end }}
+{{- if and (or .existingEtcd.caSecretName .existingEtcd.certificateSecretName) (not (hasPrefix "etcds://" .existingEtcd.url)) }}
+  {{- fail "the certificates of existingEtcd need an existingEtcd.url with etcds://" }}
+{{- end }}
+{{- $fixed := include "martlet.fixedSettings" $ | fromYaml }}
+{{- range $key, $value := .config }}
+  {{- if or (hasKey $fixed $key) (has $key (list "node.id" "broker.id" "broker.rack" "advertised.listeners")) }}
+    {{- fail (printf "config cannot have %s, which the chart sets" $key) }}
+  {{- end }}
+  {{- if and (regexMatch "replication.factor$|min.insync.replicas$|min.isr$" $key) (gt (int $value) (int $.Values.replicas)) }}
+    {{- fail (printf "%s in config is larger than replicas" $key) }}
+  {{- end }}
+{{- end }}
+{{- end }}
