@@ -1,4 +1,4 @@
-"""A cluster of an earlier version is upgraded one broker at a time while it serves, as docs/CLUSTER.md describes."""
+"""A cluster of an earlier version is upgraded one broker at a time while it serves, as docs/UPGRADES.md describes."""
 import random
 
 import pytest
