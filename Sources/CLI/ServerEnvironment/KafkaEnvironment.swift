@@ -138,7 +138,7 @@ package struct KafkaEnvironment {
             )
         } else if !unset.isEmpty {
             warnings.append(
-                "the console, metrics and the schema registry listen only on localhost by default, as clients have no open listener: see MARTLET_HTTP_LISTENERS and MARTLET_REGISTRY_LISTENERS"
+                "the console, metrics and the schema registry listen only on localhost by default, since Kafka's clients are restricted too: see MARTLET_HTTP_LISTENERS and MARTLET_REGISTRY_LISTENERS"
             )
         }
     }

@@ -100,7 +100,7 @@ struct KafkaLogins {
         guard settings.written[own.name(of: "sasl.jaas.config")] == nil, let entry = entry(for: mechanism, on: listener)
         else { return }
         defaults["\(listener.prefix)\(mechanism.rawValue.lowercased()).sasl.jaas.config"] = .init(
-            entry.text, file?.origin ?? .bitnami)
+            entry.text, file?.origin ?? .environment(variable: "KAFKA_CLIENT_PASSWORDS"))
     }
 
     private func entry(for mechanism: SaslMechanism, on listener: Listener) -> JAASEntry? {

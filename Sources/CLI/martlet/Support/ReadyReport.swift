@@ -25,7 +25,7 @@ struct ReadyReport {
             server.endpoints.map { "martlet ready on \($0)\n" } + server.httpEndpoints.map { "martlet http on \($0)\n" }
         if style == .container {
             lines.append(
-                "in Kafka's words: Transitioning from RECOVERY to RUNNING, [KafkaServer id=\(configuration.nodeId)] started, Kafka Server started\n"
+                "for tools that wait for Kafka's log: Transitioning from RECOVERY to RUNNING, [KafkaServer id=\(configuration.nodeId)] started, Kafka Server started\n"
             )
         }
         let log = Logger(label: "martlet")

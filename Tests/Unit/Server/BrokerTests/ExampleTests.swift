@@ -3,7 +3,7 @@ import MartletTesting
 import Records
 import Testing
 
-// The example in the READMEs, word for word.
+// The example in MartletTesting's README, word for word.
 @Test func ordersSurviveARestart() throws {
     let broker = try TestBroker(settings: ["num.partitions": "3"])
     defer { broker.stop() }
