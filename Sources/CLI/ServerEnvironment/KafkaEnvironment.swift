@@ -66,7 +66,9 @@ package struct KafkaEnvironment {
             input.file = variables.content(of: path, .container).map { .init(path: path, text: $0.value) }
         }
         // Bitnami reads no settings from variables if there is a file.
-        if input.file?.path != "/bitnami/kafka/config/server.properties" {
+        if let file = input.file, file.path == "/bitnami/kafka/config/server.properties" {
+            variables.refuseSecuritySettings(missingIn: file)
+        } else {
             input.kafkaVariables = variables.takeSettings()
         }
         if let authorizer = input.kafkaVariables["authorizer.class.name"],

@@ -78,6 +78,22 @@ final class KafkaVariables {
         return settings
     }
 
+    /// Refuses the variables that would protect the broker, unless the file that replaces them says the same.
+    func refuseSecuritySettings(missingIn file: ConfigurationInput.File) {
+        let entries = (try? PropertiesFile(file.text).entries) ?? []
+        for (name, value) in values.sorted(by: <) where !value.isEmpty {
+            let key = key(of: name)
+            guard let setting = BrokerKeys.definition(key)?.name else { continue }
+            let protects =
+                ["listeners", "listener.security.protocol.map", "security.inter.broker.protocol"].contains(setting)
+                ? ["SSL", "SASL"].contains { value.uppercased().contains($0) }
+                : Self.securityPrefixes.contains(where: setting.hasPrefix)
+            if protects, entries.last(where: { $0.key == key })?.value != unescaped(value) {
+                refuse(.environment(variable: name), "has no effect beside \(file.path): move it there, as \(key)")
+            }
+        }
+    }
+
     /// The images copy values into a properties file, so that its escapes and continued lines apply.
     private func unescaped(_ value: String) -> String {
         guard value.contains("\\"), let entries = try? PropertiesFile("key=\(value)").entries, entries.count == 1 else {

@@ -71,6 +71,20 @@ struct KafkaEnvironmentTests {
         #expect(try Container(variables: variables.merging(listeners) { $1 }).settings()[key] == value)
     }
 
+    @Test(arguments: [
+        ("KAFKA_CFG_SSL_CLIENT_AUTH", "required"), ("KAFKA_CFG_LISTENERS", "SASL_PLAINTEXT://:9092"),
+        ("KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP", "PLAINTEXT:SSL"),
+        ("KAFKA_CFG_AUTHORIZER_CLASS_NAME", "kafka.security.authorizer.AclAuthorizer"),
+    ])
+    func bitnamisFileDoesNotSilenceSecurity(name: String, value: String) throws {
+        var container = Container(
+            variables: ["KAFKA_CFG_NUM_PARTITIONS": "3", "KAFKA_CFG_SSL_CLIENT_AUTH": "none"],
+            files: ["/bitnami/kafka/config/server.properties": "num.partitions=2\nssl.client.auth=none"])
+        #expect(try container.settings()["num.partitions"] == "2")
+        container.variables[name] = value
+        #expect(container.refusal.contains(name) && container.refusal.contains("move it there"))
+    }
+
     @Test func whatHasNoEffectIsNamed() throws {
         let environment = try Container(variables: [
             "KAFKA_HEAP_OPTS": "-Xmx1G", "KAFKA_NUM_IO_THREADS": "8", "KAFKA_NODE_ID": "1",
