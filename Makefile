@@ -5,7 +5,7 @@ SHELL := /bin/bash
 .PHONY: help run cluster cluster-stop build install uninstall deb test test-gate nightly test-swift test-fuzz test-sanitized \
 	test-acceptance test-examples bench fuzz soak damage simulate campaign planted wire reference generate compatibility format lint clean \
 	build-tests build-address build-thread build-simulators build-fuzzers dist image stripped image-archive dist-packages container-tools \
-	kafka-home wire-home toolchain build-packages test-packages java-packages test-tools console-tools all-examples commit
+	kafka-home wire-home toolchain build-packages test-packages java-packages test-tools console-tools client-tools client-docs all-examples commit
 
 LISTEN ?= localhost:9092
 DATA ?= data
@@ -53,7 +53,7 @@ TEST_ENVIRONMENT = SWIFT_DETERMINISTIC_HASHING=1 PYTHONDONTWRITEBYTECODE=1 MARTL
 	$(foreach name,KAFKA_HOME WIRE_HOME SERVERS_HOME JSON_SCHEMA_TEST_SUITE,$(name)='$($(name))')
 PYTEST = $(TEST_ENVIRONMENT) $(PYTHON) -m pytest -rs
 RUN_TIER = @$(TEST_ENVIRONMENT) exec $(PYTHON) Tests/Runner/run.py
-SOURCES := Package.swift Sources Tests Tools Fuzz/Sources Fuzz/Tests
+SOURCES := Package.swift Sources Tests Tools Fuzz/Sources Fuzz/Tests Benchmarks/client Examples/payments/Package.swift Examples/payments/Sources
 EXAMPLES := $(patsubst Examples/%/run.py,%,$(wildcard Examples/*/run.py))
 COMMIT_SOURCE := Sources/System/CProgram/commit.c
 VERSION = $(word 2,$(shell $(BINARY) --version))
@@ -196,7 +196,7 @@ test: test-tools ## Install what is missing, then lint and run the quick tests, 
 test-gate: test-tools java-packages .build/examples/messaging/installed ## Run what CI adds to "test": the wire comparison, Java's client, Kafka's tools, an example
 	$(RUN_TIER) gate $(PARTS)
 
-nightly: test-tools java-packages console-tools container-tools all-examples ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (an hour)
+nightly: test-tools java-packages client-tools console-tools container-tools all-examples ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (an hour)
 	$(RUN_TIER) nightly $(PARTS)
 
 test-swift: test-tools java-packages ## Run all tests of the Swift packages, of every tier
@@ -209,7 +209,7 @@ test-sanitized: test-tools java-packages build-address build-thread ## Run all t
 	$(TEST_ENVIRONMENT) ASAN_OPTIONS=detect_leaks=0 .build/address/release/martletPackageTests.xctest --testing-library swift-testing
 	$(TEST_ENVIRONMENT) .build/thread/release/martletPackageTests.xctest --testing-library swift-testing
 
-test-acceptance: build test-tools console-tools java-packages ## Run real clients and tools against the release: the tests of every tier
+test-acceptance: build build-tests test-tools client-tools console-tools java-packages ## Run real clients and tools against the release: the tests of every tier
 	$(PYTEST) Tests/Acceptance -n 3 $(PYTEST_FLAGS)
 
 test-examples: build test-tools java-packages all-examples ## Run the applications in Examples, and kill their parts
@@ -263,6 +263,13 @@ wire: wire-home build test-packages $(VENV) ## Compare every response with Apach
 
 generate: toolchain build-packages ## Write the Swift files of the protocol's messages from Tools/MessageGenerator
 	swift run MessageGenerator
+
+client-docs: toolchain build-packages ## Build the documentation of the Swift client with DocC, in .build/client-docs
+	swift build --target MartletClient
+	rm -rf .build/symbols && mkdir .build/symbols
+	swift symbolgraph-extract -module-name MartletClient -target $(shell uname -m)-unknown-linux-gnu -output-dir .build/symbols -skip-synthesized-members \
+		-I .build/debug/Modules $$(printf -- '-Xcc -fmodule-map-file=%s ' Sources/System/*/module.modulemap .build/debug/C{MartletSystem,Curl,Re2}.build/module.modulemap)
+	docc convert Sources/Client/MartletClient/MartletClient.docc --additional-symbol-graph-dir .build/symbols --warnings-as-errors -o .build/client-docs
 
 compatibility: ## Write docs/COMPATIBILITY.md from the list of accepted differences
 	python3 Tests/Acceptance/compatibility.py
@@ -320,6 +327,9 @@ $(VENV): Tests/Acceptance/requirements.txt | test-packages
 	python3 -m venv .venv
 	.venv/bin/pip install -q -r $<
 	@touch $@
+
+client-tools: java-packages
+	$(call install,$(if $(KAFKA_HOME),libavro-java))
 
 console-tools: .venv/console-installed
 	$(call install,chromium)

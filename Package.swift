@@ -8,6 +8,10 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
+/// The libraries for other packages: their async functions run where the caller does, and their API has no type of an inner module.
+let product: [SwiftSetting] = [
+    .enableUpcomingFeature("NonisolatedNonsendingByDefault"), .enableUpcomingFeature("InternalImportsByDefault"),
+]
 /// Set for the builds that choose their own optimization: `simulators`, `fuzz`, `address` and `thread`.
 let variant = Context.environment["MARTLET_BUILD"]
 /// Targets that do nothing for each record or request. A release compiles them without optimization, in a quarter of the time.
@@ -20,7 +24,8 @@ let unoptimized: Set = [
 let optimizedForSize: Set = [
     "Admin", "AvroSchemas", "ConsoleService", "EmbeddedStore", "GroupCoordinator", "HTTPServer", "JSONSchemas",
     "KafkaMessages", "Metadata",
-    "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryService", "SchemaRegistry",
+    "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService", "SchemaRegistry",
+    "ServerAdmin",
 ]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
 let openSSL = [":libssl.a", ":libcrypto.a"]
@@ -29,6 +34,7 @@ let openSSL = [":libssl.a", ":libcrypto.a"]
 func name(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
 
 func swiftSettings(_ path: String) -> [SwiftSetting] {
+    if ["MartletClient", "MartletTesting"].contains(name(path)) { return strict + product }
     let flag = unoptimized.contains(name(path)) ? "-Onone" : optimizedForSize.contains(name(path)) ? "-Osize" : nil
     guard let flag, variant == nil else { return strict }
     return strict + [.unsafeFlags([flag], .when(configuration: .release))]
@@ -48,6 +54,7 @@ func cLibrary(_ path: String, _ dependencies: [Target.Dependency] = [], links: [
         cSettings: [.define("_GNU_SOURCE")], linkerSettings: links.map { .linkedLibrary($0) })
 }
 
+/// No `pkgConfig`, which would link it dynamically. If the library is missing, its header's error names the package to install.
 func systemLibrary(_ path: String) -> Target { .systemLibrary(name: name(path), path: "Sources/\(path)") }
 
 func executable(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
@@ -161,7 +168,7 @@ let storageTargets: [Target] = [
 /// Settings, metadata, the controller, and where the metadata is stored.
 let clusterTargets: [Target] = [
     library("Cluster/MartletConfiguration", ["Cryptography", "SASL", "TextFormats"]),
-    tests("Cluster/MartletConfiguration", ["SASL"]),
+    tests("Cluster/MartletConfiguration", ["SASL", "TextFormats"]),
     library("Cluster/Metadata", ["Bytes", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL"]),
     tests("Cluster/Metadata", ["Bytes", "SASL"]),
     library(
@@ -236,9 +243,10 @@ let featuresTargets: [Target] = [
         "Features/Console/ConsoleService",
         [
             "Admin", "Authorization", "BrokerCore", "Bytes", "CConsoleFiles", "Controller", "Cryptography",
-            "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
-            "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "RegistryService", "Runtime", "SASL",
-            "SchemaClient", "SchemaRegistry", "TextFormats", "TopicRecords",
+            "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Records", "RegistryProtocol",
+            "RegistryService", "Runtime", "SASL", "SchemaClient", "SchemaRegistry", "ServerAdmin", "TextFormats",
+            "TopicRecords",
         ]),
     tests("Features/Console/ConsoleService", ["Bytes", "HTTPServer", "TextFormats", "TopicRecords"]),
     library(
@@ -280,15 +288,15 @@ let featuresTargets: [Target] = [
     library(
         "Features/Mirrors/Mirroring",
         ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"]),
-    tests("Features/Mirrors/Mirroring", ["Bytes", "KafkaProtocol", "Records"]),
+    tests("Features/Mirrors/Mirroring", ["Bytes", "KafkaMessages", "KafkaProtocol", "Records"]),
     library(
         "Features/Mirrors/MirrorService",
         [
             "Admin", "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "Files",
             "GroupCoordinator", "GroupService", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
-            "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Records", "RegistryService", "Replication",
-            "Runtime", "SASL", "SchemaRegistry", "TextFormats",
+            "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Records", "RegistryProtocol", "RegistryService",
+            "Replication", "Runtime", "SASL", "SchemaRegistry", "ServerAdmin", "TextFormats",
         ]),
     library("Features/Registry/SchemaCore", ["TextFormats"]),
     library("Features/Registry/AvroSchemas", ["SchemaCore", "TextFormats"]),
@@ -297,23 +305,24 @@ let featuresTargets: [Target] = [
     tests("Features/Registry/ProtobufSchemas", ["SchemaCore", "TextFormats"], exclude: ["Tables"]),
     library("Features/Registry/JSONSchemas", ["RegularExpressions", "SchemaCore", "TextFormats"]),
     tests("Features/Registry/JSONSchemas", ["SchemaCore", "TextFormats"], exclude: ["Tables"]),
+    library("Features/Registry/RegistryProtocol", ["Bytes", "Cryptography", "Records", "SchemaCore", "TextFormats"]),
     library(
         "Features/Registry/SchemaRegistry",
         [
-            "AvroSchemas", "Bytes", "Cryptography", "JSONSchemas", "MartletCollections", "MartletConfiguration",
-            "ProtobufSchemas", "Records", "SchemaCore", "TextFormats",
+            "AvroSchemas", "Bytes", "JSONSchemas", "MartletCollections", "MartletConfiguration", "ProtobufSchemas",
+            "Records", "RegistryProtocol", "SchemaCore", "TextFormats",
         ]),
     library(
         "Features/Registry/RegistryService",
         [
-            "Authorization", "BrokerCore", "Bytes", "Cryptography", "Files", "HTTPServer", "KafkaConnections",
-            "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration",
-            "MartletLogging", "MartletMetrics", "Metadata", "Partitions", "Records", "Replication", "Runtime", "SASL",
-            "SchemaCore", "SchemaRegistry", "TextFormats",
+            "Authorization", "BrokerCore", "Bytes", "Files", "HTTPServer", "KafkaConnections", "KafkaMessages",
+            "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
+            "MartletMetrics", "Metadata", "Partitions", "Records", "RegistryProtocol", "Replication", "Runtime", "SASL",
+            "SchemaCore", "SchemaRegistry",
         ]),
 ]
 
-/// The client of the commands and of mirrors.
+/// The client of Swift programs, of the commands and of mirrors.
 let clientTargets: [Target] = [
     library(
         "Client/KafkaConnections",
@@ -334,28 +343,44 @@ let clientTargets: [Target] = [
     library(
         "Client/Admin",
         [
-            "Authorization", "Bytes", "Cryptography", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
-            "KafkaProtocol",
-            "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Runtime", "SASL", "TextFormats",
+            "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "PlainText", "Runtime",
+            "TextFormats",
         ]),
+    library(
+        "Client/ServerAdmin",
+        [
+            "Admin", "Authorization", "Bytes", "Cryptography", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
+            "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Runtime", "SASL",
+            "TextFormats",
+        ]),
+    library(
+        "Client/MartletClient",
+        [
+            "Admin", "AvroSchemas", "Bytes", "HTTPClient", "JSONSchemas", "KafkaClientCore", "KafkaConnections",
+            "KafkaProtocol", "MartletCollections", "PlainText", "Records", "RegistryProtocol", "Runtime", "SASL",
+            "SchemaClient", "SchemaCore", "TextFormats",
+        ]),
+    tests("Client/MartletClient", ["Bytes", "KafkaProtocol", "MartletTesting"]),
     library(
         "Client/SchemaClient",
         [
-            "Bytes", "HTTPClient", "KafkaConnections", "PlainText", "Runtime", "SASL", "SchemaCore", "SchemaRegistry",
+            "Bytes", "HTTPClient", "KafkaConnections", "PlainText", "RegistryProtocol", "Runtime", "SASL", "SchemaCore",
             "TLS", "TextFormats",
         ]),
     library(
         "Client/TopicRecords",
         [
             "Admin", "AvroSchemas", "Bytes", "CMartletSystem", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
-            "ProtobufSchemas", "Records", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TextFormats",
+            "ProtobufSchemas", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry",
+            "TextFormats",
         ]),
     tests("Client/TopicRecords", ["Bytes", "KafkaClientCore"]),
     library(
         "Client/MirrorTools",
         [
             "Admin", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
-            "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Records", "Runtime", "TextFormats",
+            "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Records", "Runtime", "ServerAdmin",
+            "TextFormats",
         ]),
     library(
         "Client/Benchmarking",
@@ -376,7 +401,7 @@ let cliTargets: [Target] = [
         "CLI/RecordStreams",
         [
             "Admin", "ArgumentParsing", "Bytes", "CommandSession", "KafkaClientCore", "KafkaProtocol", "PlainText",
-            "Records", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry", "TextFormats", "TopicRecords",
+            "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaRegistry", "TextFormats", "TopicRecords",
         ]),
     library(
         "CLI/OfflineTools",
@@ -384,45 +409,47 @@ let cliTargets: [Target] = [
             "Authorization", "Broker", "Bytes", "Cryptography", "EtcdGateway", "EtcdStore", "Files", "LogStorage",
             "MartletCollections", "MartletConfiguration", "Metadata", "PlainText", "Runtime", "SASL", "TLS",
         ]),
-    library("CLI/ServerEnvironment", ["Cryptography", "MartletConfiguration", "PlainText", "Runtime", "SASL"]),
+    library(
+        "CLI/ServerEnvironment",
+        ["Cryptography", "MartletConfiguration", "PlainText", "Runtime", "SASL", "TextFormats"]),
     tests("CLI/ServerEnvironment", ["MartletConfiguration", "PlainText", "SASL"]),
     library(
         "CLI/Diagnostics",
         [
-            "Admin", "Authorization", "Broker", "BrokerCore", "Bytes", "CProgram", "EtcdGateway", "EtcdStore", "Files",
-            "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
+            "Admin", "Broker", "BrokerCore", "Bytes", "CProgram", "EtcdGateway", "EtcdStore", "Files", "HTTPClient",
+            "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "Records",
-            "Runtime", "SASL", "ServerEnvironment", "TLS", "TextFormats",
+            "Runtime", "SASL", "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats",
         ]),
     executable(
         "Sources/CLI/martlet",
         [
             "Admin", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "BrokerCore", "Bytes", "CProgram",
-            "CommandSession", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "KafkaClientCore",
-            "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration",
-            "MartletLogging", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "ProtobufSchemas",
-            "RecordStreams",
-            "Records", "RegularExpressions", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry",
-            "ServerEnvironment", "TLS", "TextFormats", "TopicRecords",
+            "CommandSession", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections",
+            "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata",
+            "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "ProtobufSchemas", "RecordStreams", "Records",
+            "RegistryProtocol", "RegularExpressions", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry",
+            "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats", "TopicRecords",
         ] + (variant == "thread" ? ["CThreadSanitizer"] : []), exclude: ["README.md"]),
     tests(
         "CLI/martlet",
         [
             "Admin", "ArgumentParsing", "Benchmarking", "Bytes", "CommandSession", "Diagnostics", "KafkaClientCore",
             "KafkaConnections", "KafkaProtocol", "MartletConfiguration", "MartletTesting", "PlainText", "RecordStreams",
-            "ReferenceKafka", "Runtime", "ServerEnvironment", "TopicRecords",
+            "ReferenceKafka", "Runtime", "ServerAdmin", "ServerEnvironment", "TopicRecords",
         ]),
 ]
 
 /// For the tests of this package and of others.
 let testingTargets: [Target] = [
-    library("Testing/MartletTesting", ["Broker", "Files", "MartletConfiguration"])
+    library("Testing/MartletTesting", ["Broker", "Files", "MartletClient", "MartletConfiguration"])
 ]
 
 /// Programs for those who work on Martlet.
 let toolTargets: [Target] = [
     executable("Tools/MessageGenerator", exclude: ["README.md"]),
     tests("Tools/MessageGenerator"),
+    executable("Tools/ClientExerciser", ["MartletClient"]),
     executable("Tools/PlantedBugs", ["BugInjection", "Files", "MartletLogging", "Simulator"]),
     executable(
         "Tools/Simulate", ["MartletLogging", "Runtime", "Simulator"], exclude: ["CAMPAIGNS.md", "campaign.py"]),
@@ -444,7 +471,7 @@ let testTargets: [Target] = [
             "Admin", "Broker", "BrokerCore", "BugInjection", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore",
             "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "Records", "Replication", "Runtime",
-            "SchemaRegistry", "SimulatedDisk", "TopicRecords", "TransactionCoordinator", "WriteAheadLog",
+            "SchemaRegistry", "ServerAdmin", "SimulatedDisk", "TopicRecords", "TransactionCoordinator", "WriteAheadLog",
         ], exclude: ["README.md"]),
     .testTarget(name: "TidyTests", swiftSettings: strict),
 ]
@@ -453,6 +480,7 @@ let package = Package(
     name: "martlet",
     products: [
         .executable(name: "martlet", targets: ["martlet"]),
+        .library(name: "MartletClient", targets: ["MartletClient"]),
         .library(name: "MartletTesting", targets: ["MartletTesting"]),
     ],
     targets: [

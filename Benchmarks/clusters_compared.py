@@ -1,7 +1,6 @@
 """Three brokers of Martlet or of Apache Kafka on this machine, and steady producers that note when they were acknowledged."""
 import os
 import shutil
-import subprocess
 import sys
 import threading
 import time
@@ -13,33 +12,11 @@ import run
 import wire
 
 sys.path.append(str(run.HERE.parent / "Tests/Acceptance"))
-import brokers
 import clusters
 from reserved_ports import reserve_ports
 
 SETTINGS = {"min.insync.replicas": 2, "log.retention.check.interval.ms": 5_000, "log.segment.delete.delay.ms": 1_000}
 QUIET = {"log_level": 0}
-
-
-class KafkaNode(brokers.Kafka):
-    """A broker, or with the id 0 the controller, with the heap that Kafka's own script gives it."""
-
-    ready_within = 300
-
-    def __init__(self, directory, node, ports):
-        super().__init__(directory / f"node-{node}")
-        self.port = ports[node]
-        role, listener = ("broker", "PLAINTEXT") if node else ("controller", "CONTROLLER")
-        settings = SETTINGS | {
-            "process.roles": role, "node.id": node, "listeners": f"{listener}://{self.address}", "log.dirs": self.data,
-            "controller.listener.names": "CONTROLLER", "controller.quorum.voters": f"0@127.0.0.1:{ports[0]}"}
-        properties, logging = self.directory / "server.properties", self.directory / "log4j2.yaml"
-        properties.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-        logging.write_text(brokers.LOGGING)
-        self.prefix = ["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G", f"KAFKA_LOG4J={logging}"]
-        subprocess.run(
-            [f"{brokers.KAFKA_HOME}/bin/kafka-storage.sh", "format", "-t", "bWFydGxldC1jb21wYXJlZA", "-c", properties],
-            check=True, capture_output=True)
 
 
 class Compared(clusters.Cluster):
@@ -50,7 +27,7 @@ class Compared(clusters.Cluster):
             super().__init__(self.directory, SETTINGS)
         else:
             ports = reserve_ports(4)
-            self.etcd, *self.brokers = (KafkaNode(self.directory, node, ports) for node in range(4))
+            self.etcd, *self.brokers = (clusters.KafkaNode(self.directory, node, ports, SETTINGS) for node in range(4))
 
     def __enter__(self):
         super().__enter__()

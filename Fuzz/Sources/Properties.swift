@@ -1,4 +1,5 @@
 import MartletConfiguration
+import TextFormats
 
 /// A `server.properties`, and what a broker makes of it.
 enum Properties {

@@ -140,3 +140,31 @@ class Cluster:
     def heal(self):
         """Waits until every replica is in sync."""
         self.call("cluster", "brokers", "--wait")
+
+
+class KafkaNode(brokers.Kafka):
+    """A broker of Apache Kafka, or with the id 0 the controller, with the heap that Kafka's own script gives it."""
+
+    ready_within = 300
+
+    def __init__(self, directory, node, ports, settings):
+        super().__init__(directory / f"node-{node}")
+        self.port = ports[node]
+        role, listener = ("broker", "PLAINTEXT") if node else ("controller", "CONTROLLER")
+        settings = settings | {
+            "process.roles": role, "node.id": node, "listeners": f"{listener}://{self.address}", "log.dirs": self.data,
+            "controller.listener.names": "CONTROLLER", "controller.quorum.voters": f"0@127.0.0.1:{ports[0]}"}
+        properties, logging = self.directory / "server.properties", self.directory / "log4j2.yaml"
+        properties.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
+        logging.write_text(brokers.LOGGING)
+        self.prefix = ["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G", f"KAFKA_LOG4J={logging}"]
+        brokers.format_kafka_directory(properties, "bWFydGxldC1jb21wYXJlZA")
+
+
+class KafkaCluster(Cluster):
+    """The same of Apache Kafka, with its controller in the place of etcd."""
+
+    def __init__(self, directory, settings):
+        self.directory, ports = directory, reserve_ports(4)
+        settings = {"default.replication.factor": 3, "min.insync.replicas": 2} | settings
+        self.etcd, *self.brokers = (KafkaNode(directory, node, ports, settings) for node in range(4))

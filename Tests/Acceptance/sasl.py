@@ -1,5 +1,6 @@
 """SASL step by step, and an OAuth provider, both without Martlet's code."""
 import base64
+import contextlib
 import hashlib
 import hmac
 import http.server
@@ -201,3 +202,21 @@ class Provider(http.server.HTTPServer):
     def __exit__(self, *_):
         self.shutdown()
         self.server_close()
+
+
+@contextlib.contextmanager
+def token_endpoint(key):
+    """The URL at which the client `app`, with the secret `right` and the scope `a b`, gets tokens of admin."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            asked = self.headers["Authorization"], self.rfile.read(int(self.headers["Content-Length"]))
+            self.send_response(200 if asked == ("Basic " + text(b"app:right"), b"grant_type=client_credentials&scope=a%20b") else 401)
+            self.end_headers()
+            self.wfile.write(json.dumps({"access_token": key.token(sub="admin"), "expires_in": 3600}).encode())
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()

@@ -1,9 +1,7 @@
 """Martlet's commands as clients of secured listeners."""
-import http.server
 import json
 import os
 import subprocess
-import threading
 from types import SimpleNamespace
 
 import pytest
@@ -34,23 +32,13 @@ def broker(tmp_path_factory):
         yield broker
 
 
-class TokenEndpoint(http.server.BaseHTTPRequestHandler):
-    def do_POST(self):
-        asked = self.headers["Authorization"], self.rfile.read(int(self.headers["Content-Length"]))
-        self.send_response(200 if asked == ("Basic " + sasl.text(b"app:right"), b"grant_type=client_credentials&scope=a%20b") else 401)
-        self.end_headers()
-        self.wfile.write(json.dumps({"access_token": KEY.token(sub="admin"), "expires_in": 3600}).encode())
-
-
 @pytest.fixture(scope="module")
 def oauth(broker):
-    with http.server.HTTPServer(("127.0.0.1", 0), TokenEndpoint) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+    with sasl.token_endpoint(KEY) as url:
         yield broker.client() | {
-            "sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": f"http://127.0.0.1:{server.server_port}",
+            "sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": url,
             "sasl.oauthbearer.client.credentials.client.id": "app", "sasl.oauthbearer.client.credentials.client.secret": "right",
             "sasl.oauthbearer.scope": "a b"}
-        server.shutdown()
 
 
 def token_file(broker, **claims):

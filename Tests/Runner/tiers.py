@@ -34,6 +34,7 @@ ACCEPTANCE_FILES = {
     "bounds": ["test_*bounds.py", "test_fuzz.py"],
     "packaging": ["test_installed.py"],
     "console": ["test_console.py", "test_http_api_schemathesis.py"],
+    "client": ["test_swift_client.py"],
     "mixed": ["test_mixed.py"],
 }
 
@@ -126,6 +127,8 @@ def nightly_acceptance(name):
         own, workers = files(["test_*.py"]) - files(sum(ACCEPTANCE_FILES.values(), [])), MUCH_WAITING
     # Clusters are killed over Debian's etcd 3.4, which `make cluster` uses. The other parts have version 3.6.
     variables = {"SERVERS_HOME": None} if name == "kills" else {}
+    if name == "client":
+        return Part(name, lambda: [Pytest(name, sorted(own), "nightly", workers), make("client-docs")], ("build", "build-tests"))
     if name == "mixed":
         variables["MIXED_MINUTES"] = str(minutes := setting("MIXED_MINUTES", 30))
         variables["timeout"] = 3600 + 60 * minutes

@@ -44,7 +44,7 @@ struct BannedWordTests {
     }
 
     @Test func serverHasNoSwiftConcurrency() {
-        for file in Repository.sources {
+        for file in Repository.sources where ImportTable.current.rows[file.module]?.kind != "product" {
             for use in file.uses(of: ["async", "await", "actor", "Task"]) {
                 Issue.record("\(file):\(use.line) \(use.word): work belongs to a shard")
             }

@@ -19,6 +19,8 @@ enum Exceptions {
     ]
 
     static let locks: [Place] = [
+        ("Sources/Client/MartletClient/Loop/", "where the tasks of an application meet the client's event loop"),
+        ("Sources/Testing/", "any task of a test may start and stop a broker"),
         ("Sources/Support/Runtime/", "mailboxes and the blocking pool: where threads meet"),
         ("Sources/Support/HTTPServer/", "where the library's thread meets those that respond"),
         ("Sources/Server/BrokerCore/Context/BrokerStatus.swift", "health is told while every other thread is busy"),

@@ -4,6 +4,7 @@ import MartletConfiguration
 import Mirroring
 import PlainText
 import TLS
+import TextFormats
 
 /// A file with the properties of Kafka's clients. Those that commands have no use for are ignored.
 package struct ClientSettings {
@@ -14,7 +15,7 @@ package struct ClientSettings {
 
     package init(path: String) throws {
         do {
-            for entry in try PropertiesFile(readText(path)).entries { values[entry.key] = entry.value.trimmed }
+            values = try PropertiesFile(readText(path)).values
             security = try LinkSecurity(clientProperties: values)
         } catch let error as UnreadableFile {
             throw ValidationError("\(error)")

@@ -1,5 +1,6 @@
 import MartletConfiguration
 import PlainText
+import TextFormats
 
 /// The `KAFKA_*` variables of a process, and `CLUSTER_ID`. It notes which of them were used, and what is wrong with them.
 final class KafkaVariables {

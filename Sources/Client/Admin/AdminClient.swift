@@ -4,18 +4,14 @@ import KafkaClientCore
 public struct AdminClient {
     package let client: Client
 
-    public var acls: AclAdmin { AclAdmin(client: client) }
     public var cluster: ClusterAdmin { ClusterAdmin(client: client) }
     public var groups: GroupAdmin { GroupAdmin(client: client) }
-    public var mirrors: MirrorAdmin { MirrorAdmin(client: client) }
     public var quotas: QuotaAdmin { QuotaAdmin(client: client) }
     public var reassignments: ReassignmentAdmin { ReassignmentAdmin(client: client) }
     public var settings: SettingsAdmin { SettingsAdmin(client: client) }
-    public var survey: SourceSurvey { SourceSurvey(client: client) }
     public var topics: TopicAdmin { TopicAdmin(client: client) }
     public var transactions: TransactionAdmin { TransactionAdmin(client: client) }
     package var usage: UsageAdmin { UsageAdmin(client: client) }
-    public var users: UserAdmin { UserAdmin(client: client) }
 }
 
 extension Client {

@@ -6,7 +6,7 @@ public typealias AdminCompletion<Value> = (Result<Value, ClientError>) -> Void
 extension Client {
 
     /// Requests one item after another and joins the responses. The first error ends it.
-    func collect<Item, Row>(
+    package func collect<Item, Row>(
         _ items: ArraySlice<Item>, after earlier: [[Row]] = [],
         each: @escaping (Item, @escaping AdminCompletion<[Row]>) -> Void, completion: @escaping AdminCompletion<[Row]>
     ) {
@@ -19,7 +19,7 @@ extension Client {
     }
 
     /// Makes a change for one item after another. The first error ends it.
-    func changeEach<Item>(
+    package func changeEach<Item>(
         _ items: [Item], completion: @escaping AdminCompletion<Void>,
         _ change: @escaping (Item, @escaping AdminCompletion<Void>) -> Void
     ) {
@@ -47,7 +47,7 @@ extension Sequence {
 }
 
 extension Array {
-    func chunks(ofCount size: Int) -> [[Element]] {
+    package func chunks(ofCount size: Int) -> [[Element]] {
         stride(from: 0, to: count, by: size).map { Array(self[$0...].prefix(size)) }
     }
 }
@@ -57,7 +57,7 @@ package struct ChangeResult {
     package let errorCode: Int16
     let errorMessage: String?
 
-    init(_ errorCode: Int16, _ errorMessage: String?) {
+    package init(_ errorCode: Int16, _ errorMessage: String?) {
         self.errorCode = errorCode
         self.errorMessage = errorMessage
     }

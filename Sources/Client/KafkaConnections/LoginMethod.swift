@@ -63,7 +63,7 @@ package enum LoginMethod: Sendable {
 package struct LinkFailure: Error, CustomStringConvertible {
     package let description: String
     /// Whether the same settings would fail again.
-    let isRefusal: Bool
+    package let isRefusal: Bool
 
     static func refused(_ reason: String) -> LinkFailure { LinkFailure(description: reason, isRefusal: true) }
     static func passing(_ reason: String) -> LinkFailure { LinkFailure(description: reason, isRefusal: false) }

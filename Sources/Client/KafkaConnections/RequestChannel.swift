@@ -78,14 +78,14 @@ struct RequestChannel {
             if case .negotiating(let version) = state {
                 return try negotiationReceived(&cursor, version: version, into: &writer)
             }
-            guard let oldest = pending.popFirst() else { return .violation("a response without a request") }
+            guard let oldest = pending.first else { return .violation("a response without a request") }
             let apiKey = oldest.request.apiKey
             let header = try ResponseHeader(
                 from: &cursor, headerVersion: apiKey.responseHeaderVersion(oldest.version))
             guard header.correlationId == oldest.correlationId else {
-                pending.prepend(oldest)
                 return .violation("response \(header.correlationId) in place of \(oldest.correlationId)")
             }
+            _ = pending.popFirst()
             let body = UnsafeMutableRawBufferPointer(rebasing: frame[(frame.count - cursor.remaining)...])
             return .response(oldest.request, ReceivedResponse(version: oldest.version, mutableBody: body))
         } catch {

@@ -4,6 +4,7 @@ import KafkaMessages
 import Mirroring
 import PlainText
 import Runtime
+import ServerAdmin
 
 /// A mirror in Martlet's brokers that runs while this client tells them that it is still there.
 package final class AttendedMirror {

@@ -5,6 +5,7 @@ import KafkaMessages
 import KafkaProtocol
 import Mirroring
 import Runtime
+import ServerAdmin
 
 /// What a tool for mirrors runs on: a client of the target, and the callbacks by which the tool reports.
 package final class MirrorSession {

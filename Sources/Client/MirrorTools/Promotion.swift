@@ -4,6 +4,7 @@ import KafkaMessages
 import Mirroring
 import PlainText
 import Runtime
+import ServerAdmin
 
 /// Ends the mirroring of topics, at the end of the source or at once.
 package final class Promotion {

@@ -3,22 +3,39 @@ import Runtime
 import TextFormats
 
 /// Sends the requests of a `RegistryClient` by HTTP, and waits for each response.
-struct HTTPTransport {
-    let url: String
-    let timeout: Interval
-    let access: RegistryAccess
+package struct HTTPTransport: Sendable {
+    private let url: String
+    private let timeout: Interval
+    package let access: RegistryAccess
+
+    package init(url: String, timeout: Interval, access: RegistryAccess) {
+        (self.url, self.timeout, self.access) = (url, timeout, access)
+    }
 
     func send(_ method: String, _ path: [String], _ query: [String: String], _ body: JSON?) throws -> (
         status: Int, json: JSON
     ) {
+        try read(exchange(access.prepared(request(method, path, query, body), access.awaitCredentials())))
+    }
+
+    /// A request without a login. With `read`, for those who cannot wait.
+    package func request(_ method: String, _ path: [String], _ query: [String: String], _ body: JSON?)
+        -> HTTPClientRequest
+    {
         let parameters = query.map { "\($0.key)=\($0.value.percentEncoded)" }.sorted().joined(separator: "&")
         let target = path.map(\.percentEncoded).joined(separator: "/") + (query.isEmpty ? "" : "?" + parameters)
         var request = HTTPClientRequest(
             url: url + (url.hasSuffix("/") ? "" : "/") + target, body: body?.serialized, timeout: timeout)
         (request.method, request.connectTimeout) = (method, timeout)
         request.headers = [("Content-Type", "application/vnd.schemaregistry.v1+json")]
-        try access.prepare(&request)
-        let response = try exchange(request)
+        return request
+    }
+
+    package func read(_ outcome: Result<HTTPClientResponse, HTTPClientError>) throws(SchemaFailure) -> (
+        status: Int, json: JSON
+    ) {
+        let response = try outcome.mapError { SchemaFailure("the schema registry at \(place) does not respond: \($0)") }
+            .get()
         guard let json = try? JSON(response.body) else {
             throw SchemaFailure(
                 "\(place) responds with status \(response.status) and no JSON: is it a schema registry?")
@@ -29,7 +46,7 @@ struct HTTPTransport {
     /// The address without a password that it may contain.
     private var place: Substring { url.split(separator: "@").last ?? "" }
 
-    private func exchange(_ request: HTTPClientRequest) throws -> HTTPClientResponse {
+    private func exchange(_ request: HTTPClientRequest) throws -> Result<HTTPClientResponse, HTTPClientError> {
         var outcome: Result<HTTPClientResponse, HTTPClientError>?
         try EventLoop.run(name: "registry") { eventLoop in
             do throws(HTTPClientError) {
@@ -44,10 +61,7 @@ struct HTTPTransport {
                 eventLoop.stop()
             }
         }
-        switch outcome {
-        case .success(let response): return response
-        case .failure(let error): throw SchemaFailure("the schema registry at \(place) does not respond: \(error)")
-        case nil: preconditionFailure("the loop is stopped by the outcome")
-        }
+        guard let outcome else { preconditionFailure("the loop is stopped by the outcome") }
+        return outcome
     }
 }

@@ -5,12 +5,13 @@ import SASL
 import TLS
 import TextFormats
 
-/// How a command trusts a registry and logs in there: as at the brokers, unless its settings say otherwise.
-package struct RegistryAccess {
+/// How a client trusts a registry and logs in there: as at the brokers, unless its settings say otherwise.
+package struct RegistryAccess: Sendable {
     /// USER:PASSWORD, if the registry has a login of its own.
     package let userInfo: String?
     package private(set) var authorities: String?
-    private var inherited: (login: LoginMethod, pool: BlockingPool)?
+    /// The login at the brokers, if it serves here too.
+    package private(set) var inheritedLogin: LoginMethod?
 
     /// - Parameter setting: looks up one of Kafka's client settings.
     package init(to url: String, security: LinkSecurity, setting: @escaping (String) -> String?) throws {
@@ -19,27 +20,30 @@ package struct RegistryAccess {
         guard url.hasPrefix("https://") else { return }
         let trusted = try TLSSettings { setting("schema.registry." + $0) ?? setting($0) }.authorities()
         if !trusted.isEmpty { authorities = trusted.map(\.pem).joined() }
-        if let login = security.login, !url.contains("@") {
-            inherited = (login, try BlockingPool(name: "login", threads: 1))
+        if userInfo == nil, !url.contains("@") { inheritedLogin = security.login }
+    }
+
+    /// - Parameter credentials: those of `inheritedLogin`.
+    package func prepared(_ request: HTTPClientRequest, _ credentials: SaslCredentials?) -> HTTPClientRequest {
+        var request = request
+        request.authorities = authorities
+        if let value = userInfo.map({ "Basic " + Base64.encode($0.utf8) }) ?? credentials?.httpAuthorization {
+            request.headers.append(("Authorization", value))
         }
+        return request
     }
 
     /// May wait for a token.
-    func prepare(_ request: inout HTTPClientRequest) throws {
-        request.authorities = authorities
-        if let value = try authorization() { request.headers.append(("Authorization", value)) }
-    }
-
-    private func authorization() throws -> String? {
-        if let userInfo { return "Basic " + Base64.encode(userInfo.utf8) }
-        guard let inherited else { return nil }
+    func awaitCredentials() throws -> SaslCredentials? {
+        guard let inheritedLogin else { return nil }
+        let pool = try BlockingPool(name: "login", threads: 1)
         var outcome: CredentialSource.Outcome?
         try EventLoop.run(name: "login") { eventLoop in
-            CredentialSource(inherited.login, on: eventLoop, pool: inherited.pool).get {
+            CredentialSource(inheritedLogin, on: eventLoop, pool: pool).get {
                 outcome = $0
                 eventLoop.stop()
             }
         }
-        return try outcome?.get().httpAuthorization
+        return try outcome?.get()
     }
 }

@@ -1,5 +1,5 @@
+import RegistryProtocol
 import SchemaCore
-import SchemaRegistry
 import TextFormats
 
 /// What has come of registering a schema.
@@ -46,6 +46,13 @@ extension RegistryClient {
         try send("POST", ["subjects", subject, "versions"], query, body: schema)
         // Older registries respond to a registration with the id alone.
         return .registered(try find(schema, in: subject, query))
+    }
+
+    /// The id of a schema in a subject; nil if it is not registered there.
+    package func id(of schema: JSON, in subject: String, registering: Bool) throws -> Int32? {
+        if let known = try find(schema, in: subject) { return known.id }
+        guard registering else { return nil }
+        return try send("POST", ["subjects", subject, "versions"], body: schema)["id"]?.int32Value
     }
 
     package func check(_ schema: JSON, in subject: String, allowsNewSubject: Bool) throws -> SchemaCheck {

@@ -1,25 +1,29 @@
 import Bytes
 import PlainText
+import RegistryProtocol
 import Runtime
 import SchemaCore
-import SchemaRegistry
 import TextFormats
 
-/// Why a command could not do its work with schemas.
+/// Why work with schemas failed.
 package struct SchemaFailure: Error, CustomStringConvertible {
-    package let description: String
+    package let message: String
+    /// What the user of a command can do about it.
+    private var advice: String?
+    package var description: String { message + (advice.map { "\n" + $0 } ?? "") }
     /// The registry's `error_code`, if it refused.
     package var code: RegistryError.Code?
 
-    package init(_ description: String, code: RegistryError.Code? = nil) {
-        (self.description, self.code) = (description, code)
+    package init(_ message: String, code: RegistryError.Code? = nil) {
+        (self.message, self.code) = (message, code)
     }
 
     /// A heading, then reasons. Each sentence of a reason gets a line.
     package init(lines: [String], code: RegistryError.Code? = nil) {
         let text = lines.map(\.printable).joined(separator: "\n  ")
         let sentences = text.replacing(". At ", with: ".\n    At ").replacing(". To fix ", with: ".\n    To fix ")
-        self.init(sentences + (SchemaFailure.advice(on: text, code).map { "\n" + $0 } ?? ""), code: code)
+        self.init(sentences, code: code)
+        advice = SchemaFailure.advice(on: text, code)
     }
 
     private static func advice(on text: String, _ code: RegistryError.Code?) -> String? {
@@ -120,7 +124,10 @@ package struct RegistryClient {
     }
 
     /// Parses a schema of a subject, with all that it refers to.
-    package func parse(_ content: SchemaContent, of subject: String) throws -> any ParsedSchema {
+    package func parse<Schema>(
+        _ content: SchemaContent, of subject: String,
+        by parser: (String, [SchemaDependency]) throws(SchemaError) -> Schema
+    ) throws -> Schema {
         var failure: (any Error)?
         do throws(SchemaError) {
             let dependencies = try content.dependencies(in: SubjectName(subject).context) { subject, version in
@@ -131,7 +138,7 @@ package struct RegistryClient {
                     return nil
                 }
             }
-            return try content.type.parse(content.text, dependencies: dependencies)
+            return try parser(content.text, dependencies)
         } catch {
             throw failure ?? SchemaFailure("the schema is invalid: \(error)", code: .invalidSchema)
         }

@@ -1,3 +1,5 @@
+import TextFormats
+
 extension BrokerSettings {
     public var hasAuthorizer: Bool { value(of: "authorizer.class.name")?.text == BrokerKeys.standardAuthorizer }
     public var auditFile: String? { nonEmpty("martlet.audit.file") }

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// The typed configuration of a broker. Sizes are in bytes, and times in milliseconds.
 public struct BrokerConfiguration: Sendable {
     /// The text and the origin of each setting.

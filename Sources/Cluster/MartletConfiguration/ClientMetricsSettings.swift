@@ -1,3 +1,5 @@
+import TextFormats
+
 /// The settings of a client metrics subscription, which says what clients report.
 public enum ClientMetricsSettings {
     /// All keys, sorted by name.

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// The type of a key's value. The raw values are those of DescribeConfigs.
 public enum ConfigurationType: Int8, Sendable {
     case boolean = 1
@@ -93,15 +95,4 @@ extension ConfigurationType {
 struct ConfigurationReason: Error, Equatable, ExpressibleByStringInterpolation {
     let text: String
     init(stringLiteral text: String) { self.text = text }
-}
-
-extension String {
-    /// The text without the characters up to U+0020 at both ends.
-    package var trimmed: String {
-        let scalars = unicodeScalars
-        guard let first = scalars.firstIndex(where: { $0.value > 0x20 }),
-            let last = scalars.lastIndex(where: { $0.value > 0x20 })
-        else { return "" }
-        return String(scalars[first...last])
-    }
 }

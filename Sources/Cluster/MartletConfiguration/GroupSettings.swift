@@ -1,3 +1,5 @@
+import TextFormats
+
 /// The settings of groups. A group's own settings take precedence over the broker's.
 public struct GroupSettings: Sendable {
     private let live: LiveSettings

@@ -1,4 +1,5 @@
 import SASL
+import TextFormats
 
 /// Reads a broker's listeners from its settings.
 struct ListenerReader {

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// The present settings of a broker. Settings made at run time for this broker take precedence over those for all
 /// brokers, and these over the settings from the start of the process.
 public struct LiveSettings: Sendable {

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// The description of a setting in DescribeConfigs.
 public struct SettingDescription: Sendable, Equatable {
     /// A source that gives the setting a value.

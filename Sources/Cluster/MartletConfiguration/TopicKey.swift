@@ -1,3 +1,5 @@
+import TextFormats
+
 /// A setting of topics. `TopicKey+Table.swift` declares them all.
 public struct TopicKey: Sendable {
     typealias Apply = @Sendable (inout TopicConfiguration, ConfigurationValue) -> Void

@@ -1,3 +1,7 @@
+#if !__has_include(<curl/curl.h>)
+#error "a library is missing: sudo apt install libcurl4-openssl-dev"
+#endif
+
 #include "martlet_curl.h"
 #include "martlet_library.h"
 

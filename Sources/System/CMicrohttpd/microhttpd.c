@@ -1,3 +1,7 @@
+#if !__has_include(<microhttpd.h>)
+#error "a library is missing: sudo apt install libmicrohttpd-dev"
+#endif
+
 #include "martlet_microhttpd.h"
 #include "martlet_library.h"
 

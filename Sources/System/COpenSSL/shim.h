@@ -1,4 +1,8 @@
 #pragma once
+#if !__has_include(<openssl/ssl.h>)
+#error "a library is missing: sudo apt install libssl-dev"
+#endif
+
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>

@@ -1,3 +1,7 @@
+#if !__has_include(<re2/re2.h>)
+#error "a library is missing: sudo apt install libre2-dev"
+#endif
+
 #include "martlet_re2.h"
 
 #include <re2/re2.h>

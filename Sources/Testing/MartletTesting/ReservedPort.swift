@@ -1,4 +1,4 @@
-import Glibc
+package import Glibc
 
 /// A port of 127.0.0.1 that stays its server's as long as this object lives, also while the server restarts.
 ///
@@ -51,7 +51,7 @@ package final class ReservedPort: Sendable {
         socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     }
 
-    private static func loopback(port: UInt16) -> sockaddr_in {
+    package static func loopback(port: UInt16) -> sockaddr_in {
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         address.sin_port = port.bigEndian

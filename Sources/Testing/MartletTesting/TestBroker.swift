@@ -1,27 +1,30 @@
 import Broker
 import Files
 import Glibc
+public import MartletClient
 import MartletConfiguration
+import Synchronization
 
 /// A broker inside the process of a test, with its own port and its own directory. It serves clients as soon as `init`
 /// returns.
 ///
 ///     let broker = try TestBroker()
 ///     defer { broker.stop() }
-///     connect(to: broker.bootstrap)
-public final class TestBroker {
+///     try await broker.withClient { client in try await client.admin.createTopic("orders") }
+public final class TestBroker: Sendable {
     /// `127.0.0.1:PORT`, for a client's `bootstrap.servers`. The port stays the same after a restart.
     public var bootstrap: String { reservedPort.address }
     /// Reserved for the broker as long as this object lives, so nobody takes it during a restart.
     public var port: UInt16 { reservedPort.number }
-    /// For a serializer's `schema.registry.url`, while a broker with `martlet.registry.listeners` runs: `127.0.0.1:0` will do.
-    public var registryURL: String? { server?.registryEndpoints.first.map { "http://\($0)" } }
+    /// For a serializer's `schema.registry.url`, while a broker with a schema registry runs.
+    public var registryURL: String? { server.withLock { $0 }?.registryEndpoints.first.map { "http://\($0)" } }
     /// The directory with the broker's data. `stop` removes it unless it was given to `init`.
     public let directory: String
     private let settings: [String: String]
     private let ownsDirectory: Bool
     private let reservedPort: ReservedPort
-    private var server: BrokerServer?
+    private let registryPort: ReservedPort?
+    private let server = Mutex<BrokerServer?>(nil)
 
     /// Starts a broker.
     ///
@@ -29,9 +32,11 @@ public final class TestBroker {
     ///   - settings: configuration keys and values, over the defaults. Two defaults differ from the broker's:
     ///     `log.dirs` is `directory`, and `group.initial.rebalance.delay.ms` is 0, so that the first member of a group
     ///     gets its partitions at once.
+    ///   - schemaRegistry: whether it serves schemas too, on a port that stays the same after a restart.
     ///   - directory: an existing data directory, which is kept; nil for a temporary one.
     /// - Throws: if a setting is invalid, or the broker cannot start.
-    public init(settings: [String: String] = [:], directory: String? = nil) throws {
+    public init(settings: [String: String] = [:], schemaRegistry: Bool = false, directory: String? = nil) throws {
+        registryPort = schemaRegistry ? try ReservedPort() : nil
         self.settings = settings
         reservedPort = try ReservedPort()
         ownsDirectory = directory == nil
@@ -39,39 +44,54 @@ public final class TestBroker {
         try start()
     }
 
-    /// Starts again after `stop(keepingData:)`, on the same port.
+    /// The defaults of a client, except that consumers start at the oldest record and notice a rebalance sooner.
+    public var clientConfiguration: KafkaClient.Configuration {
+        var configuration = KafkaClient.Configuration(bootstrapServers: bootstrap)
+        configuration.schemaRegistry = registryURL.map { .init(url: $0) }
+        (configuration.consumer.start, configuration.consumer.heartbeatInterval) = (.earliest, .milliseconds(100))
+        return configuration
+    }
+
+    /// Runs `body` with a client that has `clientConfiguration`.
+    ///
+    /// - Throws: what `body` throws, or a `KafkaError` if no broker runs.
+    @discardableResult
+    public func withClient<Value>(_ body: (KafkaClient) async throws -> Value) async throws -> Value {
+        defer { extendLifetime(self) }
+        return try await KafkaClient.withClient(clientConfiguration, body)
+    }
+
+    /// Starts again after `stop(keepingData:)`, on the same port. Does nothing if it is running.
     ///
     /// - Throws: if the broker cannot start.
     public func start() throws {
-        precondition(server == nil, "the broker is running already")
         var all = ["group.initial.rebalance.delay.ms": "0"].merging(settings) { _, own in own }
         all["listeners"] = "PLAINTEXT://\(bootstrap)"
         all["log.dirs"] = settings["log.dirs"] ?? directory
+        if let registryPort { all["martlet.registry.listeners"] = registryPort.address }
         var input = ConfigurationInput()
         input.arguments = all.map { .init(key: $0.key, value: $0.value) }
-        server = try BrokerServer.start(BrokerConfiguration(input))
+        try server.withLock { $0 = try $0 ?? BrokerServer.start(BrokerConfiguration(input)) }
     }
 
     /// Stops the broker cleanly. Removes a temporary directory, unless its data is kept for another `start`.
     public func stop(keepingData: Bool = false) {
-        server?.stop()
-        server = nil
+        server.withLock { $0.take()?.stop() }
         if ownsDirectory, !keepingData { removeDirectory() }
     }
 
     /// Ends the broker as `kill -9` ends its process. Its data is kept for another `start`, which checks the logs.
     public func kill() {
-        server?.kill()
-        server = nil
+        server.withLock { $0.take()?.kill() }
     }
 
-    var isRunning: Bool { server != nil }
+    var isRunning: Bool { server.withLock { $0 != nil } }
 
     /// How many running brokers of its cluster the broker knows.
-    func knownBrokerCount() throws -> Int { try server?.runningBrokerCount() ?? 0 }
+    func knownBrokerCount() throws -> Int { try server.withLock { try $0?.runningBrokerCount() } ?? 0 }
 
     deinit {
-        if server != nil { stop() }
+        stop()
     }
 
     static func temporaryDirectory() throws(TestBrokerError) -> String {

@@ -1,5 +1,7 @@
 import Files
 import Glibc
+public import MartletClient
+import Synchronization
 
 /// Several brokers inside the process of a test, which are one cluster. They share an etcd, which the cluster starts and ends.
 ///
@@ -9,13 +11,14 @@ import Glibc
 ///     cluster.kill(2)
 ///
 /// The ids of the brokers (`node.id`) begin with 1.
-public final class TestCluster {
+public final class TestCluster: Sendable {
     /// `127.0.0.1:PORT` of every broker, separated by commas, for a client's `bootstrap.servers`. The ports stay the same after a
     /// restart.
     public var bootstrap: String { brokers.map(\.bootstrap).joined(separator: ",") }
     private let directory: String
-    private var brokers: [TestBroker] = []
-    private var etcd: EtcdProcess?
+    private let started = Mutex<[TestBroker]>([])
+    private let etcd = Mutex<EtcdProcess?>(nil)
+    private var brokers: [TestBroker] { started.withLock { $0 } }
 
     /// Starts a cluster. It serves clients as soon as `init` returns.
     ///
@@ -32,19 +35,40 @@ public final class TestCluster {
         precondition(count > 0, "a cluster has brokers")
         directory = try TestBroker.temporaryDirectory()
         do {
-            let etcd = try EtcdProcess(program, in: directory)
-            self.etcd = etcd
+            let address = try etcd.withLock {
+                let process = try EtcdProcess(program, in: directory)
+                let address = process.address
+                $0 = process
+                return address
+            }
             for id in 1...count {
                 var all = settings.merging(own(id)) { _, own in own }
                 all["node.id"] = "\(id)"
-                all["martlet.metadata.store"] = "etcd://\(etcd.address)/test"
-                brokers.append(try TestBroker(settings: all, directory: "\(directory)/broker-\(id)"))
+                all["martlet.metadata.store"] = "etcd://\(address)/test"
+                let broker = try TestBroker(settings: all, directory: "\(directory)/broker-\(id)")
+                started.withLock { $0.append(broker) }
             }
             try waitForEachOther()
         } catch {
             stop()
             throw error
         }
+    }
+
+    /// As `TestBroker.clientConfiguration`, with the addresses of all brokers.
+    public var clientConfiguration: KafkaClient.Configuration {
+        var configuration = broker(1).clientConfiguration
+        configuration.bootstrapServers = bootstrap
+        return configuration
+    }
+
+    /// Runs `body` with a client that has `clientConfiguration`.
+    ///
+    /// - Throws: what `body` throws, or a `KafkaError` if no broker runs.
+    @discardableResult
+    public func withClient<Value>(_ body: (KafkaClient) async throws -> Value) async throws -> Value {
+        defer { extendLifetime(self) }
+        return try await KafkaClient.withClient(clientConfiguration, body)
     }
 
     /// `127.0.0.1:PORT` of one broker.
@@ -67,13 +91,12 @@ public final class TestCluster {
     /// Ends all brokers and etcd, and removes their data.
     public func stop() {
         for broker in brokers where broker.isRunning { broker.kill() }
-        etcd?.stop()
-        etcd = nil
+        etcd.withLock { $0.take()?.stop() }
         try? RealFileSystem().removeDirectory(directory)
     }
 
     deinit {
-        if etcd != nil { stop() }
+        stop()
     }
 
     private func broker(_ id: Int) -> TestBroker {
@@ -83,7 +106,7 @@ public final class TestCluster {
 
     /// The brokers learn of each other one by one. A topic that is created before could lack replicas.
     private func waitForEachOther() throws {
-        let running = brokers.filter(\.isRunning)
+        var running: [TestBroker] { brokers.filter(\.isRunning) }
         while try !running.allSatisfy({ try $0.knownBrokerCount() >= running.count }) { usleep(2_000) }
     }
 }

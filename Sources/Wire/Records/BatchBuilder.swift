@@ -26,9 +26,10 @@ public struct BatchBuilder: ~Copyable {
     var maxTimestamp: Int64 = -1
     public private(set) var recordCount: Int32 = 0
 
-    public init(_ options: Options = Options()) {
+    /// - Parameter capacity: the bytes to allocate at first.
+    public init(_ options: Options = Options(), capacity: Int = 512) {
         self.options = options
-        writer = ByteWriter(capacity: 512)
+        writer = ByteWriter(capacity: capacity)
         writer.skipBatchHeader()
     }
 

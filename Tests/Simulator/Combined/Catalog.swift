@@ -4,6 +4,7 @@ import KafkaClientCore
 import Metadata
 import Runtime
 import SchemaRegistry
+import ServerAdmin
 
 /// The rights and schemas that were made in one site, and what became of them.
 ///

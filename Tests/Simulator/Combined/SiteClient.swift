@@ -6,6 +6,7 @@ import KafkaMessages
 import KafkaProtocol
 import Mirroring
 import Runtime
+import ServerAdmin
 import Synchronization
 
 /// Martlet's own client in a process of the simulation, with calls that step the simulation until they have a result.

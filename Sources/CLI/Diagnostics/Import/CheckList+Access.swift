@@ -7,6 +7,7 @@ import Metadata
 import MirrorTools
 import Mirroring
 import PlainText
+import ServerAdmin
 
 extension CheckList {
     private static let allowsEveryone = "allow.everyone.if.no.acl.found"

@@ -6,6 +6,7 @@ import KafkaProtocol
 import MirrorTools
 import Mirroring
 import PlainText
+import ServerAdmin
 
 /// What an import will bring, how long it takes, and what has to be done by hand. It follows from the facts alone.
 package struct CheckList {

@@ -10,6 +10,7 @@ import MirrorTools
 import Mirroring
 import Records
 import Runtime
+import ServerAdmin
 
 /// Collects the facts for an import, with one request after another. It changes nothing.
 package final class ImportExamination {

@@ -1,6 +1,7 @@
 import Bytes
 import CommandSession
 import KafkaClientCore
+import RegistryProtocol
 import SchemaRegistry
 import TopicRecords
 

@@ -14,7 +14,7 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
     private let member: GroupConsumer
     /// The offset after the last record that was added to the output but not printed yet, by partition.
     private var unwritten: [TopicPartition: Int64] = [:]
-    /// How far each partition was read.
+    /// How far each partition was printed.
     private var positions: [TopicPartition: Int64] = [:]
     /// The partitions whose end was not reached yet.
     private var open: Set<TopicPartition> = []
@@ -57,8 +57,8 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         endIfAllIsRead()
     }
 
-    package func groupConsumer(
-        _ consumer: GroupConsumer, received record: ConsumedRecord, from partition: TopicPartition
+    package func consumer(
+        _ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition
     ) {
         guard !hasEnded else { return }
         guard output.append(record, partition) else {
@@ -71,12 +71,12 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         if output.count == limit { end(.success) }
     }
 
-    package func groupConsumer(
-        _ consumer: GroupConsumer, reached position: Int64, end: Int64, of partition: TopicPartition
+    package func consumer(
+        _ consumer: Consumer, reached position: Int64, end: Int64, of partition: TopicPartition
     ) {
         guard !hasEnded else { return }
         // Markers and aborted records count as read, or the group would keep a lag with nothing to read.
-        if positions.updateValue(position, forKey: partition) != position { unwritten[partition] = position }
+        unwritten[partition] = position
         guard write() else { return self.end(.success) }
         if position >= end {
             open.remove(partition)
@@ -84,15 +84,31 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         }
     }
 
-    package func groupConsumer(_ consumer: GroupConsumer, lost position: Int64, of partition: TopicPartition) {
+    package func consumer(_ consumer: Consumer, lost position: Int64, of partition: TopicPartition) {
         guard !hasEnded else { return }
         progress.clear()
         session.terminal.writeError(
-            "group \(consumer.configuration.group): offset \(position) of \(partition) is not in its log: continuing at \(goingOn)\n"
+            "group \(member.configuration.group): offset \(position) of \(partition) is not in its log: continuing at \(goingOn)\n"
         )
     }
 
-    package func groupConsumerWillRevoke(_ consumer: GroupConsumer) { _ = write() }
+    package func groupConsumer(
+        _ consumer: GroupConsumer, revoking partitions: [TopicPartition], areLost: Bool, done: @escaping () -> Void
+    ) {
+        _ = write()
+        done()
+    }
+
+    package func processedOffsets(of consumer: GroupConsumer) -> [TopicPartition: Int64] { positions }
+
+    package func groupConsumer(_ consumer: GroupConsumer, couldNotCommit error: ClientError) {
+        progress.clear()
+        session.terminal.warn("records may be read again: \(error)")
+    }
+
+    package func consumer(_ consumer: Consumer, failed partition: TopicPartition, with error: ClientError) {
+        member.leave { self.groupConsumer(self.member, failed: error) }
+    }
 
     package func groupConsumer(_ consumer: GroupConsumer, failed error: ClientError) {
         guard !hasEnded else { return }
@@ -109,7 +125,7 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
     private func write() -> Bool {
         defer { unwritten = [:] }
         guard output.flush() else { return false }
-        for (partition, offset) in unwritten { member.processed(upTo: offset, of: partition) }
+        positions.merge(unwritten) { $1 }
         return true
     }
 

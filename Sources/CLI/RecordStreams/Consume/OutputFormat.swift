@@ -3,6 +3,7 @@ import Bytes
 import KafkaClientCore
 import PlainText
 import Records
+import RegistryProtocol
 import SchemaRegistry
 import TextFormats
 import TopicRecords

@@ -3,6 +3,7 @@ import Bytes
 import CommandSession
 import KafkaClientCore
 import PlainText
+import RegistryProtocol
 import SchemaRegistry
 import TextFormats
 import TopicRecords

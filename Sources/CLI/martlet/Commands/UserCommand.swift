@@ -4,6 +4,7 @@ import CommandSession
 import Glibc
 import KafkaConnections
 import PlainText
+import ServerAdmin
 import TextFormats
 
 struct UserCommand: ParsableCommand {

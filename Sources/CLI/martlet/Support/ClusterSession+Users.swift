@@ -3,6 +3,7 @@ import Bytes
 import CommandSession
 import Metadata
 import PlainText
+import ServerAdmin
 
 extension ClusterSession {
     /// Prints a note if the cluster has no password for a user, whose name may be misspelt. Certificates and tokens name users

@@ -19,7 +19,7 @@ public struct DescribedQuotas: Sendable, Equatable {
     /// By Kafka's keys: `producer_byte_rate`.
     public let values: [String: Double]
     /// By key: the clusters that a mirrored quota has come through, if they were requested.
-    var origins: [String: String] = [:]
+    package var origins: [String: String] = [:]
 }
 
 /// Reads and changes the quotas of clients.

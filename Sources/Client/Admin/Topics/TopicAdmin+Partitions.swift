@@ -23,6 +23,23 @@ extension TopicAdmin {
             outcome: { $0.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
 
+    /// Waits some seconds at most until each broker knows so many partitions of a topic. They learn of a change one by one.
+    package func awaitPartitions(of topic: String, count: Int, completion: @escaping () -> Void) {
+        var request = MetadataRequest()
+        (request.topics, request.allowAutoTopicCreation) = ([.init(name: topic)], false)
+        func lag(_ response: MetadataResponse) -> ErrorCode {
+            guard let row = response.topics.first, row.partitions.count < count else { return .none }
+            return row.errorCode == 0 ? .unknownTopicOrPartition : ErrorCode(rawValue: row.errorCode)
+        }
+        let nodes = client.metadata.brokers.keys
+        let responses = ResultCollector<Void>(count: nodes.count) { _ in completion() }
+        for (place, node) in nodes.enumerated() {
+            client.send(request, to: .node(node), timeout: .seconds(3), refusal: lag) { _ in
+                responses.put((), at: place)
+            }
+        }
+    }
+
     /// The selected partitions, sorted. It fails if the topic or one of them does not exist.
     package func find(_ selection: PartitionSelection, completion: @escaping AdminCompletion<[TopicPartition]>) {
         let unknown = ErrorCode.unknownTopicOrPartition

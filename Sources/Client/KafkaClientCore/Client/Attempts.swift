@@ -35,8 +35,7 @@ final class Attempts<Response> {
         self.attempt = attempt
         self.willRetry = willRetry
         self.completion = completion
-        backoff = Backoff(
-            initial: client.configuration.retryBackoff, maximum: client.configuration.retryBackoffMaximum)
+        backoff = client.configuration.backoff
     }
 
     func start() {

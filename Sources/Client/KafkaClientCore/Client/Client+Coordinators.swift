@@ -69,6 +69,8 @@ extension Client {
         guard !metadata.brokers.isEmpty else {
             return describeCluster(topics: []) { [weak self] result in
                 switch result {
+                case .success(let cluster) where cluster.brokers.isEmpty:
+                    completion(.failure(ClientError(.leaderUnavailable, "the cluster names no broker")))
                 case .success: self?.findCoordinator(of: key, timeout: timeout, completion: completion)
                 case .failure(let error): completion(.failure(error))
                 }

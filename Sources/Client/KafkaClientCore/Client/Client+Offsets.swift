@@ -56,8 +56,7 @@ private final class OffsetLookup {
         self.completion = completion
         earlierResponses = client.metadata.responseCount
         open = wanted
-        backoff = Backoff(
-            initial: client.configuration.retryBackoff, maximum: client.configuration.retryBackoffMaximum)
+        backoff = client.configuration.backoff
     }
 
     func start() {
@@ -166,7 +165,7 @@ private final class OffsetLookup {
 
     private func finishOrRetry() {
         let now = client.loop.now
-        if open.isEmpty || now + client.configuration.retryBackoff >= deadline {
+        if open.isEmpty || client.isClosed || now + client.configuration.retryBackoff >= deadline {
             for partition in open.keys {
                 found[partition] = .failure(
                     lastErrors[partition] ?? ClientError(.timedOut, "no offset of \(partition) in time"))

@@ -37,12 +37,14 @@ extension Client {
 
     /// Repeats `round` while it fails with a retriable error, since its subject may have moved to another broker.
     package func retrying<Value>(
+        timeout: Interval? = nil,
         refusal: @escaping (Value) -> ErrorCode = { _ in .none },
         round: @escaping (@escaping (Result<Value, ClientError>) -> Void) -> Void,
         completion: @escaping (Result<Value, ClientError>) -> Void
     ) {
         let attempts = Attempts(
-            client: self, deadline: loop.now + configuration.callTimeout, attemptTimeout: configuration.requestTimeout,
+            client: self, deadline: loop.now + (timeout ?? configuration.callTimeout),
+            attemptTimeout: configuration.requestTimeout,
             refusal: refusal, attempt: { round($2) }, willRetry: { (_, _) in }, completion: completion)
         attempts.start()
     }

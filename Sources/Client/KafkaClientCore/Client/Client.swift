@@ -30,7 +30,7 @@ public final class Client {
     package let loop: any ClientLoop
     var generator: SeededGenerator
     private var connections: [ConnectionKey: BrokerConnection] = [:]
-    private var isClosed = false
+    private(set) var isClosed = false
     private var metadataState: MetadataState
     private var observers: [(isNeeded: () -> Bool, handler: () -> Void)] = []
     /// Where coordinators were last found.
@@ -61,7 +61,7 @@ public final class Client {
         self.configuration = configuration
         generator = SeededGenerator(seed: seed)
         metadataState = MetadataState(
-            backoff: Backoff(initial: configuration.retryBackoff, maximum: configuration.retryBackoffMaximum))
+            backoff: configuration.backoff)
     }
 
     /// How many topics and coordinators the client has learnt of. It forgets none by itself.
@@ -301,7 +301,7 @@ extension Client {
 }
 
 extension MetadataRequest.MetadataRequestTopic {
-    init(name: String) {
+    package init(name: String) {
         self.init()
         self.name = name
     }

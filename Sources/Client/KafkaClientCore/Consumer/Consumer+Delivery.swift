@@ -22,7 +22,7 @@ extension Consumer {
         _ records: UnsafeRawBufferPointer, of partition: TopicPartition,
         _ partitionResponse: FetchResponseView.Partition
     ) {
-        isInterrupted = false
+        (isInterrupted, fetchedBytes) = (false, records.count)
         let isCommittedOnly = configuration.isolationLevel == .readCommitted
         let end = isCommittedOnly ? partitionResponse.header.lastStableOffset : partitionResponse.header.highWatermark
         var filter = AbortedTransactionFilter(isCommittedOnly ? partitionResponse.header.abortedTransactions ?? [] : [])
@@ -97,7 +97,7 @@ extension Consumer {
             if isInterrupted {
                 // The delegate may have given this partition a new position, which must stay.
                 if let current = positions[partition], current.phase == .ready {
-                    positions[partition]?.offset = offset + 1
+                    positions[partition]?.offset = offset &+ 1
                 }
                 return false
             }

@@ -93,7 +93,7 @@ extension Consumer {
         case .none:
             positions[partition]?.phase = .ready
             positions[partition]?.backoff.reset()
-            deliver(partition, partitionResponse)
+            if demand != .nothing, positions[partition]?.isPaused == false { deliver(partition, partitionResponse) }
         case .offsetOutOfRange:
             let offset = positions[partition]?.offset ?? -1
             if let reset = configuration.offsetReset {

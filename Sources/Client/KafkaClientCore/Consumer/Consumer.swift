@@ -16,7 +16,7 @@ public protocol ConsumerDelegate: AnyObject {
     /// The log has no record at the position, nor ends there; reading goes on where `ConsumerConfiguration.offsetReset` says.
     func consumer(_ consumer: Consumer, lost position: Int64, of partition: TopicPartition)
 
-    /// Reading of the partition has ended, until it is assigned again.
+    /// Reading of the partition has ended, until it is assigned again or `ConsumerConfiguration.failureBackoff` is over.
     func consumer(_ consumer: Consumer, failed partition: TopicPartition, with error: ClientError)
 }
 
@@ -31,6 +31,24 @@ public final class Consumer {
     public let configuration: ConsumerConfiguration
     /// Receives the records and errors.
     public weak var delegate: (any ConsumerDelegate)?
+
+    /// What a delegate that buffers records can take.
+    package enum Demand {
+        case more
+        /// The responses to the fetches that are under way.
+        case pending
+        /// Nothing after the record that is being handed over. What arrives is fetched again later.
+        case nothing
+    }
+
+    package var demand = Demand.more {
+        didSet {
+            if demand == .nothing { isInterrupted = true }
+            if demand == .more { scheduleStep() }
+        }
+    }
+    /// The size of the batches whose records are being handed over.
+    package internal(set) var fetchedBytes = 0
 
     let client: Client
     var positions: [TopicPartition: PartitionPosition] = [:]
@@ -57,8 +75,7 @@ public final class Consumer {
         nextGeneration += 1
         positions[partition] = PartitionPosition(
             phase: .unpositioned(start), generation: nextGeneration,
-            backoff: Backoff(
-                initial: client.configuration.retryBackoff, maximum: client.configuration.retryBackoffMaximum))
+            backoff: client.configuration.backoff)
         isInterrupted = true
         client.track(topic: partition.topic)
         scheduleStep()
@@ -104,12 +121,19 @@ public final class Consumer {
             isStepScheduled = false
             guard !isClosed else { return }
             lookUpStarts()
-            fetch()
+            if demand == .more { fetch() }
         }
     }
 
-    func fail(_ partition: TopicPartition, _ error: ClientError) {
+    func fail(_ partition: TopicPartition, _ error: ClientError, retry: PartitionPosition.Phase = .ready) {
         positions[partition]?.phase = .failed
+        if let wait = configuration.failureBackoff, let generation = positions[partition]?.generation {
+            _ = client.loop.schedule(after: wait) { [weak self] in
+                guard let self, positions[partition]?.generation == generation else { return }
+                positions[partition]?.phase = retry
+                scheduleStep()
+            }
+        }
         delegate?.consumer(self, failed: partition, with: error)
     }
 }
@@ -129,13 +153,15 @@ extension Consumer {
             }
         }
         guard !wanted.isEmpty else { return }
-        let generations = wanted.keys.map { ($0, positions[$0]?.generation) }
+        let generations = wanted.map { ($0, $1, positions[$0]?.generation) }
         client.listOffsets(wanted, isolationLevel: configuration.isolationLevel) { [weak self] results in
             guard let self else { return }
-            for (partition, generation) in generations where positions[partition]?.generation == generation {
+            for (partition, start, generation) in generations where positions[partition]?.generation == generation {
                 switch results[partition] {
                 case .success(let found)?: begin(partition, at: found.offset)
-                case .failure(let error)?: fail(partition, error)
+                case .failure(let error)? where error.isRetriable && configuration.failureBackoff != nil:
+                    positions[partition]?.phase = .unpositioned(start)
+                case .failure(let error)?: fail(partition, error, retry: .unpositioned(start))
                 case nil: positions[partition]?.phase = .failed
                 }
             }

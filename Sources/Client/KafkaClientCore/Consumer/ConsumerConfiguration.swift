@@ -15,6 +15,8 @@ public struct ConsumerConfiguration: Sendable {
     public var partitionMaximumBytes: Int32 = 1 << 20
     /// Where to go on when the position is no longer (or not yet) in the log; nil makes that an error.
     public var offsetReset: StartPosition?
+    /// How long after an error a partition is tried again; nil is never.
+    public var failureBackoff: Interval?
     /// Whether checksums are compared.
     public var checksRecords = true
     /// A batch that unpacks to more is an error.

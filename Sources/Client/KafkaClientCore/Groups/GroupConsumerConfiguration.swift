@@ -3,6 +3,8 @@ import Runtime
 /// How a member of a group behaves. Defaults are those of Kafka's own consumer, where it has the same.
 public struct GroupConsumerConfiguration: Sendable {
     public var group: String
+    /// Whether the coordinator assigns the partitions (KIP-848), and not a member: `group.protocol=consumer`.
+    public var usesConsumerProtocol = false
     public var topics: [String]
     /// A member without a heartbeat for this long is removed: `session.timeout.ms`.
     public var sessionTimeout = Interval.seconds(45)
@@ -12,9 +14,12 @@ public struct GroupConsumerConfiguration: Sendable {
     public var heartbeatInterval = Interval.seconds(3)
     /// How far it has come is stored so often.
     public var commitInterval = Interval.seconds(1)
-    /// Where to begin in a partition that the group has no offset of, or one that is gone.
-    public var start = StartPosition.latest
+    /// Where to begin in a partition that the group has no offset of; nil makes that an error.
+    public var start: StartPosition? = .latest
     public var fetching = ConsumerConfiguration()
+
+    /// Leaves time within the session to find the successor of a coordinator that hangs.
+    var heartbeatTimeout: Interval { .nanoseconds(sessionTimeout.nanoseconds / 3) }
 
     public init(group: String, topics: [String]) {
         self.group = group

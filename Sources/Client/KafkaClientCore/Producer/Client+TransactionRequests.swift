@@ -63,6 +63,50 @@ extension Client {
         }
     }
 
+    /// In version two the group's coordinator adds itself.
+    func addOffsets(
+        of group: String, to transaction: ProducerTransactionState, completion: @escaping (ClientError?) -> Void
+    ) {
+        guard transaction.version == .one else { return completion(nil) }
+        var request = AddOffsetsToTxnRequest()
+        (request.transactionalId, request.groupId) = (transaction.id, group)
+        (request.producerId, request.producerEpoch) = (transaction.identity.id, transaction.identity.epoch)
+        sendToCoordinator(of: .transaction(transaction.id), request, refusal: { ErrorCode(rawValue: $0.errorCode) }) {
+            switch $0.map(\.errorCode) {
+            case .success(0): completion(nil)
+            case .success(let code): completion(ClientError(code, doing: "adding group \(group) to the transaction"))
+            case .failure(let error): completion(error)
+            }
+        }
+    }
+
+    /// One attempt, for an `OffsetCommitter`.
+    func commitOffsets(
+        _ offsets: [TopicPartition: Int64], as member: MemberIdentity, in transaction: ProducerTransactionState,
+        completion: @escaping OffsetCommitter.Responded
+    ) {
+        var request = TxnOffsetCommitRequest()
+        (request.transactionalId, request.groupId) = (transaction.id, member.group)
+        (request.producerId, request.producerEpoch) = (transaction.identity.id, transaction.identity.epoch)
+        (request.memberId, request.generationId) = (member.id, member.epoch)
+        request.topics = Dictionary(grouping: offsets, by: \.key.topic).map { name, entries in
+            var topic = TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic()
+            topic.name = name
+            topic.partitions = entries.map {
+                var row = TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition()
+                (row.partitionIndex, row.committedOffset) = ($0.key.partition, $0.value)
+                return row
+            }
+            return topic
+        }
+        callCoordinator(
+            of: .group(member.group), request, timeout: configuration.requestTimeout,
+            versions: transaction.version.offsetCommitVersions
+        ) {
+            completion(self.commitErrors($0.map { $0.topics.flatMap(\.partitions).map(\.errorCode) }, of: member.group))
+        }
+    }
+
     func end(
         _ transaction: ProducerTransactionState, _ outcome: ProducerTransactionState.Outcome, timeout: Interval?,
         willRetry: @escaping (ClientError) -> Void, completion: @escaping IdentityHandler

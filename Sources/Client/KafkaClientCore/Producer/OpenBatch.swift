@@ -28,7 +28,7 @@ final class OpenBatch {
     private var bufferedBytes = 0
     private var records: [BatchedRecord] = []
 
-    init(openedAt: MonotonicTime, _ packing: BatchPacking) {
+    init(openedAt: MonotonicTime, _ packing: BatchPacking, capacity: Int = 512) {
         self.openedAt = openedAt
         self.packing = packing
         var options = BatchBuilder.Options()
@@ -37,14 +37,14 @@ final class OpenBatch {
         options.isTransactional = packing.isTransactional
         // Its owner closes a batch by its own measure.
         options.sizeLimit = .max
-        builder = BatchBuilder(options)
+        builder = BatchBuilder(options, capacity: capacity)
     }
 
     /// Bytes before compression.
     var size: Int { builder?.size ?? 0 }
 
     /// - Parameter entry: its timestamp is written into the batch, not that of `record`.
-    func append(_ record: ProducerRecord, _ entry: BatchedRecord) {
+    func append(_ record: BorrowedRecord, _ entry: BatchedRecord) {
         let isTaken = builder?.append(
             timestamp: entry.timestamp, key: record.key, value: record.value, headers: record.headers)
         precondition(isTaken == true, "an open batch takes every record that fits into a request")

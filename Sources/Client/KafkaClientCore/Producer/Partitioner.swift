@@ -8,6 +8,10 @@ package struct Partitioner {
 
     /// The partition of a key among `count`.
     package static func partition(ofKey key: [UInt8], count: Int) -> Int32 {
+        key.withUnsafeBytes { partition(ofKey: $0, count: count) }
+    }
+
+    static func partition(ofKey key: UnsafeRawBufferPointer, count: Int) -> Int32 {
         precondition(count > 0, "a topic has a partition")
         let positive = murmur2(key) & 0x7FFF_FFFF
         return Int32(truncatingIfNeeded: Int(positive) % count)
@@ -35,7 +39,7 @@ package struct Partitioner {
 }
 
 /// The 32-bit MurmurHash2 with the seed that Kafka's producer uses.
-func murmur2(_ bytes: [UInt8]) -> UInt32 {
+func murmur2(_ bytes: UnsafeRawBufferPointer) -> UInt32 {
     let multiplier: UInt32 = 0x5BD1_E995
     var hash = UInt32(0x9747_B28C) ^ UInt32(truncatingIfNeeded: bytes.count)
     var index = 0

@@ -21,7 +21,7 @@ extension Producer {
             for entry in entries.dropFirst(kept.count) { report(entry, Producer.abandoned) }
         }
         for partition in partitions.keys {
-            seal(partition)
+            partitions[partition]?.seal()
             let batches = partitions[partition]?.queue.takeRecords(after: firstLoss, packing) ?? []
             for batch in batches { report(batch, partition, .failure(Producer.abandoned)) }
         }

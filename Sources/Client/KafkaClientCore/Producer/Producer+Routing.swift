@@ -6,21 +6,26 @@ import Runtime
 /// From records to batches.
 extension Producer {
     /// Puts a record into its partition's batch, or aside until its topic is known.
-    func accept(_ entry: UnroutedRecord) {
-        let topic = entry.record.topic
+    func accept(_ record: BorrowedRecord, to topic: String, ordinal: Int, delivery: DeliveryHandler?) {
+        var entry: UnroutedRecord {
+            UnroutedRecord(
+                ordinal: ordinal, record: record.copy(for: topic), delivery: delivery, acceptedAt: client.loop.now)
+        }
         // Records of one topic keep their order, also while they wait.
-        if unrouted[topic] == nil, let routed = route(entry) {
+        if unrouted.isEmpty || unrouted[topic] == nil, let routed = route(record, to: topic, ordinal, delivery) {
             if case .failure(let error) = routed { report(entry, error) }
             return
         }
         unrouted[topic, default: []].append(entry)
-        wakeUp(at: entry.acceptedAt + configuration.metadataTimeout)
+        wakeUp(at: client.loop.now + configuration.metadataTimeout)
         client.track(topic: topic)
+        if unrouted[topic]?.count == 1, client.metadata.topicErrors[topic] != nil { client.refreshMetadata() }
     }
 
     /// New metadata: what waited for it may be placed, and a batch may have a leader again.
     func metadataArrived() {
         guard !isClosed else { return }
+        (routes, lastRoute) = ([:], nil)
         for topic in unrouted.keys.sorted() { routeWaiting(topic) }
         if !unrouted.isEmpty { client.refreshMetadata() }
         scheduleDrain()
@@ -30,10 +35,10 @@ extension Producer {
     func expireUnrouted(_ now: MonotonicTime) {
         for (topic, entries) in unrouted {
             let expired = entries.prefix { $0.acceptedAt + configuration.metadataTimeout <= now }
-            guard !expired.isEmpty else {
-                if let first = entries.first { wakeUp(at: first.acceptedAt + configuration.metadataTimeout) }
-                continue
+            if let next = entries.dropFirst(expired.count).first {
+                wakeUp(at: next.acceptedAt + configuration.metadataTimeout)
             }
+            if expired.isEmpty { continue }
             let rest = Array(entries.dropFirst(expired.count))
             unrouted[topic] = rest.isEmpty ? nil : rest
             let error =
@@ -46,7 +51,7 @@ extension Producer {
     private func routeWaiting(_ topic: String) {
         guard let entries = unrouted.removeValue(forKey: topic) else { return }
         for (index, entry) in entries.enumerated() {
-            switch route(entry) {
+            switch entry.record.borrowed({ route($0, to: topic, entry.ordinal, entry.delivery) }) {
             case nil:
                 unrouted[topic] = Array(entries[index...])
                 return
@@ -57,63 +62,49 @@ extension Producer {
     }
 
     /// Nil when the topic is not known yet.
-    private func route(_ entry: UnroutedRecord) -> Result<Void, ClientError>? {
-        let record = entry.record
-        guard let topic = client.metadata.topics[record.topic], !topic.partitions.isEmpty else {
-            guard let error = client.metadata.topicErrors[record.topic], !error.isRetriable else { return nil }
-            return .failure(ClientError(error.rawValue, doing: "finding topic \(record.topic)"))
+    private func route(_ record: BorrowedRecord, to name: String, _ ordinal: Int, _ delivery: DeliveryHandler?)
+        -> Result<Void, ClientError>?
+    {
+        guard let topic = route(of: name) else {
+            guard let error = client.metadata.topicErrors[name], !error.isRetriable else { return nil }
+            return refusal(ClientError(error.rawValue, doing: "finding topic \(name)"))
         }
-        let index: Int32
-        if let partition = record.partition {
-            guard topic.partitions.contains(where: { $0.index == partition }) else {
-                let error = ErrorCode.unknownTopicOrPartition.rawValue
-                let message = "it has \(topic.partitions.count)"
-                return .failure(
-                    ClientError(error, message, doing: "topic \(record.topic) has no partition \(partition)"))
-            }
-            index = partition
-        } else if let key = record.key {
-            index = Partitioner.partition(ofKey: key, count: topic.partitions.count)
-        } else {
-            index = partitioner.stickyPartition(
-                topic: record.topic, size: record.sizeEstimate,
-                available: topic.partitions.filter { $0.leader != nil }.map(\.index), count: topic.partitions.count,
+        let count = topic.partitions.count
+        let index =
+            record.partition ?? record.key.map { Partitioner.partition(ofKey: $0, count: count) }
+            ?? partitioner.stickyPartition(
+                topic: name, size: record.sizeEstimate, available: topic.available, count: count,
                 using: &client.generator)
+        guard (0..<count).contains(Int(index)) else {
+            let error = ErrorCode.unknownTopicOrPartition.rawValue
+            return refusal(ClientError(error, "it has \(count)", doing: "topic \(name) has no partition \(index)"))
         }
-        append(entry, to: TopicPartition(topic: record.topic, partition: index))
+        let entry = BatchedRecord(
+            ordinal: ordinal, timestamp: record.timestamp ?? client.loop.wallClockMs, delivery: delivery)
+        (topic.partitions[Int(index)] ?? partition(index, of: topic)).append(record, entry, now: client.loop.now)
         return .success(())
     }
 
-    private func append(_ entry: UnroutedRecord, to partition: TopicPartition) {
-        let limit = min(configuration.batchSize, configuration.maximumRequestSize - 512)
-        var state =
-            partitions.removeValue(forKey: partition)
-            ?? PartitionState(
-                queue: PartitionQueue(
-                    maximumInFlight: configuration.maximumInFlight, isIdempotent: configuration.isIdempotent,
-                    isTransactional: packing.isTransactional),
-                backoff: Backoff(
-                    initial: client.configuration.retryBackoff, maximum: client.configuration.retryBackoffMaximum))
-        if let open = state.open, open.size + entry.record.sizeEstimate > limit { seal(&state) }
-        if state.open == nil {
-            state.open = OpenBatch(openedAt: client.loop.now, packing)
+    /// A failure by the known metadata, which may be out of date.
+    private func refusal(_ error: ClientError) -> Result<Void, ClientError> {
+        client.refreshMetadata()
+        return .failure(error)
+    }
+
+    private func route(of name: String) -> TopicRoute? {
+        if let lastRoute, lastRoute.name == name { return lastRoute }
+        lastRoute = routes[name]
+        if lastRoute == nil, let topic = client.metadata.topics[name], !topic.partitions.isEmpty {
+            lastRoute = TopicRoute(topic)
+            routes[name] = lastRoute
         }
-        let timestamp = entry.record.timestamp ?? client.loop.wallClockMs
-        state.open?.append(
-            entry.record, BatchedRecord(ordinal: entry.ordinal, timestamp: timestamp, delivery: entry.delivery))
-        if let open = state.open, open.size >= limit { seal(&state) }
-        partitions[partition] = state
+        return lastRoute
     }
 
-    /// Completes the open batch of a partition, if there is one.
-    func seal(_ partition: TopicPartition) {
-        guard var state = partitions.removeValue(forKey: partition) else { return }
-        seal(&state)
-        partitions[partition] = state
-    }
-
-    private func seal(_ state: inout PartitionState) {
-        guard let open = state.open.take() else { return }
-        state.queue.enqueue(open.seal())
+    private func partition(_ index: Int32, of topic: TopicRoute) -> ProducerPartition {
+        let name = TopicPartition(topic: topic.name, partition: index)
+        let state = partitions[name] ?? ProducerPartition(configuration, packing, backoff: client.configuration.backoff)
+        (partitions[name], topic.partitions[Int(index)]) = (state, state)
+        return state
     }
 }

@@ -20,10 +20,9 @@ extension Producer {
         expireBatches(now)
         abandonRecordsAfterLoss()
         var ready: [Int32: [TopicPartition]] = [:]
-        for partition in partitions.keys {
-            sealIfDue(partition, now)
-            assignIdentity(partition)
-            guard let state = partitions[partition] else { continue }
+        for (partition, state) in partitions {
+            sealIfDue(state, now)
+            if state.queue.needsIdentity { assignIdentity(to: state) }
             if let next = state.queue.nextAttempt, next > now { wakeUp(at: next) }
             if let oldest = state.queue.oldestWaiting { wakeUp(at: oldest + configuration.deliveryTimeout) }
             guard state.queue.canTake(now), transaction?.admit(partition) ?? true else { continue }
@@ -50,17 +49,19 @@ extension Producer {
             ?? ClientError(.leaderUnavailable, "\(partition) has no leader that is known")
     }
 
-    private func sealIfDue(_ partition: TopicPartition, _ now: MonotonicTime) {
-        guard let open = partitions[partition]?.open else { return }
+    /// A batch that could not leave yet, since another one waits before it, stays open.
+    private func sealIfDue(_ state: ProducerPartition, _ now: MonotonicTime) {
+        guard let open = state.open, state.queue.nextSize == nil else { return }
         let due = open.openedAt + configuration.linger
-        if due <= now || isFlushing || isFull { seal(partition) } else { wakeUp(at: due) }
+        if due <= now || isFlushing || isFull { state.seal() } else { wakeUp(at: due) }
     }
 
     private func expireBatches(_ now: MonotonicTime) {
         let oldest = MonotonicTime(nanoseconds: now.nanoseconds - configuration.deliveryTimeout.nanoseconds)
         var expired: [(TopicPartition, ProducerBatch)] = []
-        for partition in partitions.keys {
-            for batch in partitions[partition]?.queue.takeExpired(createdUntil: oldest) ?? [] {
+        for (partition, state) in partitions {
+            if let open = state.open, open.openedAt <= oldest { state.seal() }
+            for batch in state.queue.takeExpired(createdUntil: oldest) {
                 expired.append((partition, batch))
             }
         }
@@ -88,10 +89,14 @@ extension Producer {
     private func takeBatches(of candidates: [TopicPartition], _ now: MonotonicTime) -> [Sent] {
         var batches: [Sent] = []
         var size = 0
-        for partition in candidates {
-            guard let next = partitions[partition]?.queue.nextSize else { continue }
+        // The oldest go first, so that none starves while requests are full.
+        let waiting = candidates.compactMap { name in partitions[name].map { (name, $0) } }
+            .sorted { $0.1.queue.oldestWaiting ?? .distantFuture < $1.1.queue.oldestWaiting ?? .distantFuture }
+        for (partition, state) in waiting {
+            guard let next = state.queue.nextSize else { continue }
             if !batches.isEmpty, size + next > configuration.maximumRequestSize { continue }
-            guard let batch = partitions[partition]?.queue.nextToSend(now) else { continue }
+            guard let batch = state.queue.nextToSend(now) else { continue }
+            sealIfDue(state, now)
             size += next
             batches.append(
                 Sent(
@@ -116,6 +121,7 @@ extension Producer {
             apiKey: .produce, versions: hasIds ? versions : versions.clamped(to: 0...12),
             expectsResponse: acks != .none, deadline: client.loop.now + timeout,
             encode: { (writer, version) throws(EncodeError) in
+                writer.reserve(batches.reduce(512) { $0 + $1.bytes.count + 32 })
                 var request = try ProduceRequestWriter(
                     version: version, transactionalId: transactionalId, acks: acks.rawValue, timeoutMs: timeoutMs,
                     topicCount: byTopic.count,
@@ -158,7 +164,7 @@ extension Producer {
                 settle(batches, try ProduceResponseView(response.body, version: response.version))
             } catch {
                 for batch in batches {
-                    failed(batch, ClientError(.malformedResponse, "a response to Produce that cannot be read"))
+                    failed(batch, ClientError(.malformedResponse, "a response to Produce that cannot be read").inDoubt)
                 }
             }
         }
@@ -180,7 +186,7 @@ extension Producer {
             }
         }
         for batch in batches where byPartition[batch.partition] != nil {
-            failed(batch, ClientError(.disconnected, "the response leaves out \(batch.partition)"))
+            failed(batch, ClientError(.disconnected, "the response leaves out \(batch.partition)").inDoubt)
         }
     }
 
@@ -214,9 +220,7 @@ extension Producer {
     }
 
     private func failed(_ sent: Sent, _ error: ClientError) {
-        guard let batch = partitions[sent.partition]?.queue.inFlight(sent.batchId),
-            var state = partitions.removeValue(forKey: sent.partition)
-        else { return }
+        guard let state = partitions[sent.partition], let batch = state.queue.inFlight(sent.batchId) else { return }
         var rejected: ProducerBatch?
         if let code = retriableCode(of: error, batch) {
             let wait = state.backoff.next(using: &client.generator)
@@ -226,7 +230,6 @@ extension Producer {
         } else {
             rejected = state.queue.rejected(sent.batchId)
         }
-        partitions[sent.partition] = state
         if let rejected {
             report(rejected, sent.partition, .failure(error))
         } else if !(batch.wasSentBehindAnother && error.code == .broker(.outOfOrderSequenceNumber)) {
@@ -263,10 +266,9 @@ extension Producer {
 
 extension Producer {
     /// Gives a partition that needs one an identity, or requests one from a broker.
-    private func assignIdentity(_ partition: TopicPartition) {
-        guard let queue = partitions[partition]?.queue, queue.needsIdentity else { return }
-        if let identity, identity.id != queue.refusedProducerId {
-            partitions[partition]?.queue.assign(identity)
+    private func assignIdentity(to state: ProducerPartition) {
+        if let identity, identity.id != state.queue.refusedProducerId {
+            state.queue.assign(identity)
         } else {
             requestIdentity()
         }

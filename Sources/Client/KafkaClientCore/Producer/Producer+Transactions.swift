@@ -24,6 +24,28 @@ extension Producer {
         }
     }
 
+    /// Adds a member's offsets to the transaction (KIP-447). After an error the transaction can only be aborted.
+    public func sendOffsets(
+        _ offsets: [TopicPartition: Int64], of member: GroupConsumer,
+        completion: @escaping (Result<Void, ClientError>) -> Void
+    ) {
+        guard let current = transaction, current.refusal == nil else {
+            return completion(.failure(transactionRefusal ?? Producer.uninitialized))
+        }
+        transaction?.beginOffsets()
+        let finish = { [self] (result: Result<Void, ClientError>) in
+            transaction?.endOffsets()
+            if case .failure = result { noteLoss(of: -1) }
+            scheduleDrain()
+            completion(result.mapError { ClientError($0.code, $0.message) })
+        }
+        client.addOffsets(of: member.configuration.group, to: current) { [client] error in
+            if let error { return finish(.failure(error)) }
+            member.commits.commit(
+                offsets, by: { client.commitOffsets($0, as: $1, in: current, completion: $2) }, completion: finish)
+        }
+    }
+
     /// Waits for all records, and commits them. No record is accepted meanwhile.
     ///
     /// - Parameter completion: after an error with `isInDoubt` the transaction may be committed or not, and the producer
@@ -41,7 +63,7 @@ extension Producer {
     }
 
     /// Why a transactional producer takes no record now.
-    var transactionRefusal: ClientError? {
+    package var transactionRefusal: ClientError? {
         packing.isTransactional && transaction == nil ? Producer.uninitialized : transaction?.refusal
     }
 
@@ -89,7 +111,7 @@ extension Producer {
             }
         case .succeed:
             // The queues are empty, and sequences start at 0 in each epoch.
-            if identity != current.identity { partitions = [:] }
+            if identity != current.identity { (partitions, routes, lastRoute) = ([:], [:], nil) }
             identity = current.identity
             firstLoss = nil
             onTransactionEnd.take()?(.success(()))

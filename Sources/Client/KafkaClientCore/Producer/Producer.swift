@@ -14,13 +14,18 @@ public final class Producer {
     public var onSpaceAvailable: (() -> Void)?
     /// Called with the reason whenever a partition's records could not be written, and are tried again. For people to read.
     public var onRetry: ((TopicPartition, ClientError) -> Void)?
+    /// Called with the bytes of records that leave the buffer, and with the error of those that have no handler.
+    package var onReport: ((_ bytes: Int, _ unhandled: ClientError?) -> Void)?
     /// Records that were accepted and not yet reported.
     public private(set) var outstandingRecords = 0
     /// Their bytes.
     public private(set) var bufferedBytes = 0
 
     let client: Client
-    var partitions: [TopicPartition: PartitionState] = [:]
+    var partitions: [TopicPartition: ProducerPartition] = [:]
+    var routes: [String: TopicRoute] = [:]
+    /// That of the last record, which saves the next one a lookup.
+    var lastRoute: TopicRoute?
     /// Records of topics whose partitions are not known yet, in order.
     var unrouted: [String: [UnroutedRecord]] = [:]
     var partitioner: Partitioner
@@ -41,16 +46,9 @@ public final class Producer {
     var isClosed = false
     private var isDrainScheduled = false
     private var wakeUp: (timer: ClientTimer, at: MonotonicTime)?
-    private var flushes: [() -> Void] = []
+    /// Each waits for `remaining` records with an ordinal below `end`.
+    private var flushes: [(end: Int, remaining: Int, completion: () -> Void)] = []
     private var wasFull = false
-
-    struct PartitionState {
-        var open: OpenBatch?
-        var queue: PartitionQueue
-        var backoff: Backoff
-        /// Why nothing could be written since the last batch that was.
-        var lastError: ClientError?
-    }
 
     struct UnroutedRecord {
         let ordinal: Int
@@ -79,33 +77,34 @@ public final class Producer {
 
     /// Queues a record, even if the producer is full. The outcome of every record is eventually reported.
     public func send(_ record: ProducerRecord, delivery: DeliveryHandler? = nil) {
-        let size = record.sizeEstimate
-        guard !isClosed else {
-            delivery?(.failure(ClientError(.closed, "the producer is closed")))
-            return
+        record.borrowed { send($0, to: record.topic, delivery: delivery) }
+    }
+
+    package func send(_ record: BorrowedRecord, to topic: String, delivery: DeliveryHandler?) {
+        let (size, ordinal) = (record.sizeEstimate, nextOrdinal)
+        func refuse(_ error: ClientError) {
+            onReport?(size, delivery == nil ? error : nil)
+            delivery?(.failure(error))
         }
-        if let transactionRefusal {
-            delivery?(.failure(transactionRefusal))
-            return
-        }
-        let ordinal = nextOrdinal
+        guard !isClosed else { return refuse(ClientError(.closed, "the producer is closed")) }
+        if packing.isTransactional, let transactionRefusal { return refuse(transactionRefusal) }
         nextOrdinal += 1
-        if firstLoss != nil {
-            delivery?(.failure(Producer.abandoned))
-            return
-        }
-        guard size + RecordBatchHeader.size <= configuration.maximumRequestSize else {
-            let limit = configuration.maximumRequestSize
-            let message = "a record of \(size) bytes is larger than a request may be (\(limit))"
+        guard firstLoss == nil else { return refuse(Producer.abandoned) }
+        if let error = Producer.refusal(ofSize: size, limit: configuration.maximumRequestSize) {
             noteLoss(of: ordinal)
-            delivery?(.failure(ClientError(.recordTooLarge, message)))
-            return
+            return refuse(error)
         }
         outstandingRecords += 1
         bufferedBytes += size
         if isFull { wasFull = true }
-        accept(UnroutedRecord(ordinal: ordinal, record: record, delivery: delivery, acceptedAt: client.loop.now))
+        accept(record, to: topic, ordinal: ordinal, delivery: delivery)
         scheduleDrain()
+    }
+
+    /// The error for a record that does not fit into a request of `limit` bytes.
+    package static func refusal(ofSize size: Int, limit: Int) -> ClientError? {
+        size + RecordBatchHeader.size <= limit
+            ? nil : ClientError(.recordTooLarge, "a record of \(size) bytes is larger than a request may be (\(limit))")
     }
 
     /// Sends records without waiting for more, and reports their outcomes in the same order.
@@ -117,10 +116,9 @@ public final class Producer {
         flush {}
     }
 
-    /// Calls back when every record that was accepted so far, and any that is until then, has been reported. Batches do not
-    /// wait for more records meanwhile.
+    /// Calls back when every record that was accepted so far has been reported. Batches do not wait for more records meanwhile.
     public func flush(_ completion: @escaping () -> Void) {
-        flushes.append(completion)
+        flushes.append((nextOrdinal, outstandingRecords, completion))
         scheduleDrain()
     }
 
@@ -134,7 +132,7 @@ public final class Producer {
         unrouted = [:]
         for record in left { report(record, error) }
         for partition in partitions.keys {
-            seal(partition)
+            partitions[partition]?.seal()
             let batches = partitions[partition]?.queue.removeAll() ?? []
             for batch in batches { report(batch, partition, .failure(error)) }
         }
@@ -174,7 +172,10 @@ public final class Producer {
 extension Producer {
     func report(_ unrouted: UnroutedRecord, _ error: ClientError) {
         outstandingRecords -= 1
-        bufferedBytes -= unrouted.record.sizeEstimate
+        let size = unrouted.record.borrowed { $0.sizeEstimate }
+        bufferedBytes -= size
+        for index in flushes.indices where unrouted.ordinal < flushes[index].end { flushes[index].remaining -= 1 }
+        onReport?(size, unrouted.delivery == nil ? error : nil)
         noteLoss(of: unrouted.ordinal)
         unrouted.delivery?(.failure(error))
         madeProgress()
@@ -187,12 +188,17 @@ extension Producer {
     ) {
         outstandingRecords -= batch.records.count
         bufferedBytes -= batch.bufferedBytes
+        for (index, flush) in flushes.enumerated() {
+            flushes[index].remaining -= batch.records.count { $0.ordinal < flush.end }
+        }
         switch result {
         case .failure(let error):
             noteLoss(of: batch.id)
             let error = batch.isInDoubt ? error.inDoubt : error
+            onReport?(batch.bufferedBytes, batch.records.contains { $0.delivery == nil } ? error : nil)
             for record in batch.records { record.delivery?(.failure(error)) }
         case .success(let (baseOffset, logAppendTimeMs)):
+            onReport?(batch.bufferedBytes, nil)
             for (index, record) in batch.records.enumerated() {
                 guard let delivery = record.delivery else { continue }
                 let offset = baseOffset < 0 ? -1 : baseOffset &+ Int64(index)
@@ -212,9 +218,8 @@ extension Producer {
     }
 
     private func finishFlushes() {
-        guard outstandingRecords == 0, !flushes.isEmpty else { return }
-        let finished = flushes
-        flushes = []
-        for completion in finished { completion() }
+        let finished = flushes.prefix { $0.remaining == 0 }
+        flushes.removeFirst(finished.count)
+        for flush in finished { flush.completion() }
     }
 }

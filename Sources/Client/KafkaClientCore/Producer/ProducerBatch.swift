@@ -61,7 +61,7 @@ extension ProducerBatch {
                 var stored = RecordIterator(unpacked, count: batch.header.recordCount)
                 for (index, entry) in records.enumerated() {
                     guard let record = try stored.next() else { preconditionFailure("a batch has all of its records") }
-                    (index < count ? first : second).append(ProducerRecord(record), entry)
+                    (index < count ? first : second).append(BorrowedRecord(record), entry)
                 }
                 return ProducerIdentity(id: batch.header.producerId, epoch: batch.header.producerEpoch)
             } catch {
@@ -77,11 +77,11 @@ extension ProducerBatch {
     }
 }
 
-extension ProducerRecord {
-    /// Content only: neither topic nor timestamp.
+extension BorrowedRecord {
+    /// Content only: neither partition nor timestamp.
     fileprivate init(_ record: RecordView) {
         self.init(
-            topic: "", key: record.key.map { [UInt8]($0) }, value: record.value.map { [UInt8]($0) },
+            partition: nil, timestamp: nil, key: record.key, value: record.value,
             headers: record.headers.map { header in
                 RecordHeader(key: [UInt8](header.key), value: header.value.map { [UInt8]($0) })
             })

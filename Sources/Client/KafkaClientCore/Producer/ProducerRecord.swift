@@ -25,11 +25,46 @@ public struct ProducerRecord: Sendable {
         self.headers = headers
     }
 
-    /// An upper bound on its size in a batch.
-    var sizeEstimate: Int {
-        var size = 32 + (key?.count ?? 0) + (value?.count ?? 0)
-        for header in headers { size += 10 + header.key.count + (header.value?.count ?? 0) }
-        return size
+    func borrowed<Result>(_ body: (BorrowedRecord) -> Result) -> Result {
+        (key ?? []).withUnsafeBytes { keyBytes in
+            (value ?? []).withUnsafeBytes { valueBytes in
+                body(
+                    BorrowedRecord(
+                        partition: partition, timestamp: timestamp, key: key == nil ? nil : keyBytes,
+                        value: value == nil ? nil : valueBytes, headers: headers))
+            }
+        }
+    }
+}
+
+/// A `ProducerRecord` without its topic, whose key and value are valid during the call that hands it over.
+package struct BorrowedRecord {
+    let partition: Int32?
+    let timestamp: Int64?
+    let key: UnsafeRawBufferPointer?
+    let value: UnsafeRawBufferPointer?
+    let headers: [RecordHeader]
+    let sizeEstimate: Int
+
+    package init(
+        partition: Int32?, timestamp: Int64?, key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?,
+        headers: [RecordHeader]
+    ) {
+        (self.partition, self.timestamp, self.key, self.value, self.headers) = (
+            partition, timestamp, key, value, headers
+        )
+        sizeEstimate = Self.sizeEstimate(keyAndValue: (key?.count ?? 0) + (value?.count ?? 0), headers: headers)
+    }
+
+    /// An upper bound on a record's size in a batch.
+    package static func sizeEstimate(keyAndValue: Int, headers: [RecordHeader]) -> Int {
+        headers.reduce(32 + keyAndValue) { $0 + 10 + $1.key.count + ($1.value?.count ?? 0) }
+    }
+
+    func copy(for topic: String) -> ProducerRecord {
+        ProducerRecord(
+            topic: topic, partition: partition, timestamp: timestamp, key: key.map(Array.init),
+            value: value.map(Array.init), headers: headers)
     }
 }
 

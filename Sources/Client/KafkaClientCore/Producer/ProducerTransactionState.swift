@@ -13,6 +13,8 @@ struct ProducerTransactionState {
         // Brokers distinguish the two protocols by the versions of these requests.
         var produceVersions: ClosedRange<Int16> { self == .one ? 3...11 : 12...Int16.max }
         var endTxnVersions: ClosedRange<Int16> { self == .one ? 0...4 : 5...5 }
+        /// Versions before 3 would accept the offsets of a former member.
+        var offsetCommitVersions: ClosedRange<Int16> { self == .one ? 3...4 : 5...5 }
     }
 
     enum Outcome {
@@ -51,6 +53,7 @@ struct ProducerTransactionState {
     private var state = State.active
     /// Whether the coordinator may know of the transaction.
     private var hasBegun = false
+    private var pendingOffsetCommits = 0
     private var wanted: Set<TopicPartition> = []
     private var adding: Set<TopicPartition> = []
     private var added: Set<TopicPartition> = []
@@ -81,6 +84,13 @@ struct ProducerTransactionState {
         return false
     }
 
+    mutating func beginOffsets() {
+        hasBegun = true
+        pendingOffsetCommits += 1
+    }
+
+    mutating func endOffsets() { pendingOffsetCommits -= 1 }
+
     mutating func endRequested(_ outcome: Outcome) throws(ClientError) {
         if case .abortable = state, outcome == .abort { state = .active }
         if let refusal { throw refusal }
@@ -98,7 +108,7 @@ struct ProducerTransactionState {
             hasBegun = true
             return .addPartitions(adding.sorted())
         }
-        guard case .draining(let outcome) = state, isDrained else { return .wait }
+        guard case .draining(let outcome) = state, isDrained, pendingOffsetCommits == 0 else { return .wait }
         if outcome == .commit, hasLoss {
             let error = ClientError(.abandoned, "a record of the transaction could not be written")
             state = .abortable(error)

@@ -27,6 +27,8 @@ public struct ClientConfiguration: Sendable {
         self.clientId = clientId
     }
 
+    var backoff: Backoff { Backoff(initial: retryBackoff, maximum: retryBackoffMaximum) }
+
     var connection: BrokerConnection.Configuration {
         var connection = BrokerConnection.Configuration(clientId: clientId)
         connection.connectTimeout = connectTimeout

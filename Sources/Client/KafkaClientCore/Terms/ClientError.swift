@@ -26,6 +26,8 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         case abandoned
         /// The producer has not initialized transactions yet, or is ending one.
         case invalidState
+        /// The group has given the partitions to another member.
+        case partitionsLost
     }
 
     public let code: Code
@@ -105,9 +107,11 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
     /// Whether the same may work a little later.
     public var isRetriable: Bool {
         switch code {
-        case .broker(let error): error.isRetriable
+        // The next heartbeat brings the new epoch.
+        case .broker(let error): error.isRetriable || error == .staleMemberEpoch
         case .disconnected, .timedOut, .leaderUnavailable: true
-        case .refused, .unsupportedVersion, .malformedResponse, .recordTooLarge, .closed, .abandoned, .invalidState:
+        case .refused, .unsupportedVersion, .malformedResponse, .recordTooLarge, .closed, .abandoned, .invalidState,
+            .partitionsLost:
             false
         }
     }

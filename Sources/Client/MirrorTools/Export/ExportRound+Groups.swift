@@ -4,6 +4,7 @@ import KafkaClientCore
 import KafkaProtocol
 import Mirroring
 import Runtime
+import ServerAdmin
 
 /// The offsets of groups, translated by what is committed of the tables.
 extension ExportRound {

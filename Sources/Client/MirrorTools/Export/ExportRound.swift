@@ -4,6 +4,7 @@ import KafkaClientCore
 import KafkaProtocol
 import MartletConfiguration
 import Mirroring
+import ServerAdmin
 
 /// One round of an export: it surveys both clusters, creates and aligns the mirrored topics, hands new partitions to the exporter, and commits
 /// the offsets of groups. No topic of the target is changed before it is known to have only this mirror's records.

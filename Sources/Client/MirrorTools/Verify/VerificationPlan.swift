@@ -6,6 +6,7 @@ import KafkaMessages
 import MartletConfiguration
 import Mirroring
 import PlainText
+import ServerAdmin
 
 /// Finds out which partitions `mirror verify` compares and how far, and has them compared.
 package final class VerificationPlan {

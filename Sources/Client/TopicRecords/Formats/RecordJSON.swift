@@ -1,6 +1,7 @@
 import Bytes
 import KafkaClientCore
 import Records
+import RegistryProtocol
 import SchemaRegistry
 import TextFormats
 

@@ -1,5 +1,6 @@
 import KafkaClientCore
 import Records
+import RegistryProtocol
 import SchemaCore
 import SchemaRegistry
 import TextFormats

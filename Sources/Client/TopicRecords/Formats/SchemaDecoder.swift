@@ -3,6 +3,7 @@ import Bytes
 import KafkaClientCore
 import ProtobufSchemas
 import Records
+import RegistryProtocol
 import SchemaClient
 import SchemaCore
 import SchemaRegistry
@@ -101,7 +102,8 @@ package final class SchemaDecoder {
         do {
             let response = try client.content(identifier, subject: subject())
             let content = try SchemaContent(response)
-            let schema = try client.parse(content, of: response["subject"]?.stringValue ?? subject())
+            let schema = try client.parse(
+                content, of: response["subject"]?.stringValue ?? subject(), by: content.type.parse)
             schemas[identifier] = .success((content.type, schema))
             cachedBytes += schema.estimatedMemoryBytes
         } catch let failure as SchemaFailure where [.schemaNotFound, .invalidSchema, .forbidden].contains(failure.code)

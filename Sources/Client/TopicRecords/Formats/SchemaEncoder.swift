@@ -1,4 +1,5 @@
 import ProtobufSchemas
+import RegistryProtocol
 import SchemaClient
 import SchemaCore
 import SchemaRegistry
@@ -18,7 +19,7 @@ package struct SchemaEncoder {
 
     package init(_ registered: RegisteredSchema, message: String? = nil, _ client: RegistryClient) throws {
         title = registered.title
-        schema = try client.parse(registered.content, of: registered.subject)
+        schema = try client.parse(registered.content, of: registered.subject, by: registered.content.type.parse)
         if let message {
             guard let indexes = (schema as? ProtobufSchema)?.messageIndexes(ofMessage: message) else {
                 throw SchemaFailure("\(title) has no Protobuf message \(message)")

@@ -2,6 +2,10 @@
 
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
+#if !__has_embed("/usr/share/javascript/chart.js/chart.min.js")
+#error "a library is missing: sudo apt install libjs-chart.js"
+#endif
+
 static const unsigned char openapi[] = {
 #embed "openapi.json"
 };

@@ -10,6 +10,7 @@ import Metadata
 import Mirroring
 import Partitions
 import Runtime
+import ServerAdmin
 
 /// Keeps all of a mirror but its records in line with the source, in *rounds*: it surveys the source, mirrors the
 /// schemas, has the controller align topics and rules, and hands the groups' offsets to their coordinators. A round

@@ -5,9 +5,11 @@ import KafkaClientCore
 import KafkaMessages
 import Metadata
 import Mirroring
+import RegistryProtocol
 import RegistryService
 import Runtime
 import SchemaRegistry
+import ServerAdmin
 import TextFormats
 
 /// The step of a reconciler's round that brings the source's schemas into this cluster's registry.

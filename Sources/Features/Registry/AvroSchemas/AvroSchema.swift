@@ -3,7 +3,7 @@ public import TextFormats
 
 /// A schema of the Avro specification 1.12, as Confluent's registry understands it. README.md lists the limits.
 public struct AvroSchema: ParsedSchema {
-    private let graph: TypeGraph
+    let graph: TypeGraph
     private let validator: Validator
 
     /// Byte for byte the text that Confluent's registry stores.

@@ -40,7 +40,7 @@ struct BranchChooser {
 
     /// Types that round, or that take nearly anything, come after the others. A default takes the first that fits.
     private func rank(of type: AvroType) -> Int {
-        guard notation == .readable else { return 0 }
+        guard notation != .fieldDefault else { return 0 }
         return switch type.kind {
         case .double, .map, .bytes: 1
         case .float: 2
@@ -59,12 +59,14 @@ struct BranchChooser {
                 guard budget.spend(on: name) else { throw .tooLarge }
                 if let position = record.positions[name] {
                     given.insert(position)
-                } else if notation == .readable {
+                } else if notation != .fieldDefault {
                     return false
                 }
             }
             guard budget.spend(record.fields.count) else { throw .tooLarge }
-            return record.fields.indices.allSatisfy { given.contains($0) || record.fields[$0].defaultValue != nil }
+            return record.fields.indices.allSatisfy {
+                given.contains($0) || graph.omitted(record.fields[$0], notation) != nil
+            }
         default: return type.scalar(from: value, notation) != nil
         }
     }

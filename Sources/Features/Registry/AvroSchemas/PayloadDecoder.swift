@@ -3,18 +3,19 @@ import TextFormats
 /// Turns a payload into readable JSON.
 struct PayloadDecoder {
     private let graph: TypeGraph
+    private let notation: Notation
     private var reader: BinaryReader
     private var budget: Budget
 
-    init(_ graph: TypeGraph, payload: UnsafeRawBufferPointer, steps: Int) {
-        self.graph = graph
+    init(_ graph: TypeGraph, payload: UnsafeRawBufferPointer, steps: Int, _ notation: Notation = .readable) {
+        (self.graph, self.notation) = (graph, notation)
         reader = BinaryReader(payload)
         budget = Budget(extra: 8 * payload.count, atMost: steps)
     }
 
-    mutating func decode() throws(ValueError) -> JSON {
-        if graph.isBareBytes { return try graph[graph.root].readable(reader.readBytes(reader.remaining)) }
-        let value = try value(graph.root, depth: 0)
+    mutating func decode(as id: TypeID? = nil) throws(ValueError) -> JSON {
+        if graph.isBareBytes { return try graph[graph.root].readable(reader.readBytes(reader.remaining), notation) }
+        let value = try value(id ?? graph.root, depth: 0)
         try reader.finish()
         return value
     }
@@ -25,14 +26,14 @@ struct PayloadDecoder {
         let type = graph[id]
         switch type.shape {
         case .primitive(.boolean): return .bool(try reader.boolean())
-        case .primitive(.int): return type.readable(try reader.int())
-        case .primitive(.long): return type.readable(try reader.long())
+        case .primitive(.int): return type.readable(try reader.int(), notation)
+        case .primitive(.long): return type.readable(try reader.long(), notation)
         case .primitive(.float): return Self.number(Float(bitPattern: try reader.littleEndian()))
         case .primitive(.double): return Self.number(Double(bitPattern: try reader.littleEndian()))
-        case .primitive(.bytes): return try type.readable(reader.bytes())
+        case .primitive(.bytes): return try type.readable(reader.bytes(), notation)
         case .primitive(.string): return .string(String(decoding: try reader.string(), as: UTF8.self))
         case .primitive: return .null
-        case .fixed(let size): return try type.readable(reader.readBytes(size))
+        case .fixed(let size): return try type.readable(reader.readBytes(size), notation)
         case .enumeration(let enumeration):
             let index = try reader.index(below: enumeration.symbols.count, of: "symbols")
             guard budget.spend(on: enumeration.symbols[index]) else { throw .tooLarge }
@@ -91,6 +92,7 @@ struct PayloadDecoder {
     private mutating func branch(of union: Union, depth: Int) throws(ValueError) -> JSON {
         let index = try reader.index(below: union.branches.count, of: "branches")
         let value = try value(union.branches[index], depth: depth)
+        if notation == .codable { return value }
         let choice = try BranchChooser(graph: graph, union: union, notation: .readable).choose(for: value, &budget)
         if let choice, choice.index == index, choice.unwrapped == nil { return value }
         let name = graph[union.branches[index]].name.description

@@ -8,9 +8,11 @@ struct PayloadEncoder {
 
     init(_ graph: TypeGraph) { self.graph = graph }
 
-    mutating func encode(_ value: JSON) throws(ValueError) -> [UInt8] {
+    mutating func encode(_ value: JSON, as id: TypeID? = nil, _ notation: Notation = .readable) throws(ValueError)
+        -> [UInt8]
+    {
         budget = Budget(extra: 8 * value.serialized.count)
-        try write(value, as: graph.root, .readable, depth: 0)
+        try write(value, as: id ?? graph.root, notation, depth: 0)
         return payload
     }
 
@@ -62,14 +64,14 @@ struct PayloadEncoder {
             guard budget.spend(on: ExactString(member.name)) else { throw .tooLarge }
             if let position = record.positions[ExactString(member.name)] {
                 values[position] = member.value
-            } else if notation == .readable {
+            } else if notation != .fieldDefault {
                 let known = record.fields.isEmpty ? "none" : record.fields.listed(\.name.description)
                 throw ValueError("there is no field \(JSON.string(member.name).excerpt); the record has \(known)")
             }
         }
         for (field, given) in zip(record.fields, values) {
             do throws(ValueError) {
-                guard let value = given ?? field.defaultValue else {
+                guard let value = given ?? graph.omitted(field, notation) else {
                     throw ValueError("the field is missing and has no default")
                 }
                 try write(value, as: field.type, given == nil ? .fieldDefault : notation, depth: depth)
@@ -80,7 +82,7 @@ struct PayloadEncoder {
     }
 
     private func unexpected(_ value: JSON, for id: TypeID, _ notation: Notation) -> ValueError {
-        guard notation == .readable else {
+        guard notation != .fieldDefault else {
             return ValueError("the schema's default \(value.excerpt) does not fit the type \(graph.summary(of: id))")
         }
         return ValueError("expected \(graph[id].logicalType?.expectation ?? expectation(id)), found \(value.excerpt)")

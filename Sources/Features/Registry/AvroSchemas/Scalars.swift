@@ -4,6 +4,9 @@ import TextFormats
 enum Notation {
     /// For people: logical types have their usual forms, and a union's value may be wrapped.
     case readable
+    /// For `Codable`: as `readable`, but dates and timestamps are those of `AvroSchema.text(ofMicroseconds:)`, decimals and times are
+    /// numbers, no value is wrapped, and a missing field is null if it may be.
+    case codable
     /// As the specification has it for the default of a field, which knows neither.
     case fieldDefault
 }
@@ -18,16 +21,19 @@ enum Scalar {
 
 extension AvroType {
     /// A point in time outside the years 0 to 9999 stays a number.
-    func readable(_ number: Int) -> JSON {
-        guard case .temporal(let format) = logicalType, let text = format.text(of: number) else {
+    func readable(_ number: Int, _ notation: Notation) -> JSON {
+        guard case .temporal(let format) = logicalType,
+            let text = notation == .codable ? format.instant(of: number) : format.text(of: number)
+        else {
             return .integer(number)
         }
         return .string(text)
     }
 
-    func readable(_ bytes: UnsafeRawBufferPointer) throws(ValueError) -> JSON {
+    func readable(_ bytes: UnsafeRawBufferPointer, _ notation: Notation) throws(ValueError) -> JSON {
         switch logicalType {
-        case .decimal(let format) where format.isReadable: .string(try format.text(of: Array(bytes)))
+        case .decimal(let format) where format.isReadable:
+            (notation == .codable ? JSON.number : JSON.string)(try format.text(of: Array(bytes)))
         case .uuid: .string(UUIDFormat.text(of: bytes))
         default: JSON(latin1: bytes)
         }
@@ -35,7 +41,7 @@ extension AvroType {
 
     /// Nil if the value does not fit, or if this type contains others.
     func scalar(from value: JSON, _ notation: Notation) -> Scalar? {
-        let logicalType = notation == .readable ? logicalType : nil
+        let logicalType = notation == .fieldDefault ? nil : logicalType
         switch (shape, value) {
         case (.primitive(.null), .null): return .raw([])
         case (.primitive(.boolean), .bool(let flag)): return .raw([flag ? 1 : 0])
@@ -43,11 +49,14 @@ extension AvroType {
         case (.primitive(.long), .number): return value.integerValue.map(Scalar.integer)
         case (.primitive(.int), .string(let text)), (.primitive(.long), .string(let text)):
             guard case .temporal(let format) = logicalType else { return nil }
-            return format.number(from: text).map(Scalar.integer)
+            return (notation == .codable ? format.number(ofInstant: text) : format.number(from: text)).map(
+                Scalar.integer)
         case (.primitive(.float), _): return value.number(Float.self).map { .raw(Array(littleEndian: $0.bitPattern)) }
         case (.primitive(.double), _): return value.number(Double.self).map { .raw(Array(littleEndian: $0.bitPattern)) }
         case (.primitive(.string), .string(let text)):
             if case .uuid = logicalType, UUIDFormat.bytes(from: text) == nil { return nil }
+            // Foundation writes capitals, Java and Python do not, and as a key it has to be the same bytes.
+            if case .uuid = logicalType, notation == .codable { return .sized(Array(text.lowercased().utf8)) }
             return .sized(Array(text.utf8))
         case (.primitive(.bytes), _): return value.bytes(as: logicalType).map(Scalar.sized)
         case (.fixed(let size), _): return value.bytes(as: logicalType).flatMap { $0.count == size ? .raw($0) : nil }

@@ -3,6 +3,7 @@ import BrokerCore
 import Bytes
 import MartletConfiguration
 import Metadata
+import RegistryProtocol
 import Runtime
 import SASL
 import SchemaRegistry

@@ -1,6 +1,7 @@
 import BrokerCore
 import HTTPServer
 import MartletConfiguration
+import RegistryProtocol
 import Runtime
 import SchemaRegistry
 

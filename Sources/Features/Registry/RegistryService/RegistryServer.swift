@@ -1,3 +1,4 @@
+import RegistryProtocol
 import Runtime
 import SchemaRegistry
 

@@ -1,3 +1,4 @@
+import RegistryProtocol
 import SchemaRegistry
 
 /// The registry of one moment, as one user may read it. Any thread may use it.

@@ -6,6 +6,7 @@ import MartletConfiguration
 import MartletLogging
 import Partitions
 import Records
+import RegistryProtocol
 import Runtime
 import SchemaRegistry
 

@@ -1,5 +1,9 @@
 /* libprotobuf for callers that do not speak C++. */
 #pragma once
+#if !__has_include(<google/protobuf/descriptor.h>)
+#error "a library is missing: sudo apt install libprotobuf-dev libprotoc-dev"
+#endif
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

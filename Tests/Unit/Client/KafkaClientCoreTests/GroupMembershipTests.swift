@@ -1,6 +1,8 @@
 import Bytes
 import KafkaMessages
 import KafkaProtocol
+import Runtime
+import ScriptedLinks
 import Testing
 
 @testable import KafkaClientCore
@@ -38,8 +40,8 @@ struct RangeAssignmentTests {
     }
 }
 
-struct GroupMembershipTests {
-    private typealias Step = GroupMembership.Step
+struct ClassicMembershipTests {
+    private typealias Step = ClassicMembership.Step
 
     private func joined(_ id: String, leader: String, members: [String] = [], generation: Int32 = 1) throws
         -> JoinGroupResponse
@@ -76,8 +78,8 @@ struct GroupMembershipTests {
     private let t0 = TopicPartition(topic: "t", partition: 0)
 
     /// A member with a partition, which does not lead.
-    private func stable() throws -> GroupMembership {
-        var member = GroupMembership()
+    private func stable() throws -> ClassicMembership {
+        var member = ClassicMembership()
         _ = member.begin()
         _ = member.handleJoinResponse(try joined("m", leader: "other"))
         #expect(member.handleSyncResponse(try synced([t0])) == [.adopt([t0])])
@@ -85,7 +87,7 @@ struct GroupMembershipTests {
     }
 
     @Test func aMemberIsGivenAnIdThenPartitions() throws {
-        var member = GroupMembership()
+        var member = ClassicMembership()
         #expect(member.begin() == [.join] && member.begin() == [])
         #expect(member.handleJoinResponse(refused(.memberIdRequired, member: "m")) == [.join])
         #expect(member.memberId == "m")
@@ -95,7 +97,7 @@ struct GroupMembershipTests {
     }
 
     @Test func theLeaderDivides() throws {
-        var member = GroupMembership()
+        var member = ClassicMembership()
         _ = member.begin()
         #expect(
             member.handleJoinResponse(try joined("m", leader: "m", members: ["m", "n"])) == [.lookUp(topics: ["t"])])
@@ -122,20 +124,22 @@ struct GroupMembershipTests {
     @Test(arguments: [ErrorCode.unknownMemberId, .illegalGeneration])
     func whoWasThrownOutStartsAnew(error: ErrorCode) throws {
         var member = try stable()
-        #expect(member.handleResponse(error) == [.abandon, .join])
+        #expect(member.handleResponse(error) == [.abandon])
+        #expect(member.revoked() == [.join])
         #expect(member.memberId.isEmpty && member.generation == -1)
     }
 
     @Test func aSessionWithoutResponsesIsOver() throws {
         var member = try stable()
-        #expect(member.sessionEnded() == [.abandon, .join])
+        #expect(member.sessionEnded() == [.abandon])
         #expect(member.sessionEnded() == [])
+        #expect(member.revoked() == [.join])
     }
 
     @Test func aCoordinatorThatMovedIsLookedFor() throws {
         var member = try stable()
         #expect(member.handleResponse(.notCoordinator) == [.findCoordinator] && member.state == .stable)
-        var joining = GroupMembership()
+        var joining = ClassicMembership()
         _ = joining.begin()
         #expect(joining.handleJoinResponse(refused(.notCoordinator)) == [.joinLater(findingCoordinator: true)])
         #expect(
@@ -145,7 +149,7 @@ struct GroupMembershipTests {
 
     @Test func aRefusalIsTheEnd() {
         for error in [ErrorCode.inconsistentGroupProtocol, .groupMaxSizeReached, .groupAuthorizationFailed] {
-            var member = GroupMembership()
+            var member = ClassicMembership()
             _ = member.begin()
             #expect(member.handleJoinResponse(refused(error)) == [.fail(error)])
             #expect(member.state == .ended && member.begin() == [])
@@ -153,8 +157,8 @@ struct GroupMembershipTests {
     }
 
     @Test func syncingMayHaveToStartAgain() throws {
-        func syncing() throws -> GroupMembership {
-            var member = GroupMembership()
+        func syncing() throws -> ClassicMembership {
+            var member = ClassicMembership()
             _ = member.begin()
             _ = member.handleJoinResponse(try joined("m", leader: "other"))
             return member
@@ -170,40 +174,70 @@ struct GroupMembershipTests {
     }
 }
 
-struct GroupCommitsTests {
+struct ConsumerMembershipTests {
+    private let id = UUID(high: 1, low: 1)
+
+    private func response(epoch: Int32, _ partitions: [Int32]) -> ConsumerGroupHeartbeatResponse {
+        var (response, topic) = (ConsumerGroupHeartbeatResponse(), ConsumerGroupHeartbeatResponse.TopicPartitions())
+        (topic.topicId, topic.partitions, response.memberEpoch, response.assignment) = (id, partitions, epoch, .init())
+        response.assignment?.topicPartitions = [topic]
+        return response
+    }
+
+    @Test func aPartitionIsClaimedFromItsAssignmentToItsRelease() {
+        var member = ConsumerMembership(id: "m")
+        member.handle(response(epoch: 1, [0]))
+        #expect(member.reconcile { _ in nil } == nil && member.needsMetadata && member.claimed.count == 1)
+        #expect(member.reconcile { _ in "t" } == .assigned([TopicPartition(topic: "t", partition: 0)]))
+        member.handle(response(epoch: 1, [1]))
+        #expect(member.reconcile { _ in "t" } == .revoked([TopicPartition(topic: "t", partition: 0)]))
+        #expect(member.reconcile { _ in "t" } == nil && member.claimed.count == 2)
+        member.released()
+        #expect(member.claimed == [PartitionKey(topicID: id, partition: 1)])
+        #expect(member.lose() == .lost && !member.sendsHeartbeats)
+        member.released()
+        #expect(member.sendsHeartbeats && member.epoch == 0 && member.claimed.isEmpty)
+    }
+}
+
+final class OffsetCommitterTests {
     private let t0 = TopicPartition(topic: "t", partition: 0)
-    private let t1 = TopicPartition(topic: "t", partition: 1)
+    private let test = TestClient()
+    private let committer: OffsetCommitter
+    private var requests: [(offset: Int64?, respond: OffsetCommitter.Responded)] = []
+    private var errors: [ClientError.Code?] = []
 
-    private func begun(_ beginning: GroupCommits.Beginning) -> [TopicPartition: Int64]? {
-        if case .store(let offsets) = beginning { offsets } else { nil }
+    init() {
+        committer = OffsetCommitter(
+            client: test.client,
+            member: ClassicMember(client: test.client, configuration: .init(group: "g", topics: ["t"])))
+        committer.owned = [t0: -1]
+        for offset: Int64 in [5, 9] {
+            committer.commit([t0: offset], by: { self.requests.append(($0[self.t0], $2)) }) {
+                if case .failure(let error) = $0 { self.errors.append(error.code) } else { self.errors.append(nil) }
+            }
+        }
     }
 
-    @Test func oneRequestAtATime() {
-        var commits = GroupCommits()
-        if case .nothingToStore = commits.begin({}) {} else { Issue.record("there is nothing to store") }
-        commits.processed(upTo: 5, of: t0)
-        #expect(begun(commits.begin {}) == [t0: 5])
-        commits.processed(upTo: 9, of: t0)
-        commits.processed(upTo: 2, of: t1)
-        var hasGoneOn = false
-        if case .waits = commits.begin({ hasGoneOn = true }) {} else { Issue.record("a request is under way") }
-        let first = commits.end([t0: 5], isStored: true)
-        #expect(first.goOn.isEmpty && first.isWantedAgain)
-        #expect(begun(commits.begin {}) == [t0: 9, t1: 2])
-        let second = commits.end([t0: 9, t1: 2], isStored: true)
-        for then in second.goOn { then() }
-        #expect(hasGoneOn && !second.isWantedAgain)
+    private func respond(_ code: ErrorCode) {
+        requests.last?.respond(.success([code]))
+        test.loop.run(limit: .seconds(2))
     }
 
-    @Test func whatFailedIsKeptButNobodyWaitsForIt() {
-        var commits = GroupCommits()
-        commits.processed(upTo: 5, of: t0)
-        _ = commits.begin {}
-        let ended = commits.end([t0: 5], isStored: false)
-        #expect(ended.goOn.count == 1 && !ended.isWantedAgain)
-        #expect(begun(commits.begin {}) == [t0: 5])
-        _ = commits.end([t0: 5], isStored: false)
-        commits.forget()
-        if case .nothingToStore = commits.begin({}) {} else { Issue.record("it was forgotten") }
+    @Test func noCommitOvertakesOneThatIsRetried() {
+        for code in [ErrorCode.coordinatorLoadInProgress, .none, .none] { respond(code) }
+        #expect(requests.map(\.offset) == [5, 5, 9] && errors == [nil, nil] && committer.owned == [t0: 9])
+    }
+
+    @Test func whatFailedDoesNotCountAsCommitted() {
+        for code in [ErrorCode.none, .offsetMetadataTooLarge] { respond(code) }
+        #expect(errors == [nil, .broker(.offsetMetadataTooLarge)] && committer.owned == [t0: -1] && committer.isIdle)
+    }
+
+    @Test func aPartitionThatCameBackDoesNotGetOldOffsets() {
+        committer.loseAll()
+        committer.owned = [t0: 20]
+        respond(.coordinatorLoadInProgress)
+        #expect(requests.count == 1 && errors == [.partitionsLost, .partitionsLost])
     }
 }

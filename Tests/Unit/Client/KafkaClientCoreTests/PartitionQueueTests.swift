@@ -19,9 +19,9 @@ struct PartitionQueueTests {
     private func batch(ordinals: [Int]) -> ProducerBatch {
         let open = OpenBatch(openedAt: now, packing)
         for ordinal in ordinals {
-            open.append(
-                ProducerRecord(topic: "t", value: "\(ordinal)".bytes),
-                BatchedRecord(ordinal: ordinal, timestamp: 5, delivery: nil))
+            ProducerRecord(topic: "t", value: "\(ordinal)".bytes).borrowed {
+                open.append($0, BatchedRecord(ordinal: ordinal, timestamp: 5, delivery: nil))
+            }
         }
         return open.seal()
     }

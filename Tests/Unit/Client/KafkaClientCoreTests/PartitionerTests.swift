@@ -11,7 +11,7 @@ struct PartitionerTests {
         ("lkjh234lh9fiuh90y23oiuhsafujhadof229phr9h19h89h8", -58_897_971), ("abc", 479_470_107),
     ])
     func murmur2IsKafkas(text: String, hash: Int) {
-        #expect(Int32(bitPattern: murmur2(text.bytes)) == Int32(hash))
+        #expect(Int32(bitPattern: text.bytes.withUnsafeBytes(murmur2)) == Int32(hash))
     }
 
     @Test func keysAreSpreadAndStable() {

@@ -1,6 +1,7 @@
 import Admin
 import MartletConfiguration
 import PlainText
+import ServerAdmin
 
 extension Diagnosis {
     /// Checks this machine for a broker.

@@ -1,6 +1,7 @@
 import Admin
 import MartletConfiguration
 import PlainText
+import ServerAdmin
 
 /// Checks for settings that are invalid or conflict with each other.
 extension Diagnosis {

@@ -1,6 +1,7 @@
 import Admin
 import MartletConfiguration
 import PlainText
+import ServerAdmin
 import ServerEnvironment
 
 /// Checks of a broker's log directories.

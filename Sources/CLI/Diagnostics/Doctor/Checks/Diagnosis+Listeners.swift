@@ -1,6 +1,7 @@
 import Admin
 import Glibc
 import Runtime
+import ServerAdmin
 
 /// Checks of the addresses at which clients reach a broker.
 extension Diagnosis {

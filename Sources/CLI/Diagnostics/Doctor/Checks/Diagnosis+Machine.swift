@@ -4,6 +4,7 @@ import BrokerCore
 import MartletConfiguration
 import PlainText
 import Runtime
+import ServerAdmin
 
 /// Checks of the machine on which a broker runs.
 extension Diagnosis {

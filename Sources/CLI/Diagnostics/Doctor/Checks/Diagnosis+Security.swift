@@ -1,5 +1,6 @@
 import Admin
 import PlainText
+import ServerAdmin
 import TLS
 
 /// Checks of certificates, ciphers and the login at etcd.

@@ -4,6 +4,7 @@ import LogStorage
 import MartletConfiguration
 import PlainText
 import ServerEnvironment
+import TextFormats
 
 extension DirectoryFacts {
     /// How many syncs are measured.

@@ -4,6 +4,7 @@ import Authorization
 import CommandSession
 import Metadata
 import PlainText
+import ServerAdmin
 import TextFormats
 
 struct AclGrantCommand: ParsableCommand {

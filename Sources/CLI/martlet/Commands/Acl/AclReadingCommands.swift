@@ -5,6 +5,7 @@ import Bytes
 import CommandSession
 import Metadata
 import PlainText
+import ServerAdmin
 import TextFormats
 
 struct AclListCommand: ParsableCommand {

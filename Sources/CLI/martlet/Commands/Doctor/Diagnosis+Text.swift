@@ -2,6 +2,7 @@ import Admin
 import ArgumentParsing
 import Diagnostics
 import PlainText
+import ServerAdmin
 
 extension Diagnosis {
     func text(_ style: Style) -> String {

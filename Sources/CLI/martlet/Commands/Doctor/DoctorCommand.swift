@@ -3,6 +3,7 @@ import ArgumentParsing
 import CommandSession
 import Diagnostics
 import MartletConfiguration
+import ServerAdmin
 
 struct DoctorCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -4,6 +4,7 @@ import CommandSession
 import KafkaClientCore
 import MirrorTools
 import PlainText
+import ServerAdmin
 
 extension ClusterSession {
     /// Runs a command that only Martlet's brokers can serve.

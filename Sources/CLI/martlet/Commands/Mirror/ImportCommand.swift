@@ -7,6 +7,7 @@ import KafkaMessages
 import MirrorTools
 import Mirroring
 import PlainText
+import ServerAdmin
 import TextFormats
 
 struct ImportCommand: ParsableCommand {

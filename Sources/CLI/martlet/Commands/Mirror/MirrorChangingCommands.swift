@@ -5,6 +5,7 @@ import KafkaMessages
 import MirrorTools
 import Mirroring
 import PlainText
+import ServerAdmin
 import TextFormats
 
 struct MirrorCreateCommand: ParsableCommand {

@@ -5,6 +5,7 @@ import KafkaMessages
 import MirrorTools
 import Mirroring
 import PlainText
+import ServerAdmin
 
 struct MirrorListCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

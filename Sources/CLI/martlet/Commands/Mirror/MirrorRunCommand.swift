@@ -4,6 +4,7 @@ import CommandSession
 import MirrorTools
 import Mirroring
 import PlainText
+import ServerAdmin
 import TextFormats
 
 struct MirrorRunCommand: ParsableCommand {

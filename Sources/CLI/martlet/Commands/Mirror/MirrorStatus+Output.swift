@@ -4,6 +4,7 @@ import CommandSession
 import KafkaMessages
 import Mirroring
 import PlainText
+import ServerAdmin
 
 extension MirrorStatus {
     /// - Parameter hint: completes a suggested command.

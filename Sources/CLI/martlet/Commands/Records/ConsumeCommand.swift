@@ -119,6 +119,7 @@ struct ConsumeCommand: ParsableCommand {
                 var membership = GroupConsumerConfiguration(group: group, topics: Set(partitions.map(\.topic)).sorted())
                 membership.start = (from ?? .end).position(nowMs: session.eventLoop.wallClockMs)
                 membership.fetching = configuration
+                membership.fetching.offsetReset = membership.start
                 GroupConsumeRun(
                     session: session, configuration: membership, untilEnd: untilEnd, limit: count, output: output
                 ).start()

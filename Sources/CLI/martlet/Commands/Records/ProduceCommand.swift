@@ -4,6 +4,7 @@ import KafkaClientCore
 import PlainText
 import RecordStreams
 import Records
+import RegistryProtocol
 import Runtime
 import SchemaRegistry
 import TopicRecords

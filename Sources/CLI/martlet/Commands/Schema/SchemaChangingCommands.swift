@@ -1,6 +1,7 @@
 import Admin
 import ArgumentParsing
 import CommandSession
+import RegistryProtocol
 import SchemaClient
 import SchemaRegistry
 import TextFormats

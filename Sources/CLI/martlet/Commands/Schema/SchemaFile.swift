@@ -1,5 +1,6 @@
 import ArgumentParsing
 import PlainText
+import RegistryProtocol
 import SchemaClient
 import SchemaRegistry
 import TextFormats

@@ -1,6 +1,7 @@
 import ArgumentParsing
 import CommandSession
 import PlainText
+import RegistryProtocol
 import SchemaClient
 import SchemaCore
 import SchemaRegistry
@@ -122,9 +123,10 @@ struct SchemaDiffCommand: ParsableCommand {
 
     private func load(_ side: String, _ client: RegistryClient) throws -> (title: String, schema: any ParsedSchema) {
         guard side == "latest" || Int32(side) != nil else {
-            return (side, try client.parse(SchemaContent(file.read(side)), of: subject))
+            let content = try SchemaContent(file.read(side))
+            return (side, try client.parse(content, of: subject, by: content.type.parse))
         }
         let registered = try client.schema(subject, side)
-        return (registered.title, try client.parse(registered.content, of: subject))
+        return (registered.title, try client.parse(registered.content, of: subject, by: registered.content.type.parse))
     }
 }

@@ -5,6 +5,7 @@ import HTTPServer
 import KafkaProtocol
 import Metadata
 import Runtime
+import ServerAdmin
 import TextFormats
 
 enum AccessEndpoints {

@@ -9,6 +9,7 @@ import MartletConfiguration
 import Metadata
 import Mirroring
 import Runtime
+import ServerAdmin
 import TextFormats
 
 enum ClusterEndpoints {

@@ -7,6 +7,7 @@ import KafkaClientCore
 import MartletCollections
 import Metadata
 import Records
+import RegistryProtocol
 import RegistryService
 import SchemaRegistry
 import TextFormats

@@ -1,5 +1,6 @@
 import Admin
 import HTTPServer
+import RegistryProtocol
 import SchemaClient
 import SchemaRegistry
 import TextFormats
@@ -45,7 +46,8 @@ enum SchemaEndpoints {
         let (registry, subject) = (try call.caller.availableSchemas(), call["subject"])
         let sides = try ["from", "to"].map { name in
             let version: Int32 = try parameters.integer(name, in: 1...Int32.max) ?? parameters.missing(name)
-            return try registry.parse(registry.schema(subject, "\(version)").content, of: subject)
+            let content = try registry.schema(subject, "\(version)").content
+            return try registry.parse(content, of: subject, by: content.type.parse)
         }
         call.respond(HTTPResponse(SchemaDiff(from: sides[0], to: sides[1]).json))
     }

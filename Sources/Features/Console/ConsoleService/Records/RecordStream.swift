@@ -4,6 +4,7 @@ import HTTPServer
 import KafkaClientCore
 import KafkaConnections
 import Metadata
+import RegistryProtocol
 import Runtime
 import SchemaRegistry
 import TextFormats

@@ -1,6 +1,7 @@
 import HTTPServer
 import KafkaClientCore
 import KafkaProtocol
+import RegistryProtocol
 import SchemaClient
 import SchemaRegistry
 import TextFormats
@@ -66,7 +67,7 @@ extension ClientError {
         case .broker(let error): error.status
         case .recordTooLarge: .contentTooLarge
         case .unsupportedVersion: .badRequest
-        case .malformedResponse, .invalidState: .internalServerError
+        case .malformedResponse, .invalidState, .partitionsLost: .internalServerError
         case .disconnected, .refused, .timedOut, .leaderUnavailable, .closed, .abandoned: .serviceUnavailable
         }
     }

@@ -4,6 +4,7 @@ import Bytes
 import KafkaClientCore
 import KafkaConnections
 import Records
+import RegistryProtocol
 import Runtime
 import SchemaClient
 import SchemaRegistry

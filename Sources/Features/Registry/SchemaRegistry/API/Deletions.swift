@@ -1,5 +1,6 @@
 import Bytes
 import MartletCollections
+import RegistryProtocol
 import TextFormats
 
 /// Decides on the deletion of versions, subjects and contexts. A permanent deletion has to follow a soft one.

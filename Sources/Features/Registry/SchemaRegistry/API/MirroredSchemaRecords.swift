@@ -1,5 +1,6 @@
 import Bytes
 import MartletCollections
+import RegistryProtocol
 import TextFormats
 
 /// Stores the records that a mirror brings. Only brokers send that request: the HTTP server does not know its method.

@@ -1,5 +1,6 @@
 import Bytes
 import ProtobufSchemas
+import RegistryProtocol
 import SchemaCore
 import TextFormats
 

@@ -1,5 +1,6 @@
 import Bytes
 import MartletCollections
+import RegistryProtocol
 import TextFormats
 
 /// Decides on the requests that bring a schema: to find it, to check it, or to register it.

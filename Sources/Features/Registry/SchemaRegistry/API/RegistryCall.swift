@@ -2,6 +2,7 @@ import AvroSchemas
 import Bytes
 import MartletCollections
 import ProtobufSchemas
+import RegistryProtocol
 import SchemaCore
 import TextFormats
 

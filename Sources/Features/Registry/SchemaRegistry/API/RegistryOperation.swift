@@ -1,4 +1,5 @@
 import Bytes
+import RegistryProtocol
 import TextFormats
 
 /// A request with the route that serves it. The list of all routes is here.

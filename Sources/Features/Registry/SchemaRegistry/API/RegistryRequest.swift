@@ -1,4 +1,5 @@
 import Bytes
+import RegistryProtocol
 import TextFormats
 
 /// A request to the REST API.

@@ -1,5 +1,6 @@
 import Bytes
 import MartletCollections
+import RegistryProtocol
 
 /// What a request does to a subject, or to the whole registry.
 public enum RegistryAction: String, Sendable {

@@ -1,4 +1,5 @@
 import MartletCollections
+import RegistryProtocol
 import TextFormats
 
 /// Reads and changes the configuration and the mode of a subject or a context.

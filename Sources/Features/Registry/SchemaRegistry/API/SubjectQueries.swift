@@ -1,5 +1,6 @@
 import Bytes
 import MartletCollections
+import RegistryProtocol
 import TextFormats
 
 /// Responds to the requests that list contexts, subjects and versions, or name a version.

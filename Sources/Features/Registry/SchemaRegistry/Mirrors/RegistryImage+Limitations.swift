@@ -1,5 +1,6 @@
 import Bytes
 import MartletCollections
+import RegistryProtocol
 import SchemaCore
 
 extension RegistryImage {

@@ -1,5 +1,6 @@
 import Bytes
 import MartletCollections
+import RegistryProtocol
 import TextFormats
 
 /// What a mirror stores here so that this registry has the schemas of another one, with their ids and versions.

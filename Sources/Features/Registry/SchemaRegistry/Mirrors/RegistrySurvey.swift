@@ -1,5 +1,6 @@
 import Bytes
 import MartletCollections
+import RegistryProtocol
 import TextFormats
 
 /// Reads another registry through Confluent's REST API: it makes the requests, and handles the responses.

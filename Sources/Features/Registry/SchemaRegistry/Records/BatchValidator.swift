@@ -2,6 +2,7 @@ public import Bytes
 import MartletCollections
 public import MartletConfiguration
 public import Records
+import RegistryProtocol
 public import SchemaCore
 
 /// Checks that the records of one batch have schemas that are registered for their topic.

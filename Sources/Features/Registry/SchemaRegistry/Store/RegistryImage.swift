@@ -1,5 +1,6 @@
 import Bytes
 import MartletCollections
+import RegistryProtocol
 import TextFormats
 
 /// What the records of `_schemas` add up to. A copy costs nothing, and may be read on any thread.

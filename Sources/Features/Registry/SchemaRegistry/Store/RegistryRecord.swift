@@ -1,4 +1,5 @@
 import Bytes
+import RegistryProtocol
 import TextFormats
 
 /// A record of the topic `_schemas`, in the format of Confluent's registry. A value of nil is a tombstone.

@@ -1,5 +1,6 @@
 import Bytes
 import Records
+import RegistryProtocol
 
 /// The beginning of `_schemas-0`, as far as it has been read.
 public struct RegistryReplay: Sendable {

@@ -1,5 +1,6 @@
 import AvroSchemas
 import Bytes
+import RegistryProtocol
 public import SchemaCore
 import Synchronization
 

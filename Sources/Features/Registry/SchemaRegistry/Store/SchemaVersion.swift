@@ -1,4 +1,5 @@
 public import Bytes
+import RegistryProtocol
 import TextFormats
 
 /// A schema as one version of a subject.

@@ -1,20 +1,5 @@
+import RegistryProtocol
 import TextFormats
-
-/// Which earlier versions of a subject a new one has to go with.
-public enum CompatibilityLevel: String, Sendable, CaseIterable {
-    case unchecked = "NONE"
-    case backward = "BACKWARD"
-    case backwardTransitive = "BACKWARD_TRANSITIVE"
-    case forward = "FORWARD"
-    case forwardTransitive = "FORWARD_TRANSITIVE"
-    case full = "FULL"
-    case fullTransitive = "FULL_TRANSITIVE"
-
-    var newReadsOld: Bool { [.backward, .backwardTransitive, .full, .fullTransitive].contains(self) }
-    var oldReadsNew: Bool { [.forward, .forwardTransitive, .full, .fullTransitive].contains(self) }
-    /// Whether all earlier versions count, instead of the latest one.
-    var isTransitive: Bool { [.backwardTransitive, .forwardTransitive, .fullTransitive].contains(self) }
-}
 
 /// What may be written to a subject or a context.
 enum RegistryMode: String, Sendable {

@@ -6,6 +6,7 @@ import Testing
 @testable import Admin
 @testable import Diagnostics
 @testable import KafkaClientCore
+@testable import ServerAdmin
 @testable import martlet
 
 /// The findings of `martlet doctor` about a cluster.

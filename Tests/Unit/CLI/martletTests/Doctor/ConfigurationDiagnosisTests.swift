@@ -2,8 +2,8 @@ import ArgumentParsing
 import MartletConfiguration
 import Testing
 
-@testable import Admin
 @testable import Diagnostics
+@testable import ServerAdmin
 @testable import martlet
 
 /// The findings of `martlet doctor` about settings.

@@ -1,9 +1,9 @@
 import MartletConfiguration
 import Testing
 
-@testable import Admin
 @testable import Diagnostics
 @testable import PlainText
+@testable import ServerAdmin
 @testable import ServerEnvironment
 @testable import martlet
 

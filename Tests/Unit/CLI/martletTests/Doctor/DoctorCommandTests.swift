@@ -2,8 +2,8 @@ import Foundation
 import MartletTesting
 import Testing
 
-@testable import Admin
 @testable import Diagnostics
+@testable import ServerAdmin
 @testable import martlet
 
 /// Tests of `martlet doctor` as a whole command.

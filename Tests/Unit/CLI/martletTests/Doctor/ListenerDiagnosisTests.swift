@@ -2,8 +2,8 @@ import Glibc
 import Runtime
 import Testing
 
-@testable import Admin
 @testable import Diagnostics
+@testable import ServerAdmin
 @testable import martlet
 
 /// The findings of `martlet doctor` about listeners.

@@ -1,8 +1,8 @@
 import MartletConfiguration
 import Testing
 
-@testable import Admin
 @testable import Diagnostics
+@testable import ServerAdmin
 @testable import ServerEnvironment
 @testable import martlet
 

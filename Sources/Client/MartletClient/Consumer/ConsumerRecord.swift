@@ -1,0 +1,53 @@
+import Bytes
+public import FoundationEssentials
+
+/// A record that was read. ``Topic/decode(_:)`` gives its key and value their types.
+///
+/// It keeps the memory of the records that were fetched with it alive. ``key``, ``value`` and ``headers`` are copies, which do not.
+public struct ConsumerRecord: Sendable, CustomStringConvertible {
+    let chunk: FetchedChunk
+    let index: Int
+
+    public var topic: String { chunk.partition.topic }
+    public var partition: Int { Int(chunk.partition.partition) }
+    public var topicPartition: TopicPartition { TopicPartition(chunk.partition) }
+    public var offset: Int64 { chunk.entries[index].offset }
+    /// The producer's time, or with `message.timestamp.type=LogAppendTime` the broker's; nil if it has none.
+    public var timestamp: Date? {
+        chunk.entries[index].timestamp < 0 ? nil : Date(milliseconds: chunk.entries[index].timestamp)
+    }
+    public var key: [UInt8]? { chunk.field(at: chunk.entries[index].key) }
+    /// Nil is a tombstone.
+    public var value: [UInt8]? { chunk.field(at: chunk.entries[index].value) }
+    public var headers: [Header] { chunk.headers(of: chunk.entries[index]) }
+
+    /// Its place, such as `orders-3@42`.
+    public var description: String { "\(chunk.partition)@\(offset)" }
+}
+
+/// One or more consecutive records of one partition.
+public struct ConsumerBatch: RandomAccessCollection, Sendable {
+    let chunk: FetchedChunk
+    let range: Range<Int>
+
+    public var topicPartition: TopicPartition { TopicPartition(chunk.partition) }
+    public var startIndex: Int { 0 }
+    public var endIndex: Int { range.count }
+
+    public subscript(index: Int) -> ConsumerRecord {
+        ConsumerRecord(chunk: chunk, index: range[range.lowerBound + index])
+    }
+}
+
+/// Records, or a change of what a consumer reads.
+public enum ConsumerEvent: Sendable {
+    case records(ConsumerBatch)
+    /// The group has added these partitions to the member's. Their records come after this: it is the time to load their state, or to seek.
+    case assigned([TopicPartition])
+    /// The group takes these partitions away, and waits until the next event is requested: it is the last chance to commit.
+    case revoked([TopicPartition])
+    /// These partitions may belong to another member already, and cannot be committed.
+    case lost([TopicPartition])
+    /// The offset is not in the log, usually because of retention. Reading goes on at ``KafkaConsumer/Configuration/offsetReset``.
+    case offsetReset(TopicPartition, from: Int64)
+}

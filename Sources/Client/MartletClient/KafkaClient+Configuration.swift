@@ -1,0 +1,57 @@
+import KafkaClientCore
+import KafkaConnections
+
+extension KafkaClient {
+    /// Where a cluster is, how to log in there, and the defaults of producers and consumers.
+    public struct Configuration: Sendable {
+        /// `HOST:PORT` of some brokers, separated by commas: `bootstrap.servers`.
+        public var bootstrapServers: String
+        /// The client's name in the brokers' logs and quotas: `client.id`.
+        public var clientID = "martlet-swift"
+        /// Nil for no encryption.
+        public var tls: TLSOptions?
+        /// Nil for no login.
+        public var sasl: SASLOptions?
+        public var schemaRegistry: SchemaRegistryClient.Configuration?
+        public var producer = KafkaProducer.Configuration()
+        public var consumer = KafkaConsumer.Configuration()
+        /// How long a broker may take to respond, by default 30 s: `request.timeout.ms`.
+        public var requestTimeout = Duration.seconds(30)
+        /// How long a call is retried, by default 60 s: `default.api.timeout.ms`. Records have their own timeout.
+        public var callTimeout = Duration.seconds(60)
+        /// How long the last flush, commit or abort may delay a scope that has to end, by default 5 s.
+        public var closeTimeout = Duration.seconds(5)
+        /// Gets the problems that no call can throw, such as a broken connection or a failed automatic commit. It must not
+        /// block. By default they go to standard error.
+        public var onWarning: @Sendable (String) -> Void = { ClientThread.writeToStandardError("MartletClient: \($0)") }
+        /// The properties that the client has no use for, such as `group.id`, which is an argument here.
+        public internal(set) var otherProperties: [String: String] = [:]
+
+        public init(bootstrapServers: String, tls: TLSOptions? = nil, sasl: SASLOptions? = nil) {
+            (self.bootstrapServers, self.tls, self.sasl) = (bootstrapServers, tls, sasl)
+        }
+
+        /// Reads key and trust stores.
+        func checked() throws(KafkaError) -> LoopSettings {
+            let servers = BrokerAddress.list(bootstrapServers) ?? []
+            try require(!servers.isEmpty, "bootstrapServers must be a list of HOST:PORT, not \"\(bootstrapServers)\"")
+            if !clientID.isEmpty { try require(id: clientID, "clientID") }
+            var client = ClientConfiguration(bootstrapServers: servers, clientId: clientID)
+            client.requestTimeout = try requestTimeout.interval("requestTimeout")
+            client.callTimeout = try callTimeout.interval("callTimeout")
+            var security = (tls?.properties.values ?? [:]).merging(sasl?.properties.values ?? [:]) { $1 }
+            security["security.protocol"] = (sasl == nil ? "" : "SASL_") + (tls == nil ? "PLAINTEXT" : "SSL")
+            return LoopSettings(
+                client: client, security: try .checked(security),
+                closeTimeout: try closeTimeout.interval("closeTimeout", minimum: .zero), warn: onWarning)
+        }
+    }
+}
+
+extension LinkSecurity {
+    static func checked(_ properties: [String: String]) throws(KafkaError) -> LinkSecurity {
+        do { return try LinkSecurity(clientProperties: properties) } catch {
+            throw KafkaError(.invalidArgument, "\(error)")
+        }
+    }
+}

@@ -1,0 +1,76 @@
+import KafkaClientCore
+import Records
+import Runtime
+
+extension KafkaProducer {
+    /// When a record counts as written.
+    public enum Acks: Sendable {
+        /// When all in-sync replicas have it.
+        case all
+        /// When the leader has it. It is lost if the leader fails right then.
+        case leader
+    }
+
+    /// The codec of a batch.
+    public enum Compression: String, CaseIterable, Sendable {
+        case none, gzip, snappy, lz4, zstd
+    }
+
+    /// How records are batched and delivered.
+    public struct Configuration: Sendable {
+        /// By default `all`: `acks`. The property's value 0 is taken as 1, since every record has a result.
+        public var acks = Acks.all
+        /// Whether brokers recognize a retried record (KIP-98), by default true: `enable.idempotence`. It needs `acks` to be `all`.
+        public var isIdempotent = true
+        /// By default none: `compression.type`.
+        public var compression = Compression.none
+        /// Nil for Kafka's default: `compression.zstd.level` and the like.
+        public var compressionLevel: Int?
+        /// How long a batch waits for more records, by default 5 ms: `linger.ms`. A `send` on an idle producer does not wait.
+        public var linger = Duration.milliseconds(5)
+        /// The size of a full batch before compression, by default 64 KiB: `batch.size`.
+        public var batchBytes = 64 << 10
+        /// Callers wait while this much is unacknowledged, by default 32 MiB: `buffer.memory`.
+        public var bufferBytes = 32 << 20
+        /// The limit of a request, and so of a record before compression, by default 1 MiB: `max.request.size`.
+        public var maximumRequestBytes = 1 << 20
+        /// How long a record is retried, by default 120 s: `delivery.timeout.ms`. It waits half as long for its topic to exist.
+        public var deliveryTimeout = Duration.seconds(120)
+        /// When the broker aborts an open transaction, by default after 60 s: `transaction.timeout.ms`.
+        public var transactionTimeout = Duration.seconds(60)
+
+        public init() {}
+
+        func checked(transactionalID: String? = nil) throws(KafkaError) -> ProducerConfiguration {
+            var core = ProducerConfiguration()
+            try require(!isIdempotent || acks == .all, "an idempotent producer needs acks to be all")
+            if let transactionalID {
+                try require(id: transactionalID, "a transactional id")
+                try require(isIdempotent, "a transactional producer must be idempotent")
+            }
+            (core.acks, core.isIdempotent, core.transactionalId) = (
+                acks == .all ? .all : .leader, isIdempotent, transactionalID
+            )
+            (core.compression, core.compressionLevel) = (
+                Records.Compression(name: compression.rawValue) ?? .none, compressionLevel
+            )
+            if let level = compressionLevel {
+                try require(core.compression.allows(level: level), "compression \(compression) has no level \(level)")
+            }
+            try require(
+                batchBytes >= 0 && bufferBytes > 0, "batchBytes must not be negative, and bufferBytes must be positive")
+            try require(
+                (1 << 10...256 << 20).contains(maximumRequestBytes),
+                "maximumRequestBytes must be between 1 KiB and 256 MiB")
+            (core.batchSize, core.bufferMemory, core.maximumRequestSize) = (
+                batchBytes, bufferBytes, maximumRequestBytes
+            )
+            core.linger = try linger.interval("linger", minimum: .zero)
+            core.deliveryTimeout = try deliveryTimeout.interval("deliveryTimeout")
+            try require(linger < deliveryTimeout, "linger must be shorter than deliveryTimeout")
+            core.metadataTimeout = .nanoseconds(core.deliveryTimeout.nanoseconds / 2)
+            core.transactionTimeout = try transactionTimeout.interval("transactionTimeout")
+            return core
+        }
+    }
+}

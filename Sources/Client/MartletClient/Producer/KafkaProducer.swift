@@ -1,0 +1,107 @@
+import KafkaClientCore
+
+/// Writes records. Any number of tasks may share it; the records of one task reach each partition in order.
+///
+/// It comes from ``KafkaClient/withProducer(configuration:_:)``, or from ``TransactionalProducer/withTransaction(consuming:_:)``.
+public struct KafkaProducer: Sendable {
+    let driver: DriverHandle<ProducerDriver>
+    let buffer: Shared<SendBuffer>
+    let maximumRequestBytes: Int
+    /// The number of its transaction; 0 without one.
+    var session = 0
+
+    static func open(on thread: ClientThread, _ configuration: ProducerConfiguration) async throws(KafkaError)
+        -> KafkaProducer
+    {
+        let buffer = Shared(SendBuffer(limit: configuration.bufferMemory))
+        let driver = try await DriverHandle.open(on: thread) { ProducerDriver($0, configuration, buffer) }
+        return KafkaProducer(driver: driver, buffer: buffer, maximumRequestBytes: configuration.maximumRequestSize)
+    }
+
+    /// Writes a record, and waits until it is acknowledged. Concurrent calls share batches.
+    ///
+    /// - Throws: if it was not written within ``Configuration/deliveryTimeout``, or never can be. A cancelled call does not take back a
+    ///   record that is in the buffer: see ``KafkaError/isInDoubt``.
+    @discardableResult
+    public func send(_ record: ProducerRecord) async throws -> RecordMetadata {
+        let result = Promise<RecordMetadata>()
+        if let wait = try admit(record, isAwaited: true, delivery: { result.resolve($0) }) {
+            try await awaitMemory(wait)
+        }
+        return try await result.value(ifCancelled: .cancelled.with { $0.isInDoubt = true })
+    }
+
+    /// Writes records together, and returns their places in the same order. It is not atomic: that takes a transaction.
+    ///
+    /// - Throws: the first error, with ``KafkaError/isInDoubt`` if other records may be written.
+    @discardableResult
+    public func send(contentsOf records: some Sequence<ProducerRecord>) async throws -> [RecordMetadata] {
+        var (results, places): ([Promise<RecordMetadata>], [RecordMetadata]) = ([], [])
+        do {
+            for record in records {
+                let result = Promise<RecordMetadata>()
+                try await enqueue(record) { result.resolve($0) }
+                results.append(result)
+            }
+            driver.post { $0.flush(Reply(Promise())) }
+            for result in results { places.append(try await result.value()) }
+            return places
+        } catch let error as KafkaError {
+            throw error.with { $0.isInDoubt = !results.isEmpty }
+        }
+    }
+
+    /// Puts a record into the buffer, and waits only if that is full. This is the fast way to write many records from one task.
+    ///
+    /// - Parameters:
+    ///   - record: what to write.
+    ///   - onDelivery: gets the result on the client's thread, and must not block. Without it, a record that cannot be written
+    ///     makes all later calls throw, and the end of the producer's scope too.
+    /// - Throws: if the record was not accepted; `onDelivery` is not called then.
+    public func enqueue(
+        _ record: ProducerRecord, onDelivery: (@Sendable (Result<RecordMetadata, KafkaError>) -> Void)? = nil
+    ) async throws {
+        if let wait = try admit(record, isAwaited: false, delivery: onDelivery) { try await awaitMemory(wait) }
+    }
+
+    /// Waits until all records that were accepted so far have their results.
+    ///
+    /// - Throws: if a record that was enqueued without `onDelivery` was not written.
+    public func flush() async throws { try await driver.call(isChange: true) { $0.flush($1) } }
+
+    /// The last flush.
+    func finish(isUrgent: Bool) async throws(KafkaError) {
+        buffer.withLock { $0.close() }
+        try await driver.finish(isUrgent: isUrgent) { $0.flush($1) }
+    }
+
+    private typealias Wait = (promise: Promise<Void>, ticket: Int)
+
+    private func admit(_ record: ProducerRecord, isAwaited: Bool, delivery: StagedRecords.Delivery?) throws(KafkaError)
+        -> Wait?
+    {
+        if Task.isCancelled { throw .cancelled }
+        let entry = StagedRecords.Entry(record, delivery: delivery)
+        do throws(KafkaError) {
+            try require(topic: record.topic)
+            try require(
+                record.timestamp == nil || entry.timestamp != nil, "a timestamp must be finite, and not before 1970")
+            if let error = Producer.refusal(ofSize: entry.size, limit: maximumRequestBytes) { throw KafkaError(error) }
+        } catch {
+            buffer.withLock { if session > 0, $0.session == session { $0.noteLoss(error) } }
+            throw error
+        }
+        switch buffer.withLock({ $0.admit(entry, record, session: session, isAwaited: isAwaited) }) {
+        case .staged(let wakesLoop):
+            if wakesLoop { driver.post { $0.collect() } }
+            return nil
+        case .waiting(let promise, let ticket): return (promise, ticket)
+        case .refused(let error): throw error
+        }
+    }
+
+    private func awaitMemory(_ wait: Wait) async throws(KafkaError) {
+        defer { buffer.withLock { $0.withdraw(ticket: wait.ticket) } }
+        try await wait.promise.value()
+    }
+}

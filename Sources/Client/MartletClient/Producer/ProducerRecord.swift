@@ -1,0 +1,50 @@
+import Bytes
+public import FoundationEssentials
+import KafkaClientCore
+
+/// A record to be written. ``Topic`` makes them from typed keys and values.
+public struct ProducerRecord: Sendable {
+    public var topic: String
+    /// Records with the same key go to the same partition, the one that Java's producer chooses (murmur2).
+    public var key: [UInt8]?
+    /// Nil is a tombstone, which deletes the key from a compacted topic.
+    public var value: [UInt8]?
+    public var headers: [Header]
+    /// Nil leaves the choice to the key, or without one to the producer.
+    public var partition: Int?
+    /// Stored in milliseconds, and not before 1970. Nil is now.
+    public var timestamp: Date?
+
+    public init(
+        topic: String, key: [UInt8]? = nil, value: [UInt8]?, headers: [Header] = [], partition: Int? = nil,
+        timestamp: Date? = nil
+    ) {
+        (self.topic, self.key, self.value) = (topic, key, value)
+        (self.headers, self.partition, self.timestamp) = (headers, partition, timestamp)
+    }
+
+    /// A record with text in UTF-8.
+    public init(
+        topic: String, key: String? = nil, value: String, headers: [Header] = [], partition: Int? = nil,
+        timestamp: Date? = nil
+    ) {
+        self.init(
+            topic: topic, key: key.map { Array($0.utf8) }, value: Array(value.utf8), headers: headers,
+            partition: partition, timestamp: timestamp)
+    }
+}
+
+/// Where a record was written.
+public struct RecordMetadata: Hashable, Sendable {
+    public let topic: String
+    public let partition: Int
+    /// -1 in the rare case that a broker recognizes a repeated record, and does not say where it is.
+    public let offset: Int64
+    /// The record's, or with `message.timestamp.type=LogAppendTime` the broker's.
+    public let timestamp: Date
+
+    init(_ core: KafkaClientCore.RecordMetadata) {
+        (topic, partition) = (core.partition.topic, Int(core.partition.partition))
+        (offset, timestamp) = (core.offset, Date(milliseconds: core.timestamp))
+    }
+}

@@ -1,0 +1,39 @@
+import FoundationEssentials
+import Runtime
+
+extension Date {
+    init(milliseconds: Int64) { self.init(timeIntervalSince1970: Double(milliseconds) / 1_000) }
+
+    /// Nil for a time that a record cannot have.
+    var milliseconds: Int64? {
+        timeIntervalSince1970 < 0 ? nil : Int64(exactly: (timeIntervalSince1970 * 1_000).rounded())
+    }
+}
+
+extension Duration {
+    /// - Throws: unless it lies between `minimum` and the 24 days that Kafka's protocol can express.
+    func interval(_ name: String, minimum: Duration = .milliseconds(1)) throws(KafkaError) -> Interval {
+        try require(
+            self >= minimum && self <= .milliseconds(Int32.max), "\(name) must be between \(minimum) and 24 days")
+        return .nanoseconds(Int64(attoseconds / 1_000_000_000))
+    }
+}
+
+extension Dictionary {
+    func mapKeys<Other>(_ transform: (Key) -> Other) -> [Other: Value] {
+        [Other: Value](map { (transform($0), $1) }) { $1 }
+    }
+}
+
+func require(_ condition: Bool, _ problem: @autoclosure () -> String) throws(KafkaError) {
+    if !condition { throw KafkaError(.invalidArgument, problem()) }
+}
+
+/// Brokers check the characters.
+func require(topic: String) throws(KafkaError) {
+    try require((1...249).contains(topic.utf8.count), "the name of a topic has 1 to 249 characters")
+}
+
+func require(id: String, _ name: String) throws(KafkaError) {
+    try require((1...Int(Int16.max)).contains(id.utf8.count), "\(name) must have 1 to 32,767 bytes")
+}

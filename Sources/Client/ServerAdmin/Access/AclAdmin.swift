@@ -1,0 +1,72 @@
+import Admin
+import Authorization
+import KafkaClientCore
+import KafkaMessages
+import Metadata
+
+/// Reads and changes ACLs.
+public struct AclAdmin {
+    package let client: Client
+
+    /// Describes the rules for one type of resource; with nil, for all types that Kafka has.
+    ///
+    /// - Parameter observer: a broker of Martlet that is asked instead for the rules that would allow what it has observed.
+    public func describe(
+        of type: ResourceType? = nil, suggestedBy observer: Int32? = nil,
+        completion: @escaping (Result<[AclBinding], ClientError>) -> Void
+    ) {
+        var request = DescribeAclsRequest(allOf: type)
+        request.suggested = observer != nil
+        describe(request, at: observer.map(Destination.node) ?? .controller) { completion($0.map(\.rules)) }
+    }
+
+    package func describe(
+        _ request: DescribeAclsRequest, at destination: Destination,
+        completion: @escaping (Result<DescribeAclsResponse, ClientError>) -> Void
+    ) {
+        var received = DescribeAclsResponse()
+        client.change(request, to: destination, subject: "the ACLs", doing: "reading the ACLs") { response in
+            received = response
+            return ChangeResult(response.errorCode, response.errorMessage)
+        } completion: {
+            completion($0.map { received })
+        }
+    }
+
+    /// Adds up to 10,000 rules. After a failure the others may have been added.
+    public func create(_ rules: [AclBinding], completion: @escaping (Result<Void, ClientError>) -> Void) {
+        var request = CreateAclsRequest()
+        request.creations = rules.map { .init($0) }
+        client.change(request, subject: "the ACLs", doing: "adding ACLs") { response in
+            let failed = response.results.first { $0.errorCode != 0 }
+            return ChangeResult(failed?.errorCode ?? 0, failed?.errorMessage)
+        } completion: {
+            completion($0)
+        }
+    }
+
+    /// Adds any number of rules, in several requests.
+    ///
+    /// - Parameter report: gets the rules of each request that has succeeded.
+    package func create(
+        _ rules: [AclBinding], report: @escaping ([AclBinding]) -> Void, completion: @escaping AdminCompletion<Void>
+    ) {
+        client.changeEach(rules.chunks(ofCount: 1_000), completion: completion) { part, next in
+            create(part) { next($0.map { report(part) }) }
+        }
+    }
+
+    /// Removes rules, and gives those of them that existed.
+    public func delete(_ rules: [AclBinding], completion: @escaping (Result<[AclBinding], ClientError>) -> Void) {
+        var request = DeleteAclsRequest()
+        request.filters = rules.map { .init(exactly: $0) }
+        var removed: [AclBinding] = []
+        client.change(request, subject: "the ACLs", doing: "removing ACLs") { response in
+            removed = zip(rules, response.filterResults).filter { !$1.matchingAcls.isEmpty }.map(\.0)
+            let failed = response.filterResults.first { $0.errorCode != 0 }
+            return ChangeResult(failed?.errorCode ?? 0, failed?.errorMessage)
+        } completion: {
+            completion($0.map { removed })
+        }
+    }
+}

@@ -1,0 +1,8 @@
+import Admin
+
+extension AdminClient {
+    public var acls: AclAdmin { AclAdmin(client: client) }
+    public var mirrors: MirrorAdmin { MirrorAdmin(client: client) }
+    public var survey: SourceSurvey { SourceSurvey(client: client) }
+    public var users: UserAdmin { UserAdmin(client: client) }
+}

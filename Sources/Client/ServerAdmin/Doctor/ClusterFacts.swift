@@ -1,0 +1,98 @@
+import Admin
+import Bytes
+import KafkaClientCore
+import KafkaConnections
+import KafkaProtocol
+import Metadata
+
+/// The facts about a running cluster, as seen by a client.
+package struct ClusterFacts: Sendable {
+    /// A broker, as reached at its advertised address.
+    struct Node: Sendable {
+        let id: Int32
+        let endpoint: BrokerAddress
+        /// Why the broker could not be reached at that address.
+        var failure: ClientError?
+        /// The ID of the cluster that the broker belongs to.
+        var clusterId: String?
+        /// Whether the broker that responds at the address is this one; nil if unknown.
+        var isItself: Bool?
+        var features: [ClusterFeature] = []
+        var directories: [DescribedLogDirectory] = []
+        var directoryFailure: ClientError?
+        var etcdProblems: [EtcdProblem] = []
+        /// The number of partitions with a replica on this broker.
+        var replicaCount = 0
+
+        var hidesDirectories: Bool { directoryFailure?.code == .broker(.clusterAuthorizationFailed) }
+
+        /// The number of replicas whose logs are not open: the broker did not list them. 0 if the list is unknown.
+        var closedLogs: Int {
+            guard !directories.isEmpty, directories.allSatisfy({ $0.error == nil }) else { return 0 }
+            return max(replicaCount - directories.reduce(0) { $0 + $1.partitionCount - $1.arrivingCount }, 0)
+        }
+    }
+
+    /// The difference between a broker's clock and that of this machine.
+    struct Skew: Sendable, Equatable {
+        let controller: Int32
+        /// How many milliseconds the broker's clock is ahead.
+        let ahead: Int64
+        /// The possible error of `ahead` in milliseconds.
+        let uncertainty: Int64
+    }
+
+    /// The partitions with problems. Each is only in the list of its worst one.
+    struct Partitions: Sendable, Equatable {
+        var count = 0
+        var withoutLeader: [String] = []
+        /// The brokers that partitions without a leader wait for, where that is known.
+        var awaited: [TopicPartition: [Int32]] = [:]
+        /// Partitions with fewer replicas in sync than min.insync.replicas.
+        var belowMinimum: [String] = []
+        /// Partitions with replicas that are not in sync.
+        var behind: [String] = []
+        /// Topics with a single replica, in a cluster of several brokers.
+        var single: [String] = []
+        /// Topics with several replicas, all of which must be in sync for a producer with acks=all.
+        var strict: [String] = []
+    }
+
+    let bootstrap: [BrokerAddress]
+    /// Why the cluster could not be reached.
+    package var failure: ClientError?
+    var id: String?
+    var nodes: [Node] = []
+    var observesAcls = false
+    var acls: [AclBinding] = []
+    /// Brokers that the cluster takes for dead.
+    var fenced: [RegisteredBroker] = []
+    var partitions = Partitions()
+    var skew: Skew?
+}
+
+extension ClusterFacts.Partitions {
+    /// - Parameter minimums: min.insync.replicas by topic. Other topics are not checked for it.
+    init(_ cluster: ClusterMetadata, minimums: [String: Int]) {
+        for topic in cluster.topics.values.sorted(by: { $0.name < $1.name }) {
+            for partition in topic.partitions {
+                count += 1
+                var name: String { "\(topic.name)-\(partition.index)" }
+                if partition.leader == nil {
+                    withoutLeader.append(name)
+                } else if let minimum = minimums[topic.name],
+                    partition.inSyncReplicas.count < min(minimum, partition.replicas.count)
+                {
+                    belowMinimum.append(name)
+                } else if partition.inSyncReplicas.count < partition.replicas.count {
+                    behind.append(name)
+                }
+            }
+            guard let replicas = topic.partitions.lazy.map({ $0.replicas.count }).min() else { continue }
+            if replicas == 1, cluster.brokers.count > 1 { single.append(topic.name) }
+            if !topic.isInternal, replicas > 1, let minimum = minimums[topic.name], minimum >= replicas {
+                strict.append(topic.name)
+            }
+        }
+    }
+}

@@ -1,0 +1,241 @@
+import Admin
+import Bytes
+import KafkaClientCore
+import KafkaConnections
+import PlainText
+import Runtime
+
+/// Checks of a running cluster.
+extension Diagnosis {
+    package mutating func examine(_ cluster: ClusterFacts) {
+        let bootstrap = cluster.bootstrap.map(\.description).joined(separator: ",")
+        if let failure = cluster.failure {
+            observe("cluster", "\(bootstrap): no response")
+            find(
+                .error, "cluster.unreachable", "\(failure)", why: "No client can connect through \(bootstrap).",
+                fix: failure.code == .refused
+                    ? "give the settings of TLS and of the login by --command-config FILE"
+                    : """
+                    give --command-config FILE if the cluster is secured; else \
+                    start a broker there (martlet server --listen HOST:PORT), or check the network: \
+                    nc -vz \(cluster.bootstrap[0].host) \(cluster.bootstrap[0].port)
+                    """)
+            return
+        }
+        observe(
+            "cluster",
+            """
+            \(cluster.id ?? "without id"), \(counted(cluster.nodes.count, "broker")), \
+            \(counted(cluster.partitions.count, "partition"))
+            """)
+        examineEtcd(cluster.nodes)
+        if cluster.nodes.contains(where: \.hidesDirectories) {
+            find(
+                .warning, "broker.directories", "the brokers' disks were not checked",
+                why: "This user is not allowed to describe the cluster.", fix: "ask as a user with that right")
+        }
+        // A broker that was fenced a moment ago is still listed for clients.
+        for node in cluster.nodes where !cluster.fenced.contains(where: { $0.id == node.id }) {
+            examineAddress(of: node, in: cluster)
+            examineDirectories(of: node)
+            examineLogs(of: node)
+            examineDamage(of: node)
+        }
+        for broker in cluster.fenced { examineFenced(broker) }
+        examineVersions(cluster.nodes)
+        examineAcls(of: cluster)
+        examine(cluster.partitions)
+        if let skew = cluster.skew { examine(skew) }
+    }
+
+    private mutating func examineAddress(of node: ClusterFacts.Node, in cluster: ClusterFacts) {
+        let name = "broker \(node.id)"
+        let fix =
+            "start \(name) with --advertise NAME:PORT (advertised.listeners), an address at which all clients can reach it"
+        let isReached = node.failure == nil
+        observe("broker", "\(node.id) at \(node.endpoint)\(isReached ? "" : ": no response")")
+        if let failure = node.failure {
+            find(
+                .error, "broker.unreachable", "\(name) advertises \(node.endpoint), where no broker responds",
+                why: "Clients cannot use its partitions: \(failure).", fix: "if it runs, the address is wrong: \(fix)")
+        } else if let other = node.clusterId, other != cluster.id {
+            find(
+                .error, "broker.other", "\(name) advertises \(node.endpoint), where another cluster responds",
+                why: "Clients write to and read from cluster \(other) instead.", fix: fix)
+        } else if node.isItself == false {
+            find(
+                .error, "broker.other", "\(name) advertises \(node.endpoint), where another broker responds",
+                why: "That broker refuses all requests for the partitions of \(name).", fix: fix)
+        } else if node.endpoint.isLoopback, !cluster.bootstrap.contains(where: \.isLoopback) {
+            find(
+                .error, "broker.loopback",
+                "\(name) advertises \(node.endpoint), which means the client's own machine",
+                why: "Only clients on the broker's own machine can connect.", fix: fix)
+        }
+    }
+
+    private mutating func examineFenced(_ broker: RegisteredBroker) {
+        observe("broker", "\(broker.id) at \(broker.endpoint): dead")
+        find(
+            .error, "broker.fenced", "the other brokers take broker \(broker.id) at \(broker.endpoint) for dead",
+            why: "It leads nothing, and its replicas fall behind. Partitions without another replica are offline.",
+            fix: """
+                start it; its log says why it ended. If it is gone for good: martlet cluster drain \(broker.id), then \
+                martlet cluster remove \(broker.id)
+                """)
+    }
+
+    private mutating func examineDirectories(of node: ClusterFacts.Node) {
+        if let failure = node.directoryFailure, !node.hidesDirectories {
+            find(
+                .warning, "broker.directories", "\(failure)", why: "The broker's disks could not be checked.",
+                fix: "martlet cluster --bootstrap \(node.endpoint)")
+        }
+        for directory in node.directories {
+            let name = "\(directory.path) of broker \(node.id)"
+            if let error = directory.error {
+                find(
+                    .error, "broker.directory.offline", "\(name) is out of use (\(error))",
+                    why:
+                        "After a disk error the broker does not serve the directory's partitions until it is restarted.",
+                    fix: "see the broker's log and dmesg, repair the disk, and restart the broker")
+            } else if let space = directory.space, space.total > 0, space.usable < space.total / 20 {
+                find(
+                    directory.isFull ? .error : .warning, "broker.directory.space",
+                    "\(byteCountText(space.usable)) of \(byteCountText(space.total)) are free for \(name)",
+                    why: "When the disk is full, producers are refused.",
+                    fix: "make space there, or have topics keep less: martlet config set --topic NAME retention.ms=N")
+            }
+        }
+    }
+
+    private mutating func examineLogs(of node: ClusterFacts.Node) {
+        guard node.closedLogs > 0 else { return }
+        let full = node.directories.filter(\.isFull).map(\.path)
+        let cause = full.isEmpty ? "" : ": no space in \(full.joined(separator: ", "))"
+        find(
+            .error, "broker.logs.closed",
+            "\(grouped(node.closedLogs)) of \(counted(node.replicaCount, "log")) of broker \(node.id) are not open\(cause)",
+            why: "Clients that write to or read these partitions get KAFKA_STORAGE_ERROR.",
+            fix: full.isEmpty
+                ? "see in the broker's log why they cannot be opened"
+                : "make space there (martlet topic delete NAME): the broker opens them by itself within seconds")
+    }
+
+    private mutating func examineDamage(of node: ClusterFacts.Node) {
+        let corrupt = node.directories.flatMap(\.corruptOffsets)
+        if let first = corrupt.first {
+            let places = corrupt.map { "\($0.partition) at \($0.offsets.text)" }
+            find(
+                .error, "broker.logs.corrupt", "broker \(node.id) has records that cannot be read: \(named(places))",
+                why:
+                    "They are damaged on its disk, and no other replica has sent them. Consumers that reach them get CORRUPT_MESSAGE and stop.",
+                fix: """
+                    move a group past them: martlet group reset-offsets GROUP --topic \(first.partition.topic):\
+                    \(first.partition.partition) --to-offset \(first.offsets.upperBound &+ 1) --execute; then check the \
+                    disk: dmesg, smartctl
+                    """)
+        }
+        let uncleanable = node.directories.flatMap(\.uncleanable)
+        if !uncleanable.isEmpty {
+            find(
+                .warning, "broker.logs.uncleanable",
+                "broker \(node.id) does not compact \(named(uncleanable.map(\.description)))",
+                why:
+                    "Compaction found damage in these logs and leaves them unchanged, so they grow until the disk is full.",
+                fix: "find the damage in the broker's log, then copy the readable records to a new topic")
+        }
+    }
+
+    private mutating func examineVersions(_ nodes: [ClusterFacts.Node]) {
+        let reached = nodes.filter { !$0.features.isEmpty }
+        guard let first = reached.first else { return }
+        let others = reached.filter { $0.features.supported != first.features.supported }
+        guard !others.isEmpty else { return }
+        let ids = others.map { "\($0.id)" }.joined(separator: ", ")
+        find(
+            .warning, "cluster.versions", "brokers support different features: \(ids) differ from \(first.id)",
+            why: "They run different versions. Features that the oldest does not support must stay off.",
+            fix: "bring all brokers to the same version, then raise the features")
+    }
+
+    private mutating func examineOffline(_ partitions: ClusterFacts.Partitions) {
+        let states = partitions.awaited.sorted { $0.key < $1.key }.map {
+            OfflinePartitions.state($0.key, awaited: $0.value)
+        }
+        find(
+            .error, "partitions.offline", "partitions without a leader: \(named(partitions.withoutLeader))",
+            why: "Clients can neither write to them nor read them\(states.isEmpty ? "" : ": \(named(states))").",
+            fix: """
+                start the brokers that they wait for. If no broker with all records comes back, another replica can lead, \
+                which may lose records: \(OfflinePartitions.wayOut(topic: "TOPIC").joined(separator: "; "))
+                """)
+    }
+
+    private mutating func examine(_ partitions: ClusterFacts.Partitions) {
+        if !partitions.withoutLeader.isEmpty { examineOffline(partitions) }
+        if !partitions.belowMinimum.isEmpty {
+            find(
+                .error, "partitions.minimum",
+                "partitions with fewer replicas in sync than min.insync.replicas: \(named(partitions.belowMinimum))",
+                why: "Producers with acks=all are refused.",
+                fix: "start the missing brokers, or martlet config set --topic NAME min.insync.replicas=1")
+        }
+        if !partitions.behind.isEmpty {
+            find(
+                .warning, "partitions.behind",
+                "partitions with replicas that are not in sync: \(named(partitions.behind))",
+                why: "Their records have fewer replicas than configured.",
+                fix: "start the missing brokers; martlet cluster brokers shows them, and which lag behind")
+        }
+        if !partitions.single.isEmpty {
+            find(
+                .note, "topics.single", "topics with a single replica: \(named(partitions.single))",
+                why: "If the broker of a partition is down, clients can neither write to it nor read it.",
+                fix: "martlet cluster move TOPIC --to 1,2,3 gives a topic a replica on each of three brokers")
+        }
+        if !partitions.strict.isEmpty {
+            find(
+                .warning, "topics.strict",
+                "topics whose min.insync.replicas is the number of their replicas: \(named(partitions.strict))",
+                why: "As soon as one broker is down, also for an upgrade, producers with acks=all are refused.",
+                fix: "give them three replicas, or martlet config set --topic NAME min.insync.replicas=N with a lower N"
+            )
+        }
+    }
+
+    private mutating func examine(_ skew: ClusterFacts.Skew) {
+        let sure = abs(skew.ahead) - skew.uncertainty
+        guard sure > 1_000 else { return }
+        let direction = skew.ahead > 0 ? "ahead of" : "behind"
+        find(
+            .warning, "cluster.clock",
+            "the clock of broker \(skew.controller) is \(abs(skew.ahead)) ms \(direction) this machine's",
+            why: "Timestamps, retention and searches by time are wrong by that much on one of the two machines.",
+            fix: "synchronise both clocks: sudo apt install chrony, then chronyc tracking")
+    }
+
+}
+
+extension DescribedLogDirectory {
+    fileprivate var isFull: Bool { space.map { $0.usable < 64 << 20 } ?? false }
+}
+
+extension ClosedRange<Int64> {
+    /// The offsets as readable text.
+    fileprivate var text: String {
+        lowerBound == upperBound ? "offset \(lowerBound)" : "offsets \(lowerBound) to \(upperBound)"
+    }
+}
+
+extension BrokerAddress {
+    fileprivate var isLoopback: Bool {
+        host == "localhost" || SocketAddress(host, port: port)?.isLoopback == true
+    }
+}
+
+extension [ClusterFeature] {
+    fileprivate var supported: [String: ClosedRange<Int16>] {
+        reduce(into: [:]) { ranges, feature in ranges[feature.name] = feature.supported }
+    }
+}

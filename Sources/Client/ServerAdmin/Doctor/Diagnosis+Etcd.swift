@@ -1,0 +1,46 @@
+import Admin
+import PlainText
+
+/// Checks of what the brokers of a cluster say about etcd.
+extension Diagnosis {
+    private static let freeingSpace = """
+        set a higher ETCD_QUOTA_BACKEND_BYTES in /etc/default/etcd and restart etcd's members one by one, then etcdctl defrag \
+        on each machine
+        """
+
+    mutating func examineEtcd(_ nodes: [ClusterFacts.Node]) {
+        let isFull = nodes.contains { $0.etcdProblems.contains(.full) }
+        for problem in EtcdProblem.allCases where !(problem == .nearlyFull && isFull) {
+            let ids = nodes.filter { $0.etcdProblems.contains(problem) }.map { "\($0.id)" }
+            if !ids.isEmpty { report(problem, of: "\(ids.count == 1 ? "broker" : "brokers") \(named(ids))") }
+        }
+    }
+
+    private mutating func report(_ problem: EtcdProblem, of brokers: String) {
+        let standstill = "Topics, settings and leaders cannot change: if a broker dies, no other takes over."
+        switch problem {
+        case .unavailable:
+            find(
+                .error, "etcd.unavailable", "etcd does not respond to \(brokers)", why: standstill,
+                fix: """
+                    sudo systemctl start etcd on its machines, more than half of which must run; check it from a broker's \
+                    machine: etcdctl --endpoints HOST:2379 endpoint health
+                    """)
+        case .nearlyFull:
+            find(
+                .error, "etcd.space", "etcd is nearly full",
+                why: "New topics and settings are refused, so that space remains for changes of leaders.",
+                fix: Diagnosis.freeingSpace)
+        case .full:
+            find(
+                .error, "etcd.full", "etcd has no space left", why: standstill,
+                fix: "\(Diagnosis.freeingSpace) and etcdctl alarm disarm on one")
+        case .notFollowed:
+            find(
+                .error, "etcd.unfollowed", "the metadata in etcd is not followed any more by \(brokers)",
+                why: "etcd was restored or replaced, or holds what a later version has written. \(standstill)",
+                fix: "stop no broker; if its log says that etcd has another metadata log: martlet cluster recover"
+            )
+        }
+    }
+}

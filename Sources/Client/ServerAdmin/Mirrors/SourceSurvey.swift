@@ -1,0 +1,146 @@
+import Admin
+import Authorization
+import Bytes
+import KafkaClientCore
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import Mirroring
+
+/// What a mirror reads from its source, and so do the commands that mirror or compare topics.
+public struct SourceSurvey {
+    package let client: Client
+
+    /// The id of the cluster, and the topics that are selected, by name, with their settings.
+    public func topics(
+        _ selection: TopicSelection,
+        completion: @escaping (Result<(cluster: ClusterMetadata, topics: [SourceTopic]), ClientError>) -> Void
+    ) {
+        topics(where: selection.selects, completion: completion)
+    }
+
+    /// The same for the topics whose names meet a condition.
+    public func topics(
+        where isSelected: @escaping (String) -> Bool,
+        completion: @escaping (Result<(cluster: ClusterMetadata, topics: [SourceTopic]), ClientError>) -> Void
+    ) {
+        client.describeCluster { [weak client] result in
+            switch result {
+            case .failure(let error): completion(.failure(error))
+            case .success(let cluster):
+                let topics = cluster.topics.values.filter { isSelected($0.name) }.sorted { $0.name < $1.name }
+                    .map {
+                        SourceTopic(
+                            name: $0.name, id: $0.id, partitionCount: Int32(clamping: $0.partitions.count),
+                            replicationFactor: Int16(clamping: $0.partitions.map(\.replicas.count).min() ?? 1))
+                    }
+                client?.admin.survey.addSettings(to: topics[...], []) { completion($0.map { (cluster, $0) }) }
+            }
+        }
+    }
+
+    private func addSettings(
+        to rest: ArraySlice<SourceTopic>, _ done: consuming [SourceTopic],
+        completion: @escaping (Result<[SourceTopic], ClientError>) -> Void
+    ) {
+        let (some, known) = (rest.prefix(200), done)
+        guard !some.isEmpty else { return completion(.success(known)) }
+        client.admin.settings.describe(of: some.map { .topic($0.name) }) { [weak client] results in
+            var described = known
+            for (var topic, result) in zip(some, results) {
+                switch result {
+                // The topic was deleted a moment ago.
+                case .failure(let error) where error.code == .broker(.unknownTopicOrPartition): continue
+                case .failure(let error): return completion(.failure(error))
+                case .success(let settings):
+                    for setting in settings { topic.settings[setting.name] = setting.value }
+                    topic.ownKeys = Set(settings.filter { $0.source == .topic }.map(\.name))
+                    described.append(topic)
+                }
+            }
+            client?.admin.survey.addSettings(to: rest.dropFirst(some.count), described, completion: completion)
+        }
+    }
+
+    /// The committed offsets of each group that matches, or why they are not known.
+    public func committedOffsets(
+        matching groups: NamePatterns,
+        completion:
+            @escaping (Result<[String: Result<[TopicPartition: GroupOffset], ClientError>], ClientError>) -> Void
+    ) {
+        guard !groups.isEmpty else { return completion(.success([:])) }
+        client.admin.groups.list { [weak client] listed in
+            guard case .success(let all) = listed else { return completion(listed.map { _ in [:] }) }
+            var rest = Set(all.filter { $0.type?.lowercased() != "share" }.map(\.name).filter(groups.matches))
+            var (found, count) = ([String: Result<[TopicPartition: GroupOffset], ClientError>](), rest.count)
+            func queryNext() {
+                guard let group = rest.popFirst() else { return }
+                client?.committedOffsets(of: group) { result in
+                    found[group] = result
+                    count -= 1
+                    if count == 0 { completion(.success(found)) } else { queryNext() }
+                }
+            }
+            if count == 0 { return completion(.success([:])) }
+            for _ in 0..<16 { queryNext() }
+        }
+    }
+
+    /// All ACLs of the types that Kafka has, and the origins of those that a mirror of Martlet has imported.
+    public func acls(
+        completion: @escaping (Result<(acls: [AclBinding], origins: [MirroredRule: Origins]), ClientError>) -> Void
+    ) {
+        var request = DescribeAclsRequest(allOf: nil)
+        request.asksForOrigins = true
+        client.admin.acls.describe(request, at: .controller) { result in
+            completion(
+                result.map { response in
+                    let all = response.rulesWithOrigins
+                    var origins: [MirroredRule: Origins] = [:]
+                    for (rule, text) in all where !text.isEmpty { origins[.acl(rule)] = Origins(text) }
+                    return (all.map(\.rule), origins)
+                })
+        }
+    }
+
+    /// All quotas as Martlet's metadata has them, and the origins of those that a mirror of Martlet has imported.
+    public func quotas(
+        completion:
+            @escaping (
+                Result<(quotas: [ClientQuotaEntity: [String: Double]], origins: [MirroredRule: Origins]), ClientError>
+            ) -> Void
+    ) {
+        client.admin.quotas.describe(of: [:], includesOrigins: true) { result in
+            completion(
+                result.map { all in
+                    var quotas: [ClientQuotaEntity: [String: Double]] = [:]
+                    var origins: [MirroredRule: Origins] = [:]
+                    for described in all where !described.entity.isEmpty {
+                        let parts = described.entity.compactMap { kind, name in
+                            ClientQuotaEntity.Kind(name: kind.rawValue).map {
+                                ClientQuotaEntity.Part(kind: $0, name: name.map { Name($0) })
+                            }
+                        }
+                        let entity = ClientQuotaEntity(parts)
+                        guard quotas[entity] == nil else { continue }
+                        quotas[entity] = described.values
+                        for (key, text) in described.origins { origins[.quota(entity, key: key)] = Origins(text) }
+                    }
+                    return (quotas, origins)
+                })
+        }
+    }
+
+    /// The origins that a mirror of the cluster's registry has: the cluster, and those whose schemas it mirrors as they are.
+    /// Empty for Apache Kafka before 2.8.
+    public func registryOrigins(completion: @escaping (Result<Origins, ClientError>) -> Void) {
+        var request = DescribeClusterRequest()
+        request.asksForMirrors = true
+        client.send(request) { result in
+            if case .failure(let error) = result, error.code == .unsupportedVersion {
+                return completion(.success(Origins(nil)))
+            }
+            completion(result.map { Origins($0.registryOrigins).adding($0.clusterId) })
+        }
+    }
+}

@@ -1,0 +1,244 @@
+"""MartletClient against Apache Kafka and clusters, beside other clients, and as a dependency. It needs `make build-tests`."""
+import contextlib
+import datetime
+import decimal
+import json
+import os
+import re
+import signal
+import subprocess
+import time
+import uuid
+from pathlib import Path
+
+import confluent_kafka
+import pytest
+from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.schema_registry import SchemaRegistryClient
+from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
+from confluent_kafka.serialization import SerializationContext, StringDeserializer, StringSerializer
+
+import brokers
+import clusters
+import sasl
+from conftest import need
+from programs import Program
+from reserved_ports import reserve_port
+from secured import AUTHORIZER, Secured, password_of, trusting
+
+pytestmark = [pytest.mark.nightly, pytest.mark.martlet, pytest.mark.timeout(900)]
+
+BUILD = Path(os.environ.get("CLIENT_BUILD", brokers.ROOT / ".build/debug"))
+EXERCISER = [BUILD / "ClientExerciser"]
+SETTINGS = {
+    "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0,
+    "group.consumer.heartbeat.interval.ms": 500, "group.consumer.min.heartbeat.interval.ms": 500}
+SCHEMA = json.dumps({"type": "record", "name": "Sample", "fields": [{"name": name, "type": kind} for name, kind in {
+    "number": "int", "note": ["null", "string"], "ratio": "double", "tags": {"type": "map", "values": {"type": "array", "items": "long"}},
+    "blob": "bytes", "price": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2},
+    "time": {"type": "long", "logicalType": "timestamp-millis"}, "day": {"type": "int", "logicalType": "date"},
+    "id": {"type": "string", "logicalType": "uuid"}}.items()]})
+
+
+def sample(number):
+    return {
+        "number": number, "note": "odd" if number % 2 else None, "ratio": 0.1, "tags": {"größe": [-2 ** 63, 2 ** 63 - 1]},
+        "blob": bytes([0, 127, 128, 255]), "price": decimal.Decimal("-12.50"), "day": datetime.date(1969, 12, 31),
+        "time": datetime.datetime.fromtimestamp(1_700_000_000.123, datetime.UTC), "id": uuid.UUID("123e4567-e89b-12d3-a456-426614174000")}
+
+
+def make_cluster(kind, directory):
+    if "kafka" in kind:
+        need("KAFKA_HOME")
+    return {"martlet-1": brokers.Martlet, "martlet-3": clusters.Cluster, "kafka-1": brokers.Kafka, "kafka-3": clusters.KafkaCluster}[kind](
+        directory, SETTINGS)
+
+
+def properties(cluster, settings):
+    path = cluster.directory / uuid.uuid4().hex
+    path.write_text("".join(f"{key}={value}\n" for key, value in ({"bootstrap.servers": cluster.address} | settings).items()))
+    return path
+
+
+def output(*command, **options):
+    done = subprocess.run(command, text=True, capture_output=True, **options)
+    assert done.returncode == 0, done.stdout[-20_000:] + done.stderr[-5_000:]
+    return done.stdout
+
+
+def create(cluster, *topics):
+    admin = AdminClient({"bootstrap.servers": cluster.address})
+    for created in admin.create_topics([NewTopic(topic, 6) for topic in topics]).values():
+        created.result()
+
+
+def messages(cluster, topic):
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": cluster.address, "group.id": "unused", "enable.partition.eof": True})
+    consumer.assign([confluent_kafka.TopicPartition(topic, partition, 0) for partition in range(6)])
+    found, ended = [], set()
+    with contextlib.closing(consumer):
+        while len(ended) < 6:
+            message = consumer.poll(120)
+            assert not message.error() or message.error().name() == "_PARTITION_EOF"
+            ended.add(message.partition()) if message.error() else found.append(message)
+    return found
+
+
+def latest(program, prefix):
+    """The number in the last line with this prefix."""
+    return next((int(line.split()[-1]) for line in reversed(program.lines) if line.startswith(prefix)), 0)
+
+
+def wait(condition, *programs):
+    deadline = time.monotonic() + 240
+    while not condition():
+        assert time.monotonic() < deadline and not any(each.ended for each in programs), "\n".join(sum((each.lines[-30:] for each in programs), []))
+        time.sleep(0.05)
+
+
+@pytest.fixture(scope="session")
+def java(tmp_path_factory):
+    place, libraries = tmp_path_factory.mktemp("peer"), ("avro", "avro-guava-dependencies", "jackson-core-asl", "jackson-mapper-asl")
+    path = ":".join([str(place), f"{need('KAFKA_HOME')}/libs/*", *(f"/usr/share/java/{name}.jar" for name in libraries)])
+    output("javac", "-proc:none", "-cp", path, "-d", place, Path(__file__).parent / "java/avro/Peer.java")
+    return ["java", "-XX:TieredStopAtLevel=1", "-cp", path, "Peer"]
+
+
+def run_suites(cluster, suites):
+    printed = output(
+        BUILD / "martletPackageTests.xctest", "--testing-library", "swift-testing", "--filter", rf"^MartletClientTests\.({suites})Tests",
+        env=os.environ | {"CLIENT_BOOTSTRAP": cluster.address})
+    print(re.search(r"Test run with [1-9].* passed.*", printed)[0])
+
+
+@pytest.mark.parametrize("kind", ["martlet-3", "kafka-1", "kafka-3"])
+def test_the_swift_tests(kind, tmp_path):
+    with make_cluster(kind, tmp_path) as cluster:
+        run_suites(cluster, "Producing|Consuming|Transacting|Administering")
+        if kind == "kafka-1":
+            output(f"{brokers.KAFKA_HOME}/bin/kafka-features.sh", "--bootstrap-server", cluster.address, "downgrade", "--feature", "transaction.version=1")
+            run_suites(cluster, "Transacting")
+
+
+@pytest.mark.parametrize("kind", ["martlet-1", "martlet-3", "kafka-1", "kafka-3"])
+def test_copies_are_exact_while_brokers_die_and_hang(kind, tmp_path):
+    copies = ["n-classic", "n-consumer"]
+    with make_cluster(kind, tmp_path) as cluster:
+        create(cluster, "n", *copies)
+        settings = {"request.timeout.ms": 5000, "heartbeat.interval.ms": 500, "max.poll.interval.ms": 15000, "transaction.timeout.ms": 180_000}
+        with Program(*EXERCISER, properties(cluster, settings), "pipeline", "n", stdin=subprocess.PIPE) as pipeline:
+            def reach(count=None):
+                count = count or max(latest(pipeline, copy) for copy in copies) + 300
+                wait(lambda: all(latest(pipeline, copy) >= count for copy in copies), pipeline)
+
+            reach()
+            if kind.endswith("1"):
+                for _ in range(2):
+                    cluster.restart_after_kill()
+                    reach()
+            else:
+                for broker in cluster.brokers:
+                    cluster.kill([broker], meanwhile=reach)
+                    cluster.heal()
+                cluster.brokers[0].process.send_signal(signal.SIGSTOP)
+                reach()
+                cluster.brokers[0].process.send_signal(signal.SIGCONT)
+            pipeline.process.stdin.close()
+            reach(count := int(pipeline.wait_for("^wrote").split()[1]))
+        for topic in ["n", *copies]:
+            numbers = [int(message.value()) for message in messages(cluster, topic)]
+            assert sorted(numbers, key=lambda number: number % 50) == sorted(range(count), key=lambda number: number % 50), topic
+        print(f"{count} records, {sum(line.startswith('aborted') for line in pipeline.lines)} aborts")
+
+
+@pytest.mark.parametrize("form, codec", [("-avro", "none"), ("", "gzip"), ("", "snappy"), ("", "lz4"), ("", "zstd")])
+def test_java_and_python_read_and_write_the_same(registry, java, form, codec):
+    broker, schemas = registry.broker, SchemaRegistryClient({"url": registry.url})
+    file = properties(broker, {"schema.registry.url": registry.url, "schema": SCHEMA, "compression.type": codec})
+    value, encode, decode = (sample, AvroSerializer(schemas, SCHEMA), AvroDeserializer(schemas)) if form else (
+        "value-{}".format, StringSerializer(), StringDeserializer())
+    create(broker, "swift", "java", "python")
+    output(*EXERCISER, file, "write" + form, "swift")
+    output(*java, file, "write" + form, "java")
+    producer = confluent_kafka.Producer({"bootstrap.servers": broker.address, "partitioner": "murmur2_random", "compression.type": codec})
+    for number in range(100):
+        encoded = encode(value(number), SerializationContext("python", "value"))
+        producer.produce("python", encoded, str(number * number * 7919), headers={"number": str(number)})
+    assert producer.flush(60) == 0
+
+    read = sorted(messages(broker, "swift"), key=lambda message: int(message.key()))
+    assert [decode(message.value(), SerializationContext("swift", "value")) for message in read] == [*map(value, range(100))]
+    places = sorted(f"{message.key().decode()} {message.partition()}" for message in read)
+    for reader, topic in [(java, "swift"), (EXERCISER, "java"), (EXERCISER, "python")]:
+        assert sorted(output(*reader, file, "read" + form, topic).splitlines()) == places
+
+
+@pytest.mark.parametrize("kind", ["martlet-1", "kafka-1"])
+def test_a_group_is_shared_with_java(kind, java, tmp_path):
+    with make_cluster(kind, tmp_path) as cluster:
+        for protocol in ("classic", "consumer"):
+            for order, (first, second) in enumerate([(java, EXERCISER), (EXERCISER, java)]):
+                file, topic = properties(cluster, {"group.protocol": protocol}), f"{protocol}-{order}"
+                create(cluster, topic)
+                members = []
+                with contextlib.ExitStack() as stack:
+                    def records():
+                        return [line for member in members for line in member.lines if line.startswith("record")]
+
+                    for program in (first, second):
+                        members.append(stack.enter_context(Program(*program, file, "member", topic)))
+                        wait(lambda: all(latest(member, "owns") == 6 // len(members) for member in members), *members)
+                        output(*EXERCISER, file, "write", topic)
+                        wait(lambda: len(set(records())) == 100 * len(members), *members)
+                    assert len(records()) == 200 and members[1].wait_for("^record")
+
+
+def test_each_login(tmp_path):
+    key, port = sasl.Key("ES256"), reserve_port()
+    settings = AUTHORIZER | trusting(key, tmp_path) | {
+        "sasl.enabled.mechanisms": ",".join(sasl.MECHANISMS), "ssl.client.auth": "required", "martlet.registry.listeners": f"https://127.0.0.1:{port}"}
+    with Secured(tmp_path, settings, ["SSL", "SASL_SSL"]) as broker, sasl.token_endpoint(key) as endpoint:
+        def outcome(settings, command="write"):
+            file = properties(broker, settings | {"schema": SCHEMA, "schema.registry.url": f"https://127.0.0.1:{port}"})
+            done = subprocess.run([*EXERCISER, file, command, "t"], text=True, capture_output=True)
+            return "done" if done.returncode == 0 else re.search(r"failed with (\w+)", done.stdout)[1]
+
+        authority, identity = broker.authority.chain_file, broker.authority.issue("CN=broker")
+        broker.add_users("admin", "nobody", client=broker.client("SSL") | {"ssl.keystore.location": identity.file})
+        mutual = {"bootstrap.servers": broker.address_of("SSL"), "tls": f"{authority} {identity.chain_file} {identity.write(identity.key_pem())}"}
+        assert outcome(mutual) == "done"
+        typed = {"bootstrap.servers": broker.address_of("SASL_SSL"), "tls": authority}
+        tokens = [f"file {identity.write(key.token(sub='admin').encode())}", f"{endpoint} app right"]
+        for login in [f"{mechanism} admin {password_of('admin')}" for mechanism in sasl.MECHANISMS[:3]] + tokens:
+            assert outcome(typed | {"login": login}, "write-avro") == "done", login
+            assert outcome(typed | {"login": login + "x"}) == "authentication", login
+        assert outcome(broker.client() | {"sasl.password": "", "sasl.jaas.config": sasl.jaas("Scram", username="admin", password=password_of("admin"))}) == "done"
+        assert outcome(broker.client() | {"ssl.ca.location": ""}) == outcome(typed) == "authentication"
+        assert outcome(broker.client() | {"basic.auth.user.info": "admin:wrong"}, "write-avro") == "authentication"
+        for command in ("write", "write-avro", "read", "member", "pipeline"):
+            assert outcome(broker.client(user="nobody"), command) == "authorization", command
+
+
+def test_cancelled_clients_leave_no_socket_or_thread(registry):
+    file = properties(registry.broker, {"schema.registry.url": registry.url, "schema": SCHEMA, "bootstrap.servers": f"localhost:{registry.broker.port}"})
+    with Program(*EXERCISER, file, "cycles", "t", stdin=subprocess.PIPE) as program:
+        program.wait_for("^done")
+        process = Path(f"/proc/{program.process.pid}")
+        wait(lambda: "kafka-" not in output("ps", "-L", "-o", "comm", process.name), program)
+        descriptors = [os.readlink(each) for each in (process / "fd").iterdir()]
+        # The standard streams, and what Swift's runtime has for timers.
+        assert len(descriptors) <= 8 and not any("socket" in each for each in descriptors), descriptors
+
+
+def test_the_first_page_works_by_version(broker, tmp_path):
+    page = (brokers.ROOT / "Sources/Client/MartletClient/MartletClient.docc/GettingStarted.md").read_text()
+    manifest, program = re.findall(r"```swift\n(.*?)```", page, re.DOTALL)[:2]
+    output("git", "clone", brokers.ROOT, tmp_path / "martlet")
+    output("git", "-C", tmp_path / "martlet", "tag", "v99.0.0")
+    (tmp_path / "shop/Sources/shop").mkdir(parents=True)
+    (tmp_path / "shop/Sources/shop/main.swift").write_text(program.replace("localhost:9092", broker.address))
+    (tmp_path / "shop/Package.swift").write_text(manifest)
+    output("swift", "package", "show-dependencies", cwd=tmp_path / "shop")
+    (tmp_path / "shop/Package.swift").write_text(re.sub(r"\.package\(.*\)", f'.package(url: "file://{tmp_path}/martlet", from: "99.0.0")', manifest))
+    assert output("swift", "run", "-q", cwd=tmp_path / "shop") == "written to partition 0 at offset 0\n0 hello\n"
+    assert (tmp_path / "shop/.build/checkouts/martlet").exists() and not list((tmp_path / "shop/.build").glob("**/Metadata.swiftmodule"))

@@ -1,0 +1,172 @@
+import Bytes
+import KafkaProtocol
+import MartletClient
+import MartletTesting
+import TestSupport
+import Testing
+
+@Suite(.serialized, .timeLimit(.minutes(5)))
+struct BadDayTests {
+    @Test(arguments: [
+        ApiKey.produce, .initProducerId, .fetch, .joinGroup, .syncGroup, .consumerGroupHeartbeat, .offsetFetch,
+        .txnOffsetCommit, .endTxn,
+    ])
+    func aLostResponseChangesNothing(key: ApiKey) async throws {
+        try await FaultyProxy.run(configure: { $0.consumer.sessionTimeout = .seconds(key == .joinGroup ? 3 : 45) }) {
+            test, proxy in
+            let wasLost = Locked(false)
+            proxy.once(key, .disconnect) { wasLost.change { $0 = true } }
+            try await Self.copyOneRecord(test, key == .consumerGroupHeartbeat ? .consumer : .classic)
+            #expect(try await test.values() == ["a", "copy of a"] && wasLost.value)
+            #expect(try await test.committed() == 1)
+        }
+    }
+
+    @Test func aBrokerThatHangsIsAskedAgain() async throws {
+        try await FaultyProxy.run(configure: { $0.requestTimeout = .seconds(2) }) { test, proxy in
+            proxy.once(.produce, .hang)
+            try await test.write("a")
+            #expect(try await test.values() == ["a"])
+        }
+    }
+
+    @Test(arguments: KafkaConsumer.GroupProtocol.allCases) func everythingGoesOnAfterAKill(
+        groupProtocol: KafkaConsumer.GroupProtocol
+    ) async throws {
+        try await FaultyProxy.run { test, proxy in
+            try await test.member(groupProtocol) { consumer in
+                try await test.client.withProducer { producer in
+                    try await producer.send(test.record("a"))
+                    _ = try await consumer.take(1)
+                    proxy.broker.kill()
+                    try await producer.enqueue(test.record("b"))
+                    for _ in 0..<2 { try proxy.broker.start() }
+                    #expect(try await consumer.take(1) == ["b"])
+                    try await consumer.commit()
+                }
+            }
+        }
+    }
+
+    @Test func withoutABrokerCallsEnd() async throws {
+        try await FaultyProxy.run(configure: { $0.producer.deliveryTimeout = .milliseconds(300) }) { test, proxy in
+            proxy.broker.kill()
+            let error = await expectError(.unavailable) {
+                try await test.client.withProducer { try await $0.send(test.record("a")) }
+            }
+            #expect(error?.isRetriable == true && error?.isInDoubt == false)
+            var configuration = proxy.broker.clientConfiguration
+            configuration.callTimeout = .milliseconds(300)
+            await expectError(.unavailable) { try await KafkaClient.withClient(configuration) { _ in } }
+        }
+    }
+
+    @Test func aCancelledSendIsInDoubtOnceItIsBuffered() async throws {
+        try await FaultyProxy.run(configure: { $0.producer.bufferBytes = 1 }) { test, proxy in
+            let errors = Locked<[KafkaError?]>([])
+            let closing = await proxy.cancel(during: .produce) {
+                try await test.client.withProducer { producer in
+                    await withDiscardingTaskGroup { group in
+                        for _ in 0..<3 {
+                            group.addTask {
+                                let error = await expectError(.cancelled) { try await producer.send(test.record("a")) }
+                                errors.change { $0.append(error) }
+                            }
+                        }
+                    }
+                }
+            }
+            #expect(errors.value.filter { $0?.isInDoubt == true }.count == 1 && closing?.isInDoubt == true)
+            let values = try await test.values()
+            #expect(values == ["a"])
+        }
+    }
+
+    @Test(arguments: [
+        ApiKey.apiVersions, .initProducerId, .joinGroup, .fetch, .txnOffsetCommit, .endTxn, .offsetCommit,
+    ])
+    func cancellationEndsEveryCall(key: ApiKey) async throws {
+        try await FaultyProxy.run { test, proxy in
+            let error = await proxy.cancel(during: key) { try await Self.copyOneRecord(test, .classic) }
+            #expect(error?.isInDoubt == ![.joinGroup, .fetch, .txnOffsetCommit].contains(key))
+            try await test.client.withTransactionalProducer(id: test.name) { _ in }
+            #expect(try await test.values().contains("copy of a") == [.endTxn, .offsetCommit].contains(key))
+        }
+    }
+
+    @Test func aCancelledTransactionIsAbortedAndTheNextOneWorks() async throws {
+        try await Fixture.run { test in
+            try await test.client.withTransactionalProducer(id: test.name) { producer in
+                let task = Task {
+                    try await producer.withTransaction { transaction in
+                        try await transaction.send(test.record("aborted"))
+                        withUnsafeCurrentTask { $0?.cancel() }
+                    }
+                }
+                #expect(await expectError(.cancelled) { try await task.value }?.isInDoubt == false)
+                try await producer.withTransaction { try await $0.send(test.record("a")) }
+            }
+            #expect(try await test.values() == ["a"])
+        }
+    }
+
+    @Test func aResponseWithoutAHeaderDoesNotStrandItsRequest() async throws {
+        try await FaultyProxy.run { test, proxy in
+            proxy.once(.produce, .send([0]))
+            try await test.write("a")
+            #expect(try await test.values() == ["a"])
+        }
+    }
+
+    /// Any outcome is right but a trap, an error of another type, or a call that cancellation does not end.
+    @Test(arguments: TestSettings.cases(0..<UInt64(20), quick: 1)) func nonsenseIsSurvived(round: UInt64) async throws {
+        try await FaultyProxy.run { test, proxy in
+            let generator = Locked(SeededGenerator(seed: TestSettings.seed &+ round))
+            proxy.interfere { _, frame in .send(generator.change { Self.damaged(frame, &$0) }) }
+            let tasks = (0..<16).map { number in
+                Task {
+                    while !Task.isCancelled {
+                        let own = Fixture(client: test.client)
+                        do {
+                            try await Self.copyOneRecord(own, number % 2 == 0 ? .classic : .consumer)
+                            _ = try await (own.committed(), own.values())
+                        } catch { #expect(error is KafkaError) }
+                    }
+                }
+            }
+            try await Task.sleep(for: .seconds(3))
+            for task in tasks { task.cancel() }
+            for task in tasks { await task.value }
+        }
+    }
+
+    private static func damaged(_ frame: [UInt8], _ generator: inout SeededGenerator) -> [UInt8] {
+        guard generator.next() % 12 == 0 else { return frame }
+        let place = Int.random(in: frame.indices, using: &generator)
+        let extremes: [[UInt8]] = [
+            [0], [1], [0x7F] + repeatElement(0xFF, count: 7), [0x80] + repeatElement(0, count: 7),
+            [0xFF, 0xFF, 0xFF, 0xFF], [.random(in: 0...255, using: &generator)], [],
+        ]
+        guard let bytes = extremes.randomElement(using: &generator), !bytes.isEmpty else {
+            return Array(frame[..<place])
+        }
+        // Another address could be that of another test.
+        if frame.ranges(of: "127.0.0.1".utf8).contains(where: {
+            ($0.lowerBound - 8..<$0.upperBound + 4).contains(place)
+        }) {
+            return frame
+        }
+        return Array((frame[..<place] + bytes + frame.dropFirst(place + bytes.count)).prefix(frame.count))
+    }
+
+    private static func copyOneRecord(_ test: Fixture, _ groupProtocol: KafkaConsumer.GroupProtocol) async throws {
+        try await test.write("a")
+        try await test.member(groupProtocol, isManual: true) { consumer in
+            let copies = try await consumer.take(1).map { test.record("copy of \($0)") }
+            try await test.client.withTransactionalProducer(id: test.name) { producer in
+                try await producer.withTransaction(consuming: consumer) { try await $0.send(contentsOf: copies) }
+            }
+            try await consumer.commit()
+        }
+    }
+}

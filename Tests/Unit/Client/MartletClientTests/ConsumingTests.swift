@@ -1,0 +1,167 @@
+import Foundation
+import MartletClient
+import Testing
+
+@Suite(.serialized, .timeLimit(.minutes(3)))
+struct ConsumingTests {
+    @Test func seekingAndPausingTakeEffectAtOnce() async throws {
+        try await Fixture.run(partitions: 2) { test in
+            try await test.write("a", "b", "c")
+            try await test.client.withConsumer(.partitions([test[0], test[1]])) { consumer in
+                #expect(try await consumer.take(1) == ["a"])
+                try await consumer.pause([test[0]])
+                try await test.write("other", in: 1)
+                #expect(try await consumer.take(1) == ["other"] && consumer.position(of: test[0]) == 1)
+                try await consumer.resume([test[0]])
+                #expect(try await consumer.take(1) == ["b"])
+                for (position, value) in [(Position.earliest, "a"), (.offset(2), "c"), (.timestamp(.distantPast), "a")]
+                {
+                    try await consumer.seek(test[0], to: position)
+                    #expect(try await consumer.take(1) == [value])
+                }
+                try await consumer.seek(test[0], to: .latest)
+                try await test.write("d")
+                #expect(try await consumer.take(1) == ["d"])
+                await expectError(.invalidState) { try await consumer.seek(test[2], to: .earliest) }
+                await expectError(.invalidState) { try await consumer.commit() }
+            }
+            await expectError(.notFound) { try await test.client.withConsumer(.partitions([test[2]])) { _ in } }
+        }
+    }
+
+    @Test func wellCompressedRecordsPassASmallQueue() async throws {
+        try await Fixture.run { test in
+            var (writing, reading) = (KafkaProducer.Configuration(), test.client.configuration.consumer)
+            (writing.compression, writing.batchBytes, reading.fetchBytes, reading.maximumBatchRecords) = (
+                .zstd, 1 << 20, 100_000, 7
+            )
+            let record = ProducerRecord(topic: test.name, value: Array(repeating: 1, count: 300_000))
+            try await test.client.withProducer(configuration: writing) {
+                try await $0.send(contentsOf: repeatElement(record, count: 300))
+            }
+            try await test.client.withConsumer(.topics([test.name], untilEnd: true), configuration: reading) {
+                consumer in
+                try await test.write("too late")
+                let offsets = try await consumer.batches.reduce(into: []) { $0.append($1.map(\.offset)) }
+                #expect(Array(offsets.joined()) == Array(0..<300) && offsets.map(\.count).max() == 7)
+            }
+        }
+    }
+
+    @Test func anOffsetOutsideTheLogIsReported() async throws {
+        try await Fixture.run { test in
+            try await test.write("a")
+            try await test.client.withConsumer(.topics([test.name]), from: .offset(9)) { consumer in
+                #expect(try await consumer.nextChange() == "reset 9")
+                let values = try await consumer.take(1)
+                #expect(values == ["a"])
+            }
+            var strict = test.client.configuration.consumer
+            (strict.start, strict.offsetReset) = (nil, nil)
+            try await test.client.withConsumer(.topics([test.name]), from: .offset(9), configuration: strict) {
+                consumer in
+                for _ in 0..<2 {
+                    let error = await expectError(.offsetOutOfRange) { try await consumer.take(1) }
+                    #expect(error?.partition == test[0] && error?.offset == 9)
+                }
+                try await consumer.seek(test[0], to: .earliest)
+                #expect(try await consumer.take(1) == ["a"])
+            }
+            await expectError(.offsetOutOfRange) {
+                try await test.client.withConsumer(.group(test.name, topics: [test.name]), configuration: strict) {
+                    try await $0.take(1)
+                }
+            }
+        }
+    }
+
+    @Test func aReplacedTopicIsNotReadFromTheOldOffset() async throws {
+        try await Fixture.run { test in
+            try await test.write("old")
+            try await test.client.withConsumer(.topics([test.name])) { consumer in
+                _ = try await consumer.take(1)
+                try await test.client.admin.deleteTopic(test.name)
+                try await test.client.admin.createTopic(test.name)
+                try await test.write("skipped", "new")
+                await expectError(.notFound) { try await consumer.take(1) }
+            }
+        }
+    }
+
+    @Test(arguments: KafkaConsumer.GroupProtocol.allCases) func onlyProcessedRecordsAreCommitted(
+        groupProtocol: KafkaConsumer.GroupProtocol
+    ) async throws {
+        try await Fixture.run { test in
+            try await test.write("a", "b", "c", "d")
+            await #expect(throws: Planned.self) {
+                try await test.member(groupProtocol) {
+                    for try await record in $0.records where record.text == "b" { throw Planned() }
+                }
+            }
+            #expect(try await test.committed() == 1)
+            try await test.member(groupProtocol) { consumer in
+                #expect(try await consumer.take(2) == ["b", "c"])
+                try await eventually { try await test.committed() == 2 }
+                try await consumer.commit()
+            }
+            try await test.member(groupProtocol, isManual: true) { consumer in
+                #expect(try await consumer.take(1) == ["d"])
+                try await consumer.commit([test[0]: 1])
+                await expectError(.partitionsLost) { try await consumer.commit([test[1]: 1]) }
+            }
+            #expect(try await test.committed() == 1)
+        }
+    }
+
+    @Test(arguments: KafkaConsumer.GroupProtocol.allCases) func membersHandOverWithoutDuplicates(
+        groupProtocol: KafkaConsumer.GroupProtocol
+    ) async throws {
+        try await Fixture.run(partitions: 2) { test in
+            for partition in 0..<2 { try await test.write("a", in: partition) }
+            try await test.member(groupProtocol) { first in
+                #expect(try await first.nextChange() == "assigned 2")
+                #expect(try await first.take(2) == ["a", "a"])
+                try await test.member(groupProtocol) { second in
+                    #expect(try await first.nextChange() == (groupProtocol == .classic ? "revoked 2" : "revoked 1"))
+                    for partition in 0..<2 { try await test.write("b", in: partition) }
+                    async let other = second.take(1)
+                    let values = try await first.take(1) + other
+                    #expect(values == ["b", "b"])
+                }
+            }
+        }
+    }
+
+    @Test(arguments: KafkaConsumer.GroupProtocol.allCases) func aMemberWaitsForItsTopic(
+        groupProtocol: KafkaConsumer.GroupProtocol
+    ) async throws {
+        try await Fixture.run { test in
+            var configuration = test.client.configuration.consumer
+            configuration.groupProtocol = groupProtocol
+            let late = test.name + "-late"
+            try await test.client.withConsumer(
+                .group(test.name, topics: [test.name, late]), configuration: configuration
+            ) { consumer in
+                #expect(try await consumer.nextChange() == "assigned 1")
+                try await test.client.withProducer { try await $0.send(ProducerRecord(topic: late, value: "a")) }
+                #expect(try await consumer.take(1) == ["a"])
+            }
+        }
+    }
+
+    @Test func cancellationEndsTheIterationWithoutCommittingTheRecordInHand() async throws {
+        try await Fixture.run { test in
+            try await test.write("a", "b", "c")
+            let task = Task {
+                try await test.member {
+                    for try await record in $0.records where record.text == "b" {
+                        withUnsafeCurrentTask { $0?.cancel() }
+                    }
+                }
+            }
+            await expectError(.cancelled) { try await task.value }
+            let group = try await test.client.admin.describeGroup(test.name)
+            #expect(group.members.isEmpty && group.lag == 2)
+        }
+    }
+}

@@ -1,0 +1,113 @@
+import Foundation
+import MartletClient
+import MartletTesting
+import Testing
+
+@Suite(.serialized, .timeLimit(.minutes(3)))
+struct SerializationTests {
+    private struct Old: Codable, Equatable {
+        var name = "ann"
+        var level = "GOLD"
+        var note: String?
+    }
+
+    private struct New: Codable, Equatable {
+        var title = "ann"
+        var level = "BASIC"
+        var since = Date(timeIntervalSince1970: 86_400)
+    }
+
+    private static let old = """
+        {"type": "record", "name": "User", "fields": [{"name": "name", "type": "string"},
+          {"name": "level", "type": {"type": "enum", "name": "Level", "symbols": ["BASIC", "GOLD"]}},
+          {"name": "note", "type": ["string", "null"], "default": "none"}]}
+        """
+    private static let new = """
+        {"type": "record", "name": "User", "fields": [{"name": "title", "aliases": ["name"], "type": "string"},
+          {"name": "level", "type": {"type": "enum", "name": "Level", "symbols": ["BASIC"], "default": "BASIC"}},
+          {"name": "since", "type": {"type": "int", "logicalType": "date"}, "default": 1}]}
+        """
+
+    private func run(_ body: (Fixture, TestBroker) async throws -> Void) async throws {
+        let broker = try TestBroker(schemaRegistry: true)
+        defer { broker.stop() }
+        try await Fixture.run(broker.clientConfiguration) { try await body($0, broker) }
+    }
+
+    @Test func aValueThatDoesNotDecodeHasItsOffset() async throws {
+        try await Fixture.run { test in
+            let topic = Topic(test.name, key: .optional(.string), value: .json([Date].self))
+            try await test.write("[]", "{", #"["1970-01-01T00:00:00.500000001Z"]"#)
+            let records = try await test.read()
+            let error = await expectError(.serialization) { try await topic.decode(records[1]) }
+            #expect(error?.partition == test[0] && error?.offset == 1 && error?.isRetriable == false)
+            #expect(try await topic.decode(records[2]).value == [Date(timeIntervalSince1970: 0.5)])
+            await expectError(.serialization) {
+                try await Topic(test.name, key: .bytes, value: .bytes).decode(records[0])
+            }
+        }
+    }
+
+    @Test func avroIsReadByANewerSchema() async throws {
+        try await run { test, _ in
+            let registry = test.client.schemaRegistry
+            let old = try Topic(test.name, key: .string, value: .avro(Old.self, schema: Self.old, registry: registry))
+            let new = try Topic(test.name, key: .string, value: .avro(New.self, schema: Self.new, registry: registry))
+            let framed = try await old.record(key: "k", value: Old())
+            #expect(framed.value == [0, 0, 0, 0, 1, 6, 97, 110, 110, 2, 2])
+            let byHeader = ProducerRecord(
+                topic: test.name, key: [], value: framed.value?.suffix(6),
+                headers: [Header("__value_schema_id", [0, 0, 0, 0, 1])])
+            let unknown = ProducerRecord(topic: test.name, key: [], value: [0, 0, 0, 0, 99, 0])
+            try await test.client.withProducer { try await $0.send(contentsOf: [framed, byHeader, unknown]) }
+            let records = try await test.read()
+            #expect(try await old.decode(records[0]).value == Old())
+            #expect(try await new.decode(records[1]).value == New())
+            await expectError(.serialization) { try await old.decode(records[2]) }
+            await expectError(.serialization) { try await old.record(key: "k", value: Old(level: "TIN")) }
+            let incompatible = try Topic(
+                test.name, key: .string, value: .avro(Int.self, schema: #""long""#, registry: registry))
+            await expectError(.rejected) { try await incompatible.record(key: "k", value: 1) }
+            await expectError(.invalidArgument) { try Serde.avro(Int.self, schema: "{", registry: registry) }
+        }
+    }
+
+    @Test func jsonIsValidatedByItsSchema() async throws {
+        try await run { test, _ in
+            let schema = #"{"type": "object", "properties": {"name": {"maxLength": 3}}}"#
+            let topic = try Topic(
+                test.name, key: .string,
+                value: .optional(.jsonSchema(Old.self, schema: schema, registry: test.client.schemaRegistry)))
+            await expectError(.serialization) { try await topic.record(key: "k", value: Old(name: "too long")) }
+            for value in [Old(), nil] {
+                try await test.client.withProducer { try await $0.send(topic.record(key: "k", value: value)) }
+                #expect(try await topic.decode(test.read().reversed()[0]).value == value)
+            }
+        }
+    }
+
+    @Test func theRegistrysTroubleIsNotTheRecordsFault() async throws {
+        try await run { test, broker in
+            let nobody = try ReservedPort()
+            var (absent, strict, missing) = (
+                broker.clientConfiguration, broker.clientConfiguration, broker.clientConfiguration
+            )
+            (absent.schemaRegistry, absent.callTimeout, missing.schemaRegistry) = (
+                .init(url: "http://\(nobody.address)"), .seconds(1), nil
+            )
+            strict.schemaRegistry?.registersSchemas = false
+            for (configuration, code) in [
+                (absent, KafkaError.Code.unavailable), (strict, .notFound), (missing, .invalidState),
+            ] {
+                await expectError(code) {
+                    try await KafkaClient.withClient(configuration) {
+                        try await Topic(
+                            "t", key: .string, value: .avro(Old.self, schema: Self.old, registry: $0.schemaRegistry)
+                        ).record(key: "k", value: Old())
+                    }
+                }
+            }
+            extendLifetime(nobody)
+        }
+    }
+}
