@@ -142,9 +142,9 @@ class Example:
         self.start(
             "broker", MARTLET, "server", "--listen", address, "--data", self.data / "broker", *options, port=port, quiet=True)
 
-    def martlet(self, *arguments):
+    def martlet(self, *arguments, **options):
         """Runs a command of Martlet against the broker."""
-        subprocess.run([MARTLET, *arguments], cwd=self.folder, env=self.environment, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([MARTLET, *arguments], cwd=self.folder, env=self.environment, check=True, stdout=subprocess.DEVNULL, **options)
 
     def serve(self, advice):
         """Says that everything runs and what to try, and waits for Ctrl-C."""
