@@ -60,9 +60,9 @@ def properties(cluster, settings):
     return path
 
 
-def output(*command, **options):
-    done = subprocess.run(command, text=True, capture_output=True, **options)
-    assert done.returncode == 0, done.stdout[-20_000:] + done.stderr[-5_000:]
+def output(*command, stderr=subprocess.PIPE, **options):
+    done = subprocess.run(command, text=True, stdout=subprocess.PIPE, stderr=stderr, **options)
+    assert done.returncode == 0, done.stdout[-20_000:] + (done.stderr or "")[-5_000:]
     return done.stdout
 
 
@@ -107,7 +107,7 @@ def java(tmp_path_factory):
 def run_suites(cluster, suites):
     printed = output(
         BUILD / "martletPackageTests.xctest", "--testing-library", "swift-testing", "--filter", rf"^MartletClientTests\.({suites})Tests",
-        env=os.environ | {"CLIENT_BOOTSTRAP": cluster.address})
+        env=os.environ | {"CLIENT_BOOTSTRAP": cluster.address}, stderr=subprocess.STDOUT)
     print(re.search(r"Test run with [1-9].* passed.*", printed)[0])
 
 

@@ -64,7 +64,7 @@ enum Exceptions {
     ]
 
     /// Names that the compiler or the standard library uses.
-    static let calledByTheLanguage: Set = ["projectedValue", "underestimatedCount"]
+    static let calledByTheLanguage: Set = ["customMirror", "projectedValue", "underestimatedCount"]
 
     /// What a core would have to name in order to read a clock, throw dice, touch a file or a socket, or end the process.
     /// Glibc's short names (`read`, `open`) are out of reach without an import that the table does not allow, and are good
