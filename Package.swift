@@ -34,7 +34,10 @@ let openSSL = [":libssl.a", ":libcrypto.a"]
 func name(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
 
 func swiftSettings(_ path: String) -> [SwiftSetting] {
-    if ["MartletClient", "MartletTesting"].contains(name(path)) { return strict + product }
+    // As `make build` has it for all modules. A client would make dozens of these checks for each record.
+    let unchecked = [SwiftSetting.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))]
+    if ["MartletClient", "MartletTesting"].contains(name(path)) { return strict + product + unchecked }
+    if name(path) == "KafkaClientCore", variant == nil { return strict + unchecked }
     let flag = unoptimized.contains(name(path)) ? "-Onone" : optimizedForSize.contains(name(path)) ? "-Osize" : nil
     guard let flag, variant == nil else { return strict }
     return strict + [.unsafeFlags([flag], .when(configuration: .release))]

@@ -41,7 +41,7 @@ struct Load {
         var (start, records, keys) = (now(), 0, 0)
         for try await record in consumer.records {
             if records == 0 { start = now() }
-            guard let key = record.key, record.value?.count == size else { exit(1) }
+            guard let key = record.key, record.withUnsafeValue({ $0?.count }) == size else { exit(1) }
             keys += key.withUnsafeBytes { $0.loadUnaligned(as: Int.self) }
             records += 1
             if records == count { break }

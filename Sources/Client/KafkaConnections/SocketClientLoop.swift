@@ -8,6 +8,8 @@ public final class SocketClientLoop: ClientLoop {
     private let securer: LinkSecurer
     private var timers: [ClientTimer: DeadlineToken] = [:]
     private var nextTimer = 0
+    /// The last tick whose actions have run. One that is added later in that tick needs another.
+    private var endedTick: Int?
     private var endOfTick: [() -> Void] = []
 
     /// - Parameter resolvers: threads on which names are resolved, and passwords salted.
@@ -37,11 +39,11 @@ public final class SocketClientLoop: ClientLoop {
 
     public func atEndOfTick(_ action: @escaping () -> Void) {
         endOfTick.append(action)
-        // The participants of this tick may have run already.
-        eventLoop.requestTick()
+        if endedTick ?? eventLoop.statistics.ticks == eventLoop.statistics.ticks { eventLoop.requestTick() }
     }
 
     private func runEndOfTick() {
+        endedTick = eventLoop.statistics.ticks
         let actions = endOfTick
         endOfTick.removeAll(keepingCapacity: true)
         for action in actions { action() }

@@ -73,6 +73,11 @@ public struct BatchBuilder: ~Copyable {
     /// The batch, with base offset 0 and no leader epoch, as producers send it. There must be a record in it.
     /// `scratch` has the contexts of the codec; without it they are made for this one batch.
     public consuming func finish(scratch: CodecScratch? = nil) -> Buffer {
+        bytes(scratch: scratch, withChecksum: true).finish()
+    }
+
+    /// As `finish`, for a producer that may have to change the header, and then computes the checksum itself.
+    public consuming func bytes(scratch: CodecScratch?, withChecksum: Bool) -> ByteWriter {
         precondition(recordCount > 0, "a batch without records")
         let header = RecordBatchHeader(
             attributes: BatchAttributes(
@@ -81,8 +86,8 @@ public struct BatchBuilder: ~Copyable {
             baseTimestamp: baseTimestamp, maxTimestamp: maxTimestamp, producerId: options.producerId,
             producerEpoch: options.producerEpoch, baseSequence: options.baseSequence, recordCount: recordCount)
         if options.compression == .none {
-            writer.completeBatch(header)
-            return writer.finish()
+            writer.completeBatch(header, withChecksum: withChecksum)
+            return writer
         }
         let scratch = scratch ?? CodecScratch()
         var packed = ByteWriter(capacity: writer.count)
@@ -92,8 +97,8 @@ public struct BatchBuilder: ~Copyable {
                 UnsafeRawBufferPointer(rebasing: bytes[RecordBatchHeader.size...]), options.compression,
                 level: options.level ?? options.compression.defaultLevel, into: &packed)
         }
-        packed.completeBatch(header)
-        return packed.finish()
+        packed.completeBatch(header, withChecksum: withChecksum)
+        return packed
     }
 }
 

@@ -32,7 +32,7 @@ extension ByteWriter {
     /// Makes what was written one batch: header, length and checksum are put in front of the records. The header as it
     /// stands there.
     @discardableResult
-    mutating func completeBatch(_ header: RecordBatchHeader) -> RecordBatchHeader {
+    mutating func completeBatch(_ header: RecordBatchHeader, withChecksum: Bool = true) -> RecordBatchHeader {
         guard let length = Int32(exactly: count - RecordBatchHeader.logOverhead) else {
             preconditionFailure("a batch of more than 2 GiB")
         }
@@ -40,6 +40,7 @@ extension ByteWriter {
         header.batchLength = length
         withUnsafeMutableBytes { bytes in
             header.store(in: bytes)
+            guard withChecksum else { return }
             let covered = UnsafeRawBufferPointer(rebasing: bytes[RecordBatchHeader.Position.attributes...])
             header.checksum = CRC32C.of(covered)
             bytes.storeBigEndian(header.checksum, at: RecordBatchHeader.Position.checksum)

@@ -42,6 +42,8 @@ struct RecordFields {
 enum Varint {
     /// Bytes of the zig-zag varint.
     static func size(_ value: Int64) -> Int {
+        if (-64..<64).contains(value) { return 1 }
+        if (-8_192..<8_192).contains(value) { return 2 }
         let bits = 64 - UInt64(bitPattern: (value << 1) ^ (value >> 63) | 1).leadingZeroBitCount
         return (bits + 6) / 7
     }

@@ -9,6 +9,8 @@ struct BatchPacking {
     let level: Int?
     let scratch: CodecScratch
     var isTransactional = false
+    /// Whether each batch gets a sequence, and with it its checksum, before it is sent.
+    var isStamped = false
 }
 
 /// A producer's state for a record, apart from the bytes in its batch.
@@ -56,7 +58,8 @@ final class OpenBatch {
     func seal() -> ProducerBatch {
         guard let builder = builder.take() else { preconditionFailure("a batch is completed once") }
         return ProducerBatch(
-            bytes: builder.finish(scratch: packing.scratch).all.bytes, bufferedBytes: bufferedBytes,
+            bytes: BatchBytes(builder.bytes(scratch: packing.scratch, withChecksum: !packing.isStamped)),
+            bufferedBytes: bufferedBytes,
             createdAt: openedAt, records: records)
     }
 }

@@ -32,6 +32,7 @@ struct PartitionQueue {
         self.isTransactional = isTransactional
     }
 
+    var hasWaiting: Bool { !waiting.isEmpty }
     var isEmpty: Bool { waiting.isEmpty && inFlight.isEmpty && retrying.isEmpty }
 
     /// Whether a new identity has to be obtained before anything can be sent.

@@ -10,7 +10,7 @@ extension Producer {
         let partition: TopicPartition
         let topicId: UUID
         let batchId: Int
-        let bytes: [UInt8]
+        let bytes: BatchBytes
     }
 
     /// Sends what can be sent, and sees to it that what cannot yet is looked at again.
@@ -20,7 +20,7 @@ extension Producer {
         expireBatches(now)
         abandonRecordsAfterLoss()
         var ready: [Int32: [TopicPartition]] = [:]
-        for (partition, state) in partitions {
+        for (partition, state) in partitions where state.hasUnsent {
             sealIfDue(state, now)
             if state.queue.needsIdentity { assignIdentity(to: state) }
             if let next = state.queue.nextAttempt, next > now { wakeUp(at: next) }
@@ -59,7 +59,7 @@ extension Producer {
     private func expireBatches(_ now: MonotonicTime) {
         let oldest = MonotonicTime(nanoseconds: now.nanoseconds - configuration.deliveryTimeout.nanoseconds)
         var expired: [(TopicPartition, ProducerBatch)] = []
-        for (partition, state) in partitions {
+        for (partition, state) in partitions where state.hasUnsent {
             if let open = state.open, open.openedAt <= oldest { state.seal() }
             for batch in state.queue.takeExpired(createdUntil: oldest) {
                 expired.append((partition, batch))

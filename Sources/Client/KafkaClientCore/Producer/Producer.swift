@@ -67,8 +67,8 @@ public final class Producer {
         self.configuration = configuration
         packing = BatchPacking(
             compression: configuration.compression, level: configuration.compressionLevel, scratch: CodecScratch(),
-            isTransactional: configuration.transactionalId != nil)
-        partitioner = Partitioner(stickyBytes: configuration.batchSize)
+            isTransactional: configuration.transactionalId != nil, isStamped: configuration.isIdempotent)
+        partitioner = Partitioner(stickyBytes: min(configuration.batchSize, 64 << 10))
         client.observeMetadata(for: self) { [weak self] in self?.metadataArrived() }
     }
 

@@ -1,10 +1,11 @@
+import Bytes
 import KafkaProtocol
 import Records
 import Runtime
 
 /// A batch that is complete and waits for, or is on, its way.
 struct ProducerBatch {
-    var bytes: [UInt8]
+    let bytes: BatchBytes
     /// The bytes that its records occupy in the producer's buffer.
     let bufferedBytes: Int
     let createdAt: MonotonicTime
@@ -36,7 +37,7 @@ extension ProducerBatch {
     /// Writes the producer's identity and the batch's first sequence into the header.
     mutating func stamp(_ identity: ProducerIdentity, sequence: Int32) {
         self.sequence = sequence
-        bytes.withUnsafeMutableBytes { bytes in
+        bytes.writer.withUnsafeMutableBytes { bytes in
             do throws(RecordBatchError) {
                 let batch = try MutableRecordBatchView(bytes)
                 bytes.storeBytes(of: identity.id.bigEndian, toByteOffset: Position.producerId, as: Int64.self)
@@ -85,5 +86,18 @@ extension BorrowedRecord {
             headers: record.headers.map { header in
                 RecordHeader(key: [UInt8](header.key), value: header.value.map { [UInt8]($0) })
             })
+    }
+}
+
+/// The memory in which a batch was built. It is changed only while the batch is not in flight.
+final class BatchBytes {
+    fileprivate var writer: ByteWriter
+
+    init(_ writer: consuming ByteWriter) { self.writer = writer }
+
+    var count: Int { writer.count }
+
+    func withUnsafeBytes<Result>(_ body: (UnsafeRawBufferPointer) throws -> Result) rethrows -> Result {
+        try writer.withUnsafeBytes(body)
     }
 }

@@ -21,6 +21,8 @@ final class ProducerPartition {
         (self.packing, self.backoff) = (packing, backoff)
     }
 
+    var hasUnsent: Bool { open != nil || queue.hasWaiting }
+
     func append(_ record: BorrowedRecord, _ entry: BatchedRecord, now: @autoclosure () -> MonotonicTime) {
         if let open {
             if open.size + record.sizeEstimate <= batchLimit { return open.append(record, entry) }

@@ -180,6 +180,7 @@ extension ClientError {
     /// written its decision and could not wait for the replicas.
     fileprivate var leavesOutcomeOpen: Bool {
         guard case .broker(let error) = code else { return isInDoubt || code == .malformedResponse }
-        return error == .unknownServerError || error.isRetriable && error != .coordinatorLoadInProgress
+        return error == .unknownServerError
+            || error.isRetriable && ![.coordinatorLoadInProgress, .concurrentTransactions].contains(error)
     }
 }

@@ -21,6 +21,13 @@ public struct ConsumerRecord: Sendable, CustomStringConvertible {
     public var value: [UInt8]? { chunk.field(at: chunk.entries[index].value) }
     public var headers: [Header] { chunk.headers(of: chunk.entries[index]) }
 
+    /// Lends the value for the duration of `body`, without the copy that ``value`` makes.
+    ///
+    /// - Throws: what `body` throws.
+    public func withUnsafeValue<Result>(_ body: (UnsafeRawBufferPointer?) throws -> Result) rethrows -> Result {
+        try chunk.withField(at: chunk.entries[index].value, body)
+    }
+
     /// Its place, such as `orders-3@42`.
     public var description: String { "\(chunk.partition)@\(offset)" }
 }

@@ -66,11 +66,12 @@ final class FetchedChunk: Sendable {
     /// The consumer's position after so many records.
     func position(after count: Int) -> Int64 { count < entries.count ? entries[count].offset : nextOffset }
 
-    func field(at position: Int) -> [UInt8]? {
+    func field(at position: Int) -> [UInt8]? { withField(at: position) { $0.map(Array.init) } }
+
+    func withField<Result>(at position: Int, _ body: (UnsafeRawBufferPointer?) throws -> Result) rethrows -> Result {
         let count = length(at: position)
-        guard count >= 0 else { return nil }
-        return bytes.withUnsafeBytes {
-            Array(UnsafeRawBufferPointer(rebasing: $0[(position + 4)..<(position + 4 + count)]))
+        return try bytes.withUnsafeBytes {
+            try body(count < 0 ? nil : UnsafeRawBufferPointer(rebasing: $0[(position + 4)..<(position + 4 + count)]))
         }
     }
 

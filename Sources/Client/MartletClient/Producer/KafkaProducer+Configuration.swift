@@ -28,8 +28,8 @@ extension KafkaProducer {
         public var compressionLevel: Int?
         /// How long a batch waits for more records, by default 5 ms: `linger.ms`. A `send` on an idle producer does not wait.
         public var linger = Duration.milliseconds(5)
-        /// The size of a full batch before compression, by default 64 KiB: `batch.size`.
-        public var batchBytes = 64 << 10
+        /// The size of a full batch before compression, by default 1 MB: `batch.size`.
+        public var batchBytes = 1_000_000
         /// Callers wait while this much is unacknowledged, by default 32 MiB: `buffer.memory`.
         public var bufferBytes = 32 << 20
         /// The limit of a request, and so of a record before compression, by default 1 MiB: `max.request.size`.
@@ -43,6 +43,8 @@ extension KafkaProducer {
 
         func checked(transactionalID: String? = nil) throws(KafkaError) -> ProducerConfiguration {
             var core = ProducerConfiguration()
+            // Of one partition there are never more than five.
+            core.maximumInFlight = 32
             try require(!isIdempotent || acks == .all, "an idempotent producer needs acks to be all")
             if let transactionalID {
                 try require(id: transactionalID, "a transactional id")

@@ -85,7 +85,7 @@ public struct KafkaProducer: Sendable {
         do throws(KafkaError) {
             try require(topic: record.topic)
             try require(
-                record.timestamp == nil || entry.timestamp != nil, "a timestamp must be finite, and not before 1970")
+                record.seconds == nil || entry.timestamp != nil, "a timestamp must be finite, and not before 1970")
             if let error = Producer.refusal(ofSize: entry.size, limit: maximumRequestBytes) { throw KafkaError(error) }
         } catch {
             buffer.withLock { if session > 0, $0.session == session { $0.noteLoss(error) } }

@@ -26,7 +26,7 @@ final class ProducerDriver: Driver {
         let mayPoll = producer.configuration.linger >= Self.pollInterval
         let polls = buffer.withLock { $0.collect(into: &records, mayPoll: mayPoll) }
         let isUrgent = records.isUrgent
-        records.drain { [producer] in producer.send($1, to: $0.topic, delivery: $0.delivery.map(handler)) }
+        records.drain(into: producer, at: client.loop.wallClockMs, handler)
         spare = records
         if isUrgent { producer.flush {} }
         guard polls, !isTimerSet else { return }

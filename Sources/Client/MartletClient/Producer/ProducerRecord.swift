@@ -13,14 +13,19 @@ public struct ProducerRecord: Sendable {
     /// Nil leaves the choice to the key, or without one to the producer.
     public var partition: Int?
     /// Stored in milliseconds, and not before 1970. Nil is now.
-    public var timestamp: Date?
+    public var timestamp: Date? {
+        get { seconds.map(Date.init(timeIntervalSinceReferenceDate:)) }
+        set { seconds = newValue?.timeIntervalSinceReferenceDate }
+    }
+    /// The size of a `Date` is only known at run time, which would slow down each copy of a record.
+    private(set) var seconds: Double?
 
     public init(
         topic: String, key: [UInt8]? = nil, value: [UInt8]?, headers: [Header] = [], partition: Int? = nil,
         timestamp: Date? = nil
     ) {
         (self.topic, self.key, self.value) = (topic, key, value)
-        (self.headers, self.partition, self.timestamp) = (headers, partition, timestamp)
+        (self.headers, self.partition, seconds) = (headers, partition, timestamp?.timeIntervalSinceReferenceDate)
     }
 
     /// A record with text in UTF-8.
@@ -41,10 +46,11 @@ public struct RecordMetadata: Hashable, Sendable {
     /// -1 in the rare case that a broker recognizes a repeated record, and does not say where it is.
     public let offset: Int64
     /// The record's, or with `message.timestamp.type=LogAppendTime` the broker's.
-    public let timestamp: Date
+    public var timestamp: Date { Date(milliseconds: milliseconds) }
+    private let milliseconds: Int64
 
     init(_ core: KafkaClientCore.RecordMetadata) {
         (topic, partition) = (core.partition.topic, Int(core.partition.partition))
-        (offset, timestamp) = (core.offset, Date(milliseconds: core.timestamp))
+        (offset, milliseconds) = (core.offset, core.timestamp)
     }
 }

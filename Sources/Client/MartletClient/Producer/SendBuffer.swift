@@ -28,6 +28,7 @@ struct SendBuffer {
 
     init(limit: Int) { self.limit = limit }
 
+    @inline(__always)
     mutating func admit(_ entry: StagedRecords.Entry, _ record: ProducerRecord, session: Int, isAwaited: Bool)
         -> Admission
     {

@@ -12,38 +12,52 @@ struct StagedRecords {
         let delivery: Delivery?
         let timestamp: Int64?
         let partition: Int32?
-        /// -1 for null.
-        let keyCount: Int
-        let valueCount: Int
         /// What it takes of the producer's buffer.
         let size: Int
 
+        @inline(__always)
         init(_ record: ProducerRecord, delivery: Delivery?) {
             (topic, self.delivery) = (record.topic, delivery)
-            headers = record.headers.map { RecordHeader(key: $0.key, value: $0.value) }
-            (timestamp, partition) = (record.timestamp?.milliseconds, record.partition.map { Int32(clamping: $0) })
-            (keyCount, valueCount) = (record.key?.count ?? -1, record.value?.count ?? -1)
-            size = BorrowedRecord.sizeEstimate(keyAndValue: max(keyCount, 0) + max(valueCount, 0), headers: headers)
+            headers = record.headers.isEmpty ? [] : record.headers.map { RecordHeader(key: $0.key, value: $0.value) }
+            (timestamp, partition) = (
+                record.seconds == nil ? nil : record.timestamp?.milliseconds,
+                record.partition.map { Int32(clamping: $0) }
+            )
+            size = BorrowedRecord.sizeEstimate(
+                keyAndValue: (record.key?.count ?? 0) + (record.value?.count ?? 0), headers: headers)
         }
+
+        var isPlain: Bool { delivery == nil && timestamp == nil && partition == nil && headers.isEmpty }
     }
 
     /// Whether they are to leave without waiting for more.
     var isUrgent = false
-    private var entries: [Entry] = []
+    /// Consecutive records that differ only in their keys and values share an entry: less memory changes its core.
+    private var runs: [(entry: Entry, count: Int)] = []
+    /// The topic of the last run, if more records can join it.
+    private var plainTopic = ""
+    private var lengths: [(key: Int32, value: Int32)] = []
     private var bytes: [UInt8] = []
 
-    var isEmpty: Bool { entries.isEmpty }
+    var isEmpty: Bool { runs.isEmpty }
     /// Whether it is worth waking the event loop for them.
     var isLarge: Bool { bytes.count >= 256 << 10 }
 
+    @inline(__always)
     mutating func append(_ entry: Entry, _ record: ProducerRecord) {
-        entries.append(entry)
+        if entry.isPlain, !runs.isEmpty, entry.topic == plainTopic {
+            runs[runs.count - 1].count += 1
+        } else {
+            runs.append((entry, 1))
+            plainTopic = entry.isPlain ? entry.topic : ""
+        }
+        lengths.append((Int32(record.key?.count ?? -1), Int32(record.value?.count ?? -1)))
         record.key?.withUnsafeBufferPointer { bytes.append(contentsOf: $0) }
         record.value?.withUnsafeBufferPointer { bytes.append(contentsOf: $0) }
     }
 
     /// Hands over the records in order, and removes them.
-    mutating func drain(_ body: (Entry, BorrowedRecord) -> Void) {
+    mutating func drain(into producer: Producer, at now: Int64, _ handler: (@escaping Delivery) -> DeliveryHandler) {
         bytes.withUnsafeBytes { bytes in
             var position = 0
             func take(_ count: Int) -> UnsafeRawBufferPointer? {
@@ -51,17 +65,22 @@ struct StagedRecords {
                 position += count
                 return UnsafeRawBufferPointer(rebasing: bytes[(position - count)..<position])
             }
-            for entry in entries {
-                body(
-                    entry,
-                    BorrowedRecord(
-                        partition: entry.partition, timestamp: entry.timestamp, key: take(entry.keyCount),
-                        value: take(entry.valueCount), headers: entry.headers))
+            var rest = lengths[...]
+            for (entry, count) in runs {
+                let (timestamp, delivery) = (entry.timestamp ?? now, entry.delivery.map(handler))
+                for length in rest.prefix(count) {
+                    let record = BorrowedRecord(
+                        partition: entry.partition, timestamp: timestamp, key: take(Int(length.key)),
+                        value: take(Int(length.value)), headers: entry.headers)
+                    producer.send(record, to: entry.topic, delivery: delivery)
+                }
+                rest.removeFirst(count)
             }
         }
         // An idle producer gives its memory back.
         let isBusy = !isEmpty
-        entries.removeAll(keepingCapacity: isBusy)
+        runs.removeAll(keepingCapacity: isBusy)
+        lengths.removeAll(keepingCapacity: isBusy)
         bytes.removeAll(keepingCapacity: isBusy)
         isUrgent = false
     }
